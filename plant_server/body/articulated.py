@@ -34,6 +34,12 @@ from plant_server.body.unrolled import LINKS_MAX
 from protocol.robot.hardware import GRAVITY_M_S2, Link
 from protocol.robot.structure import GROUND, Structure
 
+ShortChain: type[Chain]
+try:
+    from plant_server.body.chain_in_c import ChainInC as ShortChain
+except ImportError:  # There was no C compiler.
+    ShortChain = Chain
+
 Piece = tuple[float, float, float, float, float, float, float, float]
 """m, s_x, s_y, e_x, e_y, J_0, w^2, t: kg, kg m, m, kg m^2, rad^2/s^2, N m. A plain tuple, because
 each is made and taken apart again in every evaluation."""
@@ -221,7 +227,7 @@ def chain_of(
 ) -> Chain:
     """The equations of motion that are the faster ones for such a body."""
     short = len(links) <= LINKS_MAX and (structure is None or structure.is_line)
-    return (Chain if short else Tree)(links, gravity_m_s2, structure)
+    return ShortChain(links, gravity_m_s2) if short else Tree(links, gravity_m_s2, structure)
 
 
 def _taken_up(

@@ -9,7 +9,7 @@ has them as 0). The ankle stands on a `Support`; level and at rest, unless it is
 
 from collections.abc import Sequence
 from math import cos, fabs, isfinite, nan, sin
-from operator import mul, sub
+from operator import add, mul, sub
 from typing import NamedTuple
 
 from plant_server.body.chain import Chain
@@ -254,14 +254,18 @@ class Body:
         """Of each link in space."""
         return list(self.chain.in_space(self._rates_in_space_rad_s()))
 
-    def orientation_accelerations_rad_s2(self) -> list[float]:
-        """Of each link in space, with what acted during the last tick; held until released: 0."""
+    def motion_in_space(self) -> tuple[list[float], list[float], list[float]]:
+        """Angles, rates and accelerations of the joints, the ankle's from the vertical.
+
+        Accelerations are with what acted during the last tick; held until released: 0.
+        """
+        q, v = self._angles_in_space_rad(), self._rates_in_space_rad_s()
         if self._ticks == 0:
-            return [0.0] * self.chain.size
+            return q, v, [0.0] * self.chain.size
         accelerations = self.accelerations_rad_s2(self.torques_nm)
         if self.support is not LEVEL:
             accelerations[0] += self.support.tilt_rad_s2
-        return list(self.chain.in_space(accelerations))
+        return q, v, accelerations
 
     def _angles_in_space_rad(self) -> list[float]:
         """Joint angles, the ankle's from the vertical."""
@@ -435,9 +439,8 @@ class Body:
             q, v = support.angles_rad(angles_rad), support.rates_rad_s(rates_rad_s)
         outside_nm = self.loads.torques_nm(chain, q)
         if support is not LEVEL:
-            inertial_nm = support.torques_nm(chain, q)
-            outside_nm = [a + b for a, b in zip(outside_nm, inertial_nm, strict=True)]
-        torques = [torque + outside for torque, outside in zip(torques_nm, outside_nm, strict=True)]
+            outside_nm = list(map(add, outside_nm, support.torques_nm(chain, q)))
+        torques = list(map(add, torques_nm, outside_nm))
         for joint, spring in self._springs.items():
             torque_nm = spring.torque_nm(angles_rad[joint], rates_rad_s[joint])
             torques[joint] = torque_nm + outside_nm[joint]
@@ -450,9 +453,8 @@ class Body:
     def _runge_kutta(self, step_s: float) -> None:
         q, v = self.angles_rad, self.rates_rad_s
         tau, half = self.torques_nm, 0.5 * step_s
-        written_out = self.chain.written_out_step
-        if self._plain and written_out is not None:
-            self.angles_rad, self.rates_rad_s = written_out(*q, *v, *tau, step_s)
+        if self._plain and self.chain.is_short_line:
+            self.angles_rad, self.rates_rad_s = self.chain.free_step(q, v, tau, step_s)
             return
         now = midway = then = self.support
         if now is not LEVEL:

@@ -30,11 +30,11 @@ from math import cos, sin
 from plant_server.body.clusters import clusters, differences, product, solve, solve_held
 from plant_server.body.unrolled import (
     LINKS_MAX,
+    Accelerations,
     Across,
     Step,
     accelerations,
     runge_kutta,
-    written_out,
 )
 from protocol.robot.hardware import GRAVITY_M_S2, Link
 from protocol.robot.structure import Structure, in_line
@@ -67,19 +67,31 @@ class Chain:
         self.ahead_kg_m = [link.mass_kg * link.com_forward_m for link in self.links]
         """C_i: what each link weighs across the line to the next joint."""
         self._above_kg = above
-        self._written_out = (
-            written_out(self._inertias, self._weights, self._across)
-            if self.size <= LINKS_MAX and self.structure.is_line
-            else None
-        )
-        self.written_out_step = None if self._written_out is None else self._written_out.step
-        """A Runge-Kutta step of the free chain; None: it has too many links to write it out, or
-        branches."""
+        self.is_short_line = self.size <= LINKS_MAX and self.structure.is_line
+        """Whether its equations can be written out."""
+
+    def free_step(
+        self,
+        angles_rad: Sequence[float],
+        rates_rad_s: Sequence[float],
+        torques_nm: Sequence[float],
+        step_s: float,
+    ) -> tuple[list[float], list[float]]:
+        """Angles and rates after a Runge-Kutta step of a short line that only motors act on."""
+        return self._written_out_step(*angles_rad, *rates_rad_s, *torques_nm, step_s)
+
+    @cached_property
+    def _written_out(self) -> Accelerations:
+        return accelerations(self._inertias, self._weights, self._across)
+
+    @cached_property
+    def _written_out_step(self) -> Step:
+        return runge_kutta(self._written_out, self.size)
 
     def written_out_for(
         self, *, sine: Callable[..., object], cosine: Callable[..., object]
     ) -> Step:
-        """As `written_out_step`, for many bodies of this chain at once, in arrays."""
+        """The step of `unrolled.runge_kutta` for many bodies of this chain at once, in arrays."""
         equations = self._inertias, self._weights, self._across
         own = accelerations(*equations, sine=sine, cosine=cosine)
         return runge_kutta(own, self.size)
@@ -140,8 +152,8 @@ class Chain:
         torques_nm: Sequence[float],
     ) -> list[float]:
         """Joint accelerations q'' for joint torques tau, shape (n,)."""
-        if self._written_out is not None:
-            return list(self._written_out.accelerations(*angles_rad, *rates_rad_s, *torques_nm))
+        if self.is_short_line:
+            return list(self._written_out(*angles_rad, *rates_rad_s, *torques_nm))
         return self.accelerations_in_loops_rad_s2(angles_rad, rates_rad_s, torques_nm)
 
     def accelerations_in_loops_rad_s2(
@@ -311,6 +323,31 @@ class Chain:
             if ahead != 0.0:
                 momentum -= ahead * sin(theta) * omega
         return momentum
+
+    def specific_force_m_s2(
+        self,
+        angles_rad: Sequence[float],
+        rates_rad_s: Sequence[float],
+        accelerations_rad_s2: Sequence[float],
+        ground_m_s2: float,
+        link: int,
+        at_m: float,
+    ) -> tuple[float, float]:
+        """Acceleration less gravity of a place on a link: across it, forward, and along it, up.
+
+        The ground joint is accelerated forward by `ground_m_s2`.
+        """
+        thetas, omegas = list(self.in_space(angles_rad)), list(self.in_space(rates_rad_s))
+        alphas = list(self.in_space(accelerations_rad_s2))
+        x_m_s2, y_m_s2 = ground_m_s2, self.gravity_m_s2
+        sine = cosine = 0.0
+        for i in reversed(self.structure.way_down(link)):
+            lever_m = at_m if i == link else self.links[i].length_m
+            sine, cosine = sin(thetas[i]), cos(thetas[i])
+            turning, inward = alphas[i], omegas[i] * omegas[i]
+            x_m_s2 += lever_m * (turning * cosine - inward * sine)
+            y_m_s2 -= lever_m * (turning * sine + inward * cosine)
+        return x_m_s2 * cosine - y_m_s2 * sine, x_m_s2 * sine + y_m_s2 * cosine
 
     def _equations(
         self,

@@ -1,4 +1,4 @@
-/* The equations of motion of one chain, and a step of their integration (`unrolled`), in C.
+/* What a `Chain` is asked in every tick, in C (`chain_in_c`).
  *
  * The same floating-point operations in the same order as in `Chain`, and its errors too: a body
  * that flies apart does so in the same tick.
@@ -8,20 +8,52 @@
 #include <math.h>
 
 #define LINKS_MAX 8
+#define GROUND (-1)
+
+typedef double vector_t[LINKS_MAX]; /* A number for each link, or for each joint. */
 
 typedef struct {
     PyObject_HEAD
     int links;
-    double inertia[LINKS_MAX][LINKS_MAX]; /* A_ij */
-    double weight[LINKS_MAX];             /* B_i g */
-    int is_across[LINKS_MAX];             /* Whether the centre of mass lies beside the line. */
-    double across[LINKS_MAX][LINKS_MAX];  /* D_ij */
-    double weight_across[LINKS_MAX];      /* C_i g */
+    double mass_kg, gravity_m_s2;
+    vector_t length_m, com_m, com_forward_m;
+    vector_t moment, ahead, own_inertia; /* B_i, C_i, A_ii */
 } equations_t;
 
+/* How the links lie in space. */
+typedef struct { vector_t sine, cosine; } pose_t;
+
+static const vector_t ZEROS;
+
+/* Of the links from that of the joints, in place. */
+static void in_space(int n, double *values) {
+    for (int i = 1; i < n; i++) values[i] += values[i - 1];
+}
+
+/* Of the joints from that of the links, in place. */
+static void differences(int n, double *values) {
+    for (int i = n - 1; i > 0; i--) values[i] -= values[i - 1];
+}
+
+/* Of each joint, the sum over the links that it carries, in place. */
+static void gather(int n, double *values) {
+    for (int i = n - 1; i > 0; i--) values[i - 1] += values[i];
+}
+
+/* `theta` is what the sum of the angles begins with: -0.0 leaves the first one as it is. */
+static int pose_of(int n, const double *q, double theta, pose_t *pose) {
+    for (int i = 0; i < n; i++) {
+        theta += q[i];
+        if (isinf(theta)) return PyErr_SetString(PyExc_ValueError, "an endless angle"), -1;
+        pose->sine[i] = sin(theta);
+        pose->cosine[i] = cos(theta);
+    }
+    return 0;
+}
+
 /* Solve A x = b by L D L^T; overwrites both. */
-static int solve(int n, double lower[][LINKS_MAX], double *right) {
-    double pivots[LINKS_MAX];
+static int solve(int n, vector_t *lower, double *right) {
+    vector_t pivots;
     for (int i = 0; i < n; i++) {
         double *row = lower[i], total = right[i], pivot = row[i];
         for (int j = 0; j < i; j++) {
@@ -45,80 +77,228 @@ static int solve(int n, double lower[][LINKS_MAX], double *right) {
     return 0;
 }
 
-static int accelerate(const equations_t *of, const double *q, const double *v, const double *tau,
-                      double *into) {
-    double sines[LINKS_MAX], cosines[LINKS_MAX], squares[LINKS_MAX];
-    double matrix[LINKS_MAX][LINKS_MAX], theta = 0.0, omega = 0.0;
-    for (int i = 0; i < of->links; i++) {
-        theta += q[i];
-        omega += v[i];
-        if (isinf(theta)) return PyErr_SetString(PyExc_ValueError, "an endless angle"), -1;
-        double sine = sin(theta), cosine = cos(theta), square = omega * omega;
-        double force = tau[i] - (i + 1 < of->links ? tau[i + 1] : 0.0) + of->weight[i] * sine;
-        if (of->is_across[i]) force += of->weight_across[i] * cosine;
-        for (int j = 0; j < i; j++) {
-            double inertia = of->inertia[i][j];
-            double apart = sine * cosines[j] - cosine * sines[j];
-            double along = cosine * cosines[j] + sine * sines[j];
-            double coupling = inertia * apart, entry = inertia * along;
-            if (of->is_across[i]) {
-                coupling += of->across[i][j] * along;
-                entry -= of->across[i][j] * apart;
-            }
-            matrix[i][j] = entry;
-            force -= coupling * squares[j];
-            into[j] += coupling * square;
+/* As `clusters.solve_held`; overwrites `right`. */
+static int solve_held(int n, vector_t *lower, double *right, const double *braked) {
+    vector_t matrix[LINKS_MAX] = {{0.0}}, forces = {0.0};
+    int cluster[LINKS_MAX], into = GROUND;
+    for (int i = 0; i < n; i++) {
+        cluster[i] = into += braked[i] == 0.0;
+        if (into == GROUND) continue;
+        forces[into] += right[i];
+        for (int j = 0; j <= i; j++) {
+            if (cluster[j] == GROUND) continue;
+            matrix[into][cluster[j]] += cluster[j] == into && j < i ? 2.0 * lower[i][j] : lower[i][j];
         }
-        matrix[i][i] = of->inertia[i][i];
-        sines[i] = sine;
-        cosines[i] = cosine;
-        squares[i] = square;
-        into[i] = force;
     }
-    if (solve(of->links, matrix, into) < 0) return -1;
-    for (int i = of->links - 1; i > 0; i--) into[i] -= into[i - 1];
+    if (solve(into + 1, matrix, forces) < 0) return -1;
+    for (int i = 0; i < n; i++) right[i] = cluster[i] == GROUND ? 0.0 : forces[cluster[i]];
     return 0;
 }
 
-/* Read all q, then all q', then all tau, and what else there is. */
-static int read_all(const equations_t *of, PyObject *const *given, Py_ssize_t count, int more,
-                    double *into) {
-    if (count != 3 * of->links + more) return PyErr_BadArgument(), -1;
-    for (Py_ssize_t i = 0; i < count; i++) {
-        into[i] = PyFloat_AsDouble(given[i]);
-        if (into[i] == -1.0 && PyErr_Occurred()) return -1;
+/* As `clusters.product`. */
+static void product(int n, vector_t *lower, const double *vector, double *into) {
+    for (int i = 0; i < n; i++) {
+        into[i] = lower[i][i] * vector[i];
+        for (int j = 0; j < i; j++) {
+            into[i] += lower[i][j] * vector[j];
+            into[j] += lower[i][j] * vector[i];
+        }
+    }
+}
+
+/* As `Chain._equations`. */
+static int equations(const equations_t *of, const double *q, const double *v, const double *tau,
+                     vector_t *matrix, double *forces) {
+    vector_t squares;
+    pose_t pose;
+    double omega = 0.0, g = of->gravity_m_s2;
+    if (pose_of(of->links, q, 0.0, &pose) < 0) return -1;
+    for (int i = 0; i < of->links; i++) {
+        omega += v[i];
+        double sine = pose.sine[i], cosine = pose.cosine[i], square = omega * omega;
+        double force = tau[i] - (i + 1 < of->links ? tau[i + 1] : 0.0) + g * of->moment[i] * sine;
+        if (of->ahead[i] != 0.0) force += g * of->ahead[i] * cosine;
+        for (int j = 0; j < i; j++) {
+            double inertia = of->length_m[j] * of->moment[i], across = of->length_m[j] * of->ahead[i];
+            double apart = sine * pose.cosine[j] - cosine * pose.sine[j];
+            double along = cosine * pose.cosine[j] + sine * pose.sine[j];
+            double coupling = inertia * apart, entry = inertia * along;
+            if (of->ahead[i] != 0.0) {
+                coupling += across * along;
+                entry -= across * apart;
+            }
+            matrix[i][j] = entry;
+            force -= coupling * squares[j];
+            forces[j] += coupling * square;
+        }
+        matrix[i][i] = of->own_inertia[i];
+        squares[i] = square;
+        forces[i] = force;
     }
     return 0;
+}
+
+static int accelerate(const equations_t *of, const double *q, const double *v, const double *tau,
+                      double *into) {
+    vector_t matrix[LINKS_MAX];
+    if (equations(of, q, v, tau, matrix, into) < 0 || solve(of->links, matrix, into) < 0) return -1;
+    differences(of->links, into);
+    return 0;
+}
+
+static int read_number(PyObject *given, double *into) {
+    *into = PyFloat_AsDouble(given);
+    return *into == -1.0 && PyErr_Occurred() ? -1 : 0;
+}
+
+static int read_vector(int n, PyObject *given, double *into) {
+    PyObject *items = PySequence_Fast(given, "a number for each link is needed");
+    int read = 0;
+    if (items == NULL) return -1;
+    while (read < n && PySequence_Fast_GET_SIZE(items) == n &&
+           read_number(PySequence_Fast_GET_ITEM(items, read), &into[read]) == 0) read++;
+    Py_DECREF(items);
+    if (read < n && !PyErr_Occurred()) PyErr_Format(PyExc_ValueError, "%d numbers are needed", n);
+    return read < n ? -1 : 0;
+}
+
+/* Read arguments: so many vectors, then single numbers. `into` ends with NULL. */
+static int read_all(int n, PyObject *const *given, Py_ssize_t count, int vectors, double **into) {
+    int i = 0;
+    for (; i < count && into[i] != NULL; i++) {
+        if (i < vectors ? read_vector(n, given[i], into[i]) : read_number(given[i], into[i])) return -1;
+    }
+    return i == count && into[i] == NULL ? 0 : (PyErr_BadArgument(), -1);
 }
 
 static PyObject *list_of(int count, const double *values) {
     PyObject *list = PyList_New(count);
     for (int i = 0; list != NULL && i < count; i++) {
-        PyList_SET_ITEM(list, i, PyFloat_FromDouble(values[i]));
+        PyObject *number = PyFloat_FromDouble(values[i]);
+        if (number == NULL) Py_CLEAR(list);
+        else PyList_SET_ITEM(list, i, number);
     }
     return list;
 }
 
-static PyObject *accelerations(PyObject *self, PyObject *const *given, Py_ssize_t count) {
-    const equations_t *of = (equations_t *)self;
-    double values[3 * LINKS_MAX], found[LINKS_MAX];
-    int n = of->links;
-    if (read_all(of, given, count, 0, values) < 0) return NULL;
-    if (accelerate(of, values, values + n, values + 2 * n, found) < 0) return NULL;
-    return list_of(n, found);
+/* Each method is that of `Chain` with the same name. */
+#define METHOD(name) static PyObject *name(equations_t *of, PyObject *const *given, Py_ssize_t count)
+#define READ(vectors, ...) read_all(of->links, given, count, vectors, (double *[]){__VA_ARGS__, NULL})
+
+METHOD(accelerations_rad_s2) {
+    vector_t q, v, tau, found;
+    if (READ(3, q, v, tau) < 0 || accelerate(of, q, v, tau, found) < 0) return NULL;
+    return list_of(of->links, found);
 }
 
-/* A step of the classical fourth-order Runge-Kutta method, torques held. */
-static PyObject *step(PyObject *self, PyObject *const *given, Py_ssize_t count) {
-    const equations_t *of = (equations_t *)self;
-    double values[3 * LINKS_MAX + 1], at[LINKS_MAX];
-    double a[LINKS_MAX], b[LINKS_MAX], c[LINKS_MAX], d[LINKS_MAX];
-    double u[LINKS_MAX], w[LINKS_MAX], z[LINKS_MAX];
+METHOD(braked_accelerations_rad_s2) {
+    vector_t q, v, tau, braked, matrix[LINKS_MAX], found;
+    if (READ(4, q, v, tau, braked) < 0 || equations(of, q, v, tau, matrix, found) < 0) return NULL;
+    if (solve_held(of->links, matrix, found, braked) < 0) return NULL;
+    differences(of->links, found);
+    return list_of(of->links, found);
+}
+
+METHOD(inverse_nm) {
+    vector_t q, v, a, matrix[LINKS_MAX], forces, found;
+    if (READ(3, q, v, a) < 0 || equations(of, q, v, ZEROS, matrix, forces) < 0) return NULL;
+    in_space(of->links, a);
+    product(of->links, matrix, a, found);
+    for (int i = 0; i < of->links; i++) found[i] -= forces[i];
+    gather(of->links, found);
+    return list_of(of->links, found);
+}
+
+METHOD(impulses_nms) {
+    vector_t q, changes, matrix[LINKS_MAX], found;
+    if (READ(2, q, changes) < 0 || equations(of, q, ZEROS, ZEROS, matrix, found) < 0) return NULL;
+    in_space(of->links, changes);
+    product(of->links, matrix, changes, found);
+    gather(of->links, found);
+    return list_of(of->links, found);
+}
+
+METHOD(push_torques_nm) {
+    vector_t q, forces, found;
+    pose_t pose;
+    double above = 0.0;
+    if (READ(2, q, forces) < 0 || pose_of(of->links, q, -0.0, &pose) < 0) return NULL;
+    for (int i = of->links - 1; i >= 0; i--) {
+        found[i] = (of->com_m[i] * forces[i] + of->length_m[i] * above) * pose.cosine[i];
+        if (of->com_forward_m[i] != 0.0) found[i] -= of->com_forward_m[i] * forces[i] * pose.sine[i];
+        above += forces[i];
+    }
+    gather(of->links, found);
+    return list_of(of->links, found);
+}
+
+METHOD(com_m) {
+    vector_t q;
+    pose_t pose;
+    double x = 0.0, y = 0.0;
+    if (READ(1, q) < 0 || pose_of(of->links, q, -0.0, &pose) < 0) return NULL;
+    for (int i = 0; i < of->links; i++) {
+        x += of->moment[i] * pose.sine[i];
+        y += of->moment[i] * pose.cosine[i];
+        if (of->ahead[i] == 0.0) continue;
+        x += of->ahead[i] * pose.cosine[i];
+        y -= of->ahead[i] * pose.sine[i];
+    }
+    return Py_BuildValue("dd", x / of->mass_kg, y / of->mass_kg);
+}
+
+/* Of all links together, forward and upward; the arguments are angles and rates. */
+static int momentum(equations_t *of, PyObject *const *given, Py_ssize_t count, double *x, double *y) {
+    vector_t q, v;
+    pose_t pose;
+    if (READ(2, q, v) < 0 || pose_of(of->links, q, -0.0, &pose) < 0) return -1;
+    in_space(of->links, v);
+    *x = *y = 0.0;
+    for (int i = 0; i < of->links; i++) {
+        *x += of->moment[i] * pose.cosine[i] * v[i];
+        *y -= of->moment[i] * pose.sine[i] * v[i];
+        if (of->ahead[i] == 0.0) continue;
+        *x -= of->ahead[i] * pose.sine[i] * v[i];
+        *y -= of->ahead[i] * pose.cosine[i] * v[i];
+    }
+    return 0;
+}
+
+METHOD(com_rise_m_s) {
+    double x, y;
+    return momentum(of, given, count, &x, &y) < 0 ? NULL : PyFloat_FromDouble(y / of->mass_kg);
+}
+
+METHOD(momentum_kg_m_s) {
+    double x, y;
+    return momentum(of, given, count, &x, &y) < 0 ? NULL : PyFloat_FromDouble(x);
+}
+
+METHOD(specific_force_m_s2) {
+    vector_t q, v, a;
+    pose_t pose;
+    double x, y = of->gravity_m_s2, link, at_m, sine = 0.0, cosine = 0.0;
+    if (READ(3, q, v, a, &x, &link, &at_m) < 0) return NULL;
+    if (!(link >= 0 && link < of->links)) return PyErr_Format(PyExc_IndexError, "no such link");
+    if (pose_of((int)link + 1, q, -0.0, &pose) < 0) return NULL;
+    in_space(of->links, v);
+    in_space(of->links, a);
+    for (int i = 0; i <= link; i++) {
+        double lever_m = i == link ? at_m : of->length_m[i], inward = v[i] * v[i];
+        sine = pose.sine[i];
+        cosine = pose.cosine[i];
+        x += lever_m * (a[i] * cosine - inward * sine);
+        y -= lever_m * (a[i] * sine + inward * cosine);
+    }
+    return Py_BuildValue("dd", x * cosine - y * sine, x * sine + y * cosine);
+}
+
+METHOD(free_step) {
+    vector_t q, v, tau, a, b, c, d, at = {0.0}, u = {0.0}, w = {0.0}, z = {0.0};
+    double h;
     int n = of->links;
-    double *q = values, *v = values + n, *tau = values + 2 * n;
-    if (read_all(of, given, count, 1, values) < 0) return NULL;
-    double h = values[3 * n], half = 0.5 * h, sixth = h / 6.0;
-    if (accelerate(of, q, v, tau, a) < 0) return NULL;
+    if (READ(3, q, v, tau, &h) < 0 || accelerate(of, q, v, tau, a) < 0) return NULL;
+    double half = 0.5 * h, sixth = h / 6.0;
     for (int i = 0; i < n; i++) u[i] = v[i] + half * a[i], at[i] = q[i] + half * v[i];
     if (accelerate(of, at, u, tau, b) < 0) return NULL;
     for (int i = 0; i < n; i++) w[i] = v[i] + half * b[i], at[i] = q[i] + half * u[i];
@@ -132,50 +312,25 @@ static PyObject *step(PyObject *self, PyObject *const *given, Py_ssize_t count) 
     return Py_BuildValue("(NN)", list_of(n, q), list_of(n, v));
 }
 
-static int begin(PyObject *self, PyObject *given, PyObject *named) {
-    equations_t *of = (equations_t *)self;
-    PyObject *inertias, *weights, *across;
-    if (named != NULL && PyDict_GET_SIZE(named) > 0) return PyErr_BadArgument(), -1;
-    if (!PyArg_ParseTuple(given, "O!O!O!", &PyList_Type, &inertias, &PyList_Type, &weights,
-                          &PyDict_Type, &across)) return -1;
-    of->links = (int)PyList_GET_SIZE(weights);
-    if (of->links > LINKS_MAX || PyList_GET_SIZE(inertias) != of->links) return PyErr_BadArgument(), -1;
-    for (int i = 0; i < of->links; i++) {
-        PyObject *number = PyLong_FromLong(i), *row = PyList_GET_ITEM(inertias, i), *beside;
-        beside = number == NULL ? NULL : PyDict_GetItemWithError(across, number);
-        Py_XDECREF(number);
-        of->weight[i] = PyFloat_AsDouble(PyList_GET_ITEM(weights, i));
-        for (int j = 0; j <= i && PyList_Check(row) && j < PyList_GET_SIZE(row); j++) {
-            of->inertia[i][j] = PyFloat_AsDouble(PyList_GET_ITEM(row, j));
-        }
-        of->is_across[i] = beside != NULL;
-        if (beside == NULL) continue;
-        PyObject *levers;
-        if (!PyArg_ParseTuple(beside, "O!d", &PyList_Type, &levers, &of->weight_across[i])) return -1;
-        for (int j = 0; j < i && j < PyList_GET_SIZE(levers); j++) {
-            of->across[i][j] = PyFloat_AsDouble(PyList_GET_ITEM(levers, j));
-        }
-    }
-    return PyErr_Occurred() ? -1 : 0;
+METHOD(take_constants) {
+    Py_ssize_t links = count > 0 ? PyObject_Length(given[0]) : 0;
+    if (links < 1 || links > LINKS_MAX) return PyErr_BadArgument(), NULL;
+    of->links = (int)links;
+    if (READ(6, of->length_m, of->com_m, of->com_forward_m, of->moment, of->ahead, of->own_inertia,
+             &of->mass_kg, &of->gravity_m_s2) < 0) return NULL;
+    Py_RETURN_NONE;
 }
 
-static void end(PyObject *self) {
-    PyTypeObject *type = Py_TYPE(self);
-    type->tp_free(self);
-    Py_DECREF(type);
-}
-
-#define FAST(function) ((PyCFunction)(void (*)(void))(function))
+#define FAST(name) {#name, (PyCFunction)(void (*)(void))name, METH_FASTCALL, NULL}
 static PyMethodDef METHODS[] = {
-    {"accelerations", FAST(accelerations), METH_FASTCALL, NULL},
-    {"step", FAST(step), METH_FASTCALL, NULL},
-    {0},
+    FAST(accelerations_rad_s2), FAST(braked_accelerations_rad_s2), FAST(inverse_nm),
+    FAST(impulses_nms), FAST(push_torques_nm), FAST(com_m), FAST(com_rise_m_s),
+    FAST(momentum_kg_m_s), FAST(specific_force_m_s2), FAST(free_step), FAST(take_constants), {0},
 };
-static PyType_Slot SLOTS[] = {
-    {Py_tp_init, begin}, {Py_tp_dealloc, end}, {Py_tp_methods, METHODS}, {0, NULL},
-};
+static PyType_Slot SLOTS[] = {{Py_tp_methods, METHODS}, {0, NULL}};
 static PyType_Spec EQUATIONS = {
-    "plant_server.body.chain_core.Equations", sizeof(equations_t), 0, Py_TPFLAGS_DEFAULT, SLOTS,
+    "plant_server.body.chain_core.Equations", sizeof(equations_t), 0,
+    Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE, SLOTS,
 };
 static struct PyModuleDef MODULE = {PyModuleDef_HEAD_INIT, .m_name = "chain_core", .m_size = -1};
 

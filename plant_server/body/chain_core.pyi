@@ -1,12 +1,16 @@
 from collections.abc import Sequence
 
 class Equations:
-    def __init__(
+    # Its other methods are typed by those of `Chain` that they stand in for.
+    def take_constants(
         self,
-        inertias: list[list[float]],
-        weights: list[float],
-        across: dict[int, tuple[Sequence[float], float]],
+        lengths_m: Sequence[float],
+        coms_m: Sequence[float],
+        coms_forward_m: Sequence[float],
+        moments_kg_m: Sequence[float],
+        ahead_kg_m: Sequence[float],
+        own_inertias_kg_m2: Sequence[float],
+        mass_kg: float,
+        gravity_m_s2: float,
         /,
     ) -> None: ...
-    def accelerations(self, *q_then_v_then_tau: float) -> list[float]: ...
-    def step(self, *q_then_v_then_tau_and_h: float) -> tuple[list[float], list[float]]: ...

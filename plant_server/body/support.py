@@ -24,6 +24,7 @@ Rule 2: at every tick the support is where its stimuli have it, with their rate.
 """
 
 from collections.abc import Sequence
+from operator import sub
 from typing import NamedTuple
 
 from plant_server.body.chain import Chain
@@ -67,12 +68,7 @@ class Support(NamedTuple):
 
     def placed_as(self, other: "Support") -> "Support":
         """Where another is and as fast, with the accelerations of this one."""
-        return self._replace(
-            tilt_rad=other.tilt_rad,
-            tilt_rad_s=other.tilt_rad_s,
-            translation_m=other.translation_m,
-            translation_m_s=other.translation_m_s,
-        )
+        return Support(*other[:2], *self[2:4], *other[4:6], *self[6:])
 
     def angles_rad(self, joints_rad: Sequence[float]) -> list[float]:
         """Joint angles with that of the ankle from the vertical."""
@@ -90,7 +86,7 @@ class Support(NamedTuple):
         forces_n = [-link.mass_kg * self.translation_m_s2 for link in chain.links]
         carried_nm = chain.push_torques_nm(angles_rad, forces_n)
         turned_nm = chain.impulses_nms(angles_rad, [self.tilt_rad_s2] + [0.0] * (chain.size - 1))
-        return [a - b for a, b in zip(carried_nm, turned_nm, strict=True)]
+        return list(map(sub, carried_nm, turned_nm))
 
     def power_w(
         self,

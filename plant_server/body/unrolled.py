@@ -2,21 +2,12 @@
 
 A chain of three spends most of its time on loops and lists. Written out for the links that it has,
 the same floating-point operations in the same order take half the time, and give the same bits
-(a test compares them). `Chain` stays the text to read; this is what runs. Where a C compiler was
-there when decmesh was installed, the loops run in C (`chain_core.c`), to the same bits as well.
+(a test compares them). `Chain` stays the text to read; this is what runs where there was no C
+compiler (`chain_in_c`), and on arrays of many bodies.
 """
 
 from collections.abc import Callable, Mapping, Sequence
 from math import cos, sin
-from typing import NamedTuple
-
-try:
-    from plant_server.body.chain_core import Equations
-except ImportError:
-    THERE = False
-else:
-    THERE = True
-"""Whether there are equations in C."""
 
 Across = tuple[Sequence[float], float]
 """D_ij for all j < i, and C_i g, of a link whose centre of mass lies beside its line."""
@@ -26,30 +17,6 @@ Step = Callable[..., tuple[list[float], list[float]]]
 LINKS_MAX = 8
 """Beyond this an articulated body is faster (`articulated`); the code grows with the
 cube of the links."""
-
-
-class WrittenOut(NamedTuple):
-    """How one chain moves."""
-
-    accelerations: Accelerations
-    """Of all q, then all q', then all tau."""
-    step: Step
-    """As `runge_kutta`."""
-
-
-def written_out(
-    inertias: list[list[float]],
-    weights: list[float],
-    across: dict[int, Across],
-    *,
-    in_c: bool = THERE,
-) -> WrittenOut:
-    """Take the equations of a chain in C, or else write them out; arguments as below."""
-    if in_c:
-        equations = Equations(inertias, weights, across)
-        return WrittenOut(equations.accelerations, equations.step)
-    own = accelerations(inertias, weights, across)
-    return WrittenOut(own, runge_kutta(own, len(weights)))
 
 
 def accelerations(

@@ -17,6 +17,7 @@ Rule 3: nothing that a torque frame can hold may hurt whoever reads it later, so
 
 from collections import Counter, deque
 from collections.abc import Sequence
+from functools import partial
 from typing import assert_never
 
 from plant_server.body.articulated import chain_of
@@ -71,9 +72,9 @@ class Plant:
         self.config = config
         self.run_id = run_id
         self.size = len(config.joints)
-        self.body: Body = StoppedBody(
+        kind = partial(StoppedBody, stops=config.stops) if any(config.stops) else Body
+        self.body: Body = kind(
             chain_of(config.links, structure=config.structure),
-            stops=config.stops,
             initial_angles_rad=config.initial_angles_rad,
             tick_s=config.run.tick_s,
             substeps=config.run.substeps,

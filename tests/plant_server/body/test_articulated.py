@@ -5,7 +5,7 @@ from math import pi
 import numpy as np
 import pytest
 
-from plant_server.body.articulated import Tree, chain_of
+from plant_server.body.articulated import ShortChain, Tree, chain_of
 from plant_server.body.body import Body
 from plant_server.body.chain import Chain
 from plant_server.body.unrolled import LINKS_MAX
@@ -136,5 +136,5 @@ def test_the_work_grows_with_the_links() -> None:
 
 
 def test_a_chain_is_of_the_kind_that_is_faster() -> None:
-    assert type(chain_of(random_links(LINKS_MAX, seed=1))) is Chain
+    assert type(chain_of(random_links(LINKS_MAX, seed=1))) is ShortChain
     assert type(chain_of(random_links(LINKS_MAX + 1, seed=1))) is Tree

@@ -5,9 +5,10 @@ from math import inf, isnan, nan
 
 import pytest
 
+from plant_server.body.articulated import ShortChain
 from plant_server.body.body import Body
 from plant_server.body.chain import Chain
-from plant_server.body.unrolled import LINKS_MAX, THERE, written_out
+from plant_server.body.unrolled import LINKS_MAX
 from protocol.robot.hardware import Link
 
 
@@ -21,23 +22,16 @@ def some_chain(dice: random.Random, size: int) -> Chain:
     return Chain(links)
 
 
-both = pytest.mark.parametrize("in_c", [False, True] if THERE else [False])
-
-
-def moved_by(chain: Chain, *, in_c: bool) -> Chain:
-    """The same chain, moved by what is written out, or by C."""
-    own = written_out(chain._inertias, chain._weights, chain._across, in_c=in_c)
-    chain._written_out, chain.written_out_step = own, own.step
-    return chain
+both = pytest.mark.parametrize("kind", dict.fromkeys([Chain, ShortChain]))
 
 
 @both
 @pytest.mark.parametrize("size", range(1, LINKS_MAX + 1))
-def test_written_out_equations_are_those_in_loops_to_the_bit(size: int, in_c: bool) -> None:
+def test_written_out_equations_are_those_in_loops_to_the_bit(size: int, kind: type[Chain]) -> None:
     """Equality, not closeness: the order of every operation is the same."""
     dice = random.Random(size)
     for _ in range(20):
-        chain = moved_by(some_chain(dice, size), in_c=in_c)
+        chain = kind(some_chain(dice, size).links)
         angles, rates, torques = (
             [dice.uniform(-span, span) for _ in range(size)] for span in (3.2, 20.0, 300.0)
         )
@@ -55,10 +49,10 @@ def test_a_long_chain_stays_in_loops() -> None:
 
 @both
 @pytest.mark.parametrize("size", [1, 2, 3, LINKS_MAX])
-def test_a_written_out_step_is_the_one_in_loops_to_the_bit(size: int, in_c: bool) -> None:
+def test_a_written_out_step_is_the_one_in_loops_to_the_bit(size: int, kind: type[Chain]) -> None:
     """A spring of no stiffness in the ankle has the body take the other way."""
     dice = random.Random(size)
-    chain = moved_by(some_chain(dice, size), in_c=in_c)
+    chain = kind(some_chain(dice, size).links)
     angles = [dice.uniform(-0.4, 0.4) for _ in range(size)]
     written_out, in_loops = (
         Body(chain, initial_angles_rad=angles, tick_s=0.001, substeps=2, fallen_below=-1.0)
@@ -74,13 +68,12 @@ def test_a_written_out_step_is_the_one_in_loops_to_the_bit(size: int, in_c: bool
 
 
 @both
-def test_what_flies_apart_does_so_alike(in_c: bool) -> None:
+def test_what_flies_apart_does_so_alike(kind: type[Chain]) -> None:
     """Where Python raises, C does: the body ends in the same tick."""
-    chain = moved_by(some_chain(random.Random(3), 2), in_c=in_c)
+    chain = kind(some_chain(random.Random(3), 2).links)
     with pytest.raises(ValueError, match=r"domain|endless"):
         chain.accelerations_rad_s2([inf, 0.0], [0.0, 0.0], [0.0, 0.0])
     assert all(map(isnan, chain.accelerations_rad_s2([nan, 0.0], [0.0, 0.0], [0.0, 0.0])))
-    chain._inertias[0][0] = 0.0
-    weightless = moved_by(chain, in_c=in_c)
+    weightless = kind([Link(0.0, 1.0, 0.5, 0.0)] * 2)
     with pytest.raises(ZeroDivisionError):
         weightless.accelerations_rad_s2([0.0, 0.0], [0.0, 0.0], [0.0, 0.0])

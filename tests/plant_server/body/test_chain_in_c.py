@@ -1,0 +1,58 @@
+"""Whatever C answers for a chain, Python answers with the same bits."""
+
+import random
+from copy import deepcopy
+from typing import Any
+
+import pytest
+
+from plant_server.body.articulated import ShortChain
+from plant_server.body.chain import Chain
+from plant_server.body.unrolled import LINKS_MAX
+from tests.plant_server.body.oracle import random_links
+
+core = pytest.importorskip("plant_server.body.chain_core", reason="there was no C compiler")
+
+
+def questions(dice: random.Random, size: int) -> dict[str, tuple[Any, ...]]:
+    """Arguments for each method; a body at rest has zeros of both signs."""
+    zeros = dice.choice((0.0, 0.3, 1.0))
+
+    def number(span: float) -> float:
+        return dice.uniform(-span, span) * (dice.random() >= zeros)
+
+    q, v, f = ([number(span) for _ in range(size)] for span in (3.2, 20.0, 300.0))
+    return {
+        "accelerations_rad_s2": (q, v, f),
+        "braked_accelerations_rad_s2": (q, v, f, [dice.random() < 0.5 for _ in q]),
+        "inverse_nm": (q, v, f),
+        "impulses_nms": (q, v),
+        "push_torques_nm": (q, f),
+        "com_m": (q,),
+        "com_rise_m_s": (q, v),
+        "momentum_kg_m_s": (q, v),
+        "specific_force_m_s2": (q, v, f, number(5.0), dice.randrange(size), number(1.0)),
+        "free_step": (q, v, f, 0.001),
+    }
+
+
+def test_every_method_in_c_is_compared() -> None:
+    in_c = {name for name in vars(core.Equations) if not name.startswith("_")}
+    assert in_c == {*questions(random.Random(0), 1), "take_constants"}
+
+
+@pytest.mark.parametrize("beside", [0.0, 0.2])
+@pytest.mark.parametrize("size", range(1, LINKS_MAX + 1))
+def test_every_answer_has_the_same_bits(size: int, beside: float) -> None:
+    links, dice = random_links(size, seed=size, beside=beside), random.Random(size)
+    in_python, in_c = Chain(links, 3.7), deepcopy(ShortChain(links, 3.7))
+    for _ in range(30):
+        for name, asked in questions(dice, size).items():
+            expected = getattr(in_python, name)(*asked)
+            assert repr(getattr(in_c, name)(*asked)) == repr(expected), (name, asked)
+
+
+@pytest.mark.parametrize("asked", [(), ([0.0],), ([0.0] * 99,), (["a", "b"],), (1.0,), ([0, 0], 1)])
+def test_arguments_that_do_not_fit_are_refused(asked: tuple[Any, ...]) -> None:
+    with pytest.raises((TypeError, ValueError)):
+        ShortChain(random_links(2, seed=1)).com_m(*asked)
