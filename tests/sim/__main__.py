@@ -8,18 +8,15 @@ purpose, with the seed that found each and the law that it broke.
 """
 
 import argparse
-import signal
 import sys
 import traceback
 from collections import Counter
-from collections.abc import Iterator
-from contextlib import contextmanager
-from multiprocessing import Pool, cpu_count
-from multiprocessing.pool import Pool as Processes
+from multiprocessing import cpu_count
 
 from rich.progress import MofNCompleteColumn, Progress, TimeElapsedColumn, TimeRemainingColumn
 
 from tests.sim.hunt import Found, Game, find
+from tests.sim.hunters import find_in_time, hunters
 from tests.sim.plans import plan
 from tests.sim.planted.hunt import BUGS, FOUND_WITHIN, Caught, catch
 
@@ -27,8 +24,6 @@ DETAIL_SHOWN = 160
 CHUNK = 8
 TELL_EVERY = 5000
 """Seeds, where nobody sees the progress."""
-SEED_S_MAX = 300
-"""A seed takes a tenth of a second; one that takes this long does not come back."""
 
 
 def main() -> int:
@@ -69,10 +64,10 @@ class Hunt:
     def run(self, jobs: int) -> int:
         """Play them all, and tell what they found."""
         interrupted = False
-        with _pool(jobs) as pool, _progress() as progress:
+        with hunters(jobs) as pool, _progress() as progress:
             task = progress.add_task("seeds", total=len(self.seeds))
             try:
-                for one in pool.imap_unordered(_find, self.seeds, chunksize=CHUNK):
+                for one in pool.imap_unordered(find_in_time, self.seeds, chunksize=CHUNK):
                     self._take(one)
                     progress.advance(task)
                     if one.broken:
@@ -124,7 +119,7 @@ class Hunt:
 def hunt_planted(jobs: int) -> int:
     """Look for each planted bug, and show which seed finds it and by which law."""
     caught: list[Caught] = []
-    with _pool(jobs) as pool, _progress() as progress:
+    with hunters(jobs) as pool, _progress() as progress:
         task = progress.add_task("bugs", total=len(BUGS))
         try:
             for one in pool.imap_unordered(catch, BUGS):
@@ -142,50 +137,6 @@ def hunt_planted(jobs: int) -> int:
     missed = sum(one.seed is None for one in caught)
     print(f"{len(BUGS) - missed} of {len(BUGS)} found within {FOUND_WITHIN} seeds")
     return int(missed > 0)
-
-
-ENDS = (signal.SIGINT, signal.SIGTERM)
-
-
-@contextmanager
-def _pool(jobs: int) -> Iterator[Processes]:
-    """Processes that are deaf to Ctrl-C; SIGTERM ends a hunt as Ctrl-C does, a second one nothing.
-
-    On the way out there is nothing left to interrupt but the summary.
-    """
-
-    def interrupt(_signal: int, _frame: object) -> None:
-        for end in ENDS:
-            signal.signal(end, _nothing)
-        raise KeyboardInterrupt
-
-    for end in ENDS:
-        signal.signal(end, interrupt)
-    with Pool(jobs, _begin) as pool:
-        yield pool
-
-
-def _nothing(_signal: int, _frame: object) -> None:
-    """In place of `SIG_IGN`, of which Python complains if a signal is on its way."""
-
-
-def _begin() -> None:
-    """Ctrl-C is for the process that started the others."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
-    signal.signal(signal.SIGTERM, signal.SIG_DFL)
-    signal.signal(signal.SIGALRM, _does_not_come_back)
-
-
-def _does_not_come_back(_signal: int, _frame: object) -> None:
-    raise TimeoutError(f"the seed takes more than {SEED_S_MAX} s")
-
-
-def _find(seed: int) -> Found:
-    signal.alarm(SEED_S_MAX)
-    try:
-        return find(seed)
-    finally:
-        signal.alarm(0)
 
 
 def _progress() -> Progress:
