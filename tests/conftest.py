@@ -1,9 +1,22 @@
 """What holds for the whole test suite."""
 
+import gc
+import os
 import re
 from pathlib import Path
 
 import pytest
+
+from deploy.__main__ import YOUNG_OBJECTS_MAX
+
+# As the command line has it; here every core has tests of its own.
+os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+gc.set_threshold(YOUNG_OBJECTS_MAX)
+
+
+def pytest_collection_finish() -> None:
+    """Spare the cycle collector all libraries and tests: they stay."""
+    gc.freeze()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -28,7 +28,7 @@ from deploy.progress import ticks_shown
 from plant_server.session.endings import RUN_ENDS
 from protocol.process.durations import duration_s
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stopping import StoppedError, end_at_signal, stop_on_signals
+from protocol.process.stopping import StoppedError, end_at_signal, stop_on_signals, undisturbed
 from protocol.robot.scenario import Scenario
 from protocol.wire.terminals import PACE_MAX, PACE_MIN
 
@@ -246,7 +246,7 @@ def _run(
 
     stop_on_signals()
     with ticks_shown(label, scenario) as on_tick:
-        watch = LaunchWatch(on_tick, say)
+        watch = LaunchWatch(on_tick, say, _load_results)
         try:
             code = run_scenario(
                 scenario,
@@ -280,6 +280,12 @@ def _run(
     return _Ran(code, concluded, files)
 
 
+def _load_results() -> None:
+    """Load what sums a run up while its processes start, and not when somebody waits for it."""
+    with undisturbed:  # Half a library would be of no use for what a stopped run leaves.
+        import deploy.outcome.results  # noqa: F401, PLC0415 - numpy
+
+
 def _conclude(folder: Path, *, twin: bool) -> "tuple[FinishedRun | None, list[Path]]":
     """Sum up a run, and write its files. That one cannot be written is worth a line, and no more.
 
@@ -289,12 +295,19 @@ def _conclude(folder: Path, *, twin: bool) -> "tuple[FinishedRun | None, list[Pa
     concluded: FinishedRun | None = None
     files: list[Path] = []
     try:
-        from deploy.outcome import results  # noqa: PLC0415 - numpy, needed only now
+        from deploy.launch.twin import no_collector  # noqa: PLC0415 - by `_load_results`
+        from deploy.outcome import results  # noqa: PLC0415 - as above
+        from deploy.recording.mcap.replayed import replayed_ahead  # noqa: PLC0415 - as above
 
-        concluded = results.conclude(folder, "twin" if twin else "processes")
-        if concluded is not None:
-            with ticks_shown("run.mcap", concluded.spool.scenario) as on_tick:
-                files.extend(results.write(concluded, folder, on_tick))
+        with no_collector():
+            spool = results.recorded(folder)
+            if spool is None:
+                return None, []
+            with replayed_ahead(spool) as replayed:
+                concluded = results.summed_up(spool, "twin" if twin else "processes")
+                if concluded is not None:
+                    with ticks_shown("run.mcap", spool.scenario) as on_tick:
+                        files.extend(results.write(concluded, folder, on_tick, replayed))
     except OSError as error:
         say(f"cannot write to {folder}: {error.strerror}; {RECOVER.format(folder)}")
     except FailedError as error:

@@ -7,14 +7,18 @@ Rule 2: what no fork came back with is done here, so a fork that is killed costs
 Rule 3: to be called where there is one thread: a fork has no other, nor what those have locked.
 """
 
+import marshal
 import os
 import signal
 import struct
 import threading
 import time
+from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager, suppress
 from functools import partial
+from itertools import islice
 from multiprocessing import get_all_start_methods, get_context
 from multiprocessing.connection import Connection
 from typing import Any, TypeVar
@@ -25,6 +29,7 @@ Result = TypeVar("Result")
 _NUMBER = struct.Struct("<I")
 ENDING_S = 0.05
 """How long a thread may take to end that was asked to."""
+BATCH_ITEMS, BATCHES_AHEAD_MAX = 512, 16
 PIECES_MAX = 4096
 """As many numbers as a pipe holds until somebody reads them, and a few less."""
 
@@ -73,6 +78,53 @@ def begun(work: Callable[[], Result], processes: int) -> Callable[[], Result]:
     return result
 
 
+@contextmanager
+def made_ahead(work: Callable[[], Iterator[Result]], processes: int) -> Iterator[Iterator[Result]]:
+    """Let a fork make items before they are asked for, some thousands at most.
+
+    They are of Python's own types. As above, what a fork raises is raised by the work done here.
+    """
+    started = None
+    if processes > 1 and _can_fork():
+        with suppress(OSError):
+            started = _start(work, _stream)
+    if started is None:
+        yield work()
+        return
+    try:
+        yield _received(work, started[0])
+    finally:
+        _end(*started)
+
+
+def _stream(work: Callable[[], Iterator[Any]], connection: "Connection[Any, Any]") -> None:
+    """Send items in batches, and an empty one after the last. A thread waits for the reader."""
+    items, sent = work(), deque[Future[None]]()
+    with ThreadPoolExecutor(1) as sender:
+        batch = [None]
+        while batch:
+            batch = list(islice(items, BATCH_ITEMS))
+            sent.append(sender.submit(connection.send_bytes, marshal.dumps(batch)))
+            if len(sent) > BATCHES_AHEAD_MAX or sent[0].done():
+                sent.popleft().result()
+
+
+def _received(
+    work: Callable[[], Iterator[Result]], connection: "Connection[Any, Any]"
+) -> Iterator[Result]:
+    count = 0
+    with suppress(EOFError, OSError):
+        while batch := marshal.loads(connection.recv_bytes()):  # noqa: S302 - from our own fork
+            count += len(batch)
+            yield from batch
+        return
+    yield from islice(work(), count, None)
+
+
+def _send(work: Callable[[], Any], connection: "Connection[Any, Any]") -> None:
+    connection.send(work())
+
+
 def _can_fork() -> bool:
     """Whether there is one thread; one that was asked to end, as by a status line, may do so."""
     until_s = time.monotonic() + ENDING_S
@@ -81,10 +133,10 @@ def _can_fork() -> bool:
     return threading.active_count() == 1 and "fork" in get_all_start_methods()
 
 
-def _start(work: Callable[[], Any]) -> tuple[Any, Any]:
+def _start(work: Callable[[], Any], send: Callable[..., None] = _send) -> tuple[Any, Any]:
     context = get_context("fork")
-    ours, theirs = context.Pipe(duplex=False)
-    process = context.Process(target=_serve, args=(work, theirs), daemon=True)
+    ours, theirs = context.Pipe()
+    process = context.Process(target=_serve, args=(partial(send, work, theirs), ours), daemon=True)
     with interrupts_held():
         process.start()
     theirs.close()
@@ -92,16 +144,18 @@ def _start(work: Callable[[], Any]) -> tuple[Any, Any]:
 
 
 def _end(connection: "Connection[Any, Any]", process: Any) -> None:
-    process.terminate()
+    process.kill()
     process.join()
     connection.close()
 
 
-def _serve(work: Callable[[], Any], connection: "Connection[Any, Any]") -> None:
+def _serve(send: Callable[[], None], parents_end: "Connection[Any, Any]") -> None:
     """Send what comes of it, if anything does; an interrupt is the parent's to answer."""
-    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    parents_end.close()  # Else it would wait for ever to be read by a parent that is gone.
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.SIG_DFL)
     with suppress(Exception):  # The parent finds out by doing it again.
-        connection.send(work())
+        send()
 
 
 def _done(work: Callable[[int], Result], queue: int) -> dict[int, Result]:

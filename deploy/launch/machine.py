@@ -2,7 +2,7 @@
 
 A tick goes from the plant to its boards and back. Left alone, the kernel wakes each of them where
 there is room at that moment, often on another core than before, where its caches are cold. Placed,
-neighbours think at the same time, each in its own place.
+each thinks in its own place.
 """
 
 import os
@@ -28,14 +28,17 @@ def free_memory_mb() -> int | None:
 
 
 def place(process: int, role: int, roles: int) -> None:
-    """Give a process its core: plant and boards, from the ground up, in turn.
+    """Give a process its core: plant and boards, from the ground up, to and fro.
+
+    So the plant, which has most to do, is the last to share its core, and with a board that it
+    tells late: a board that is woken takes the core, and would keep the others waiting.
 
     Nothing happens where there is a core for each, or one for all, or no such thing as placing.
     """
     own = _own_cores()
     if 1 < len(own) < roles:
         with suppress(OSError):  # It has ended, or may not be placed: it runs anywhere.
-            os.sched_setaffinity(process, [own[role % len(own)]])
+            os.sched_setaffinity(process, [(own + own[::-1])[role % (2 * len(own))]])
 
 
 def _own_cores() -> list[int]:

@@ -58,6 +58,8 @@ class LaunchWatch(NamedTuple):
     """How far the run is."""
     on_line: Callable[[str], None]
     """What plant and boards have to say."""
+    on_start: Callable[[], None] = lambda: None
+    """All processes have been started, and take a while until the first tick."""
 
 
 class Processes:
@@ -122,6 +124,7 @@ class Processes:
         Raises `RunFailedError` when a board ended before the run began, and the plant does not
         know it.
         """
+        self.watch.on_start()
         while (code := self.children.ended(self._lead)) is None:
             self.children.listen(POLL_S)
             now_s = time.monotonic()

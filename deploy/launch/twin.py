@@ -7,7 +7,7 @@ to the bit, and a run can be studied in a debugger.
 import gc
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Generic, TypeVar
 
@@ -31,7 +31,7 @@ class AnyTwin(ABC, Generic[F]):
     """One robot in one process.
 
     `tick` and `run` play it as it is. A replay, or whoever disturbs it, plays the same steps with
-    others in between: `boundary`, `lockstep.open`, `answer`, `deliver`, `lockstep.close`.
+    others in between: `boundary`, `lockstep.open`, `take`, `pass_on`, `lockstep.close`.
     """
 
     def __init__(
@@ -49,6 +49,12 @@ class AnyTwin(ABC, Generic[F]):
         self.lockstep = Lockstep(Plant(plant_config(scenario), run_id=run_id(scenario.digest)))
         self.boards: list[F | None] = [None] * len(scenario.joints)
         self._incarnations = [0] * len(scenario.joints)
+        near = scenario.near
+        self._cables = [
+            [(place, other, near[other].index(board)) for place, other in enumerate(others)]
+            for board, others in enumerate(near)
+        ]
+        """Of each board and each of its links: its number here, the neighbour, its number there."""
         self.thinking = 0
         """The board that was asked last, for whoever wonders who does not come back."""
         if not empty:
@@ -75,34 +81,34 @@ class AnyTwin(ABC, Generic[F]):
         for board, payload in self.lockstep.open():
             firmware = self.boards[board]
             assert firmware is not None
-            actuation = self.answer(firmware, firmware.read(payload))
-            for receiver, frame in zip(firmware.config.neighbours, actuation.links, strict=True):
-                self.deliver(board, receiver, frame)
+            self.thinking = board
+            firmware.observe(payload)
+            actuation = firmware.play()
+            self.take(board, actuation)
+            self.pass_on(board, actuation.links)
 
     def boundary(self, plug: Callable[[int], None]) -> None:
         """Between two ticks: take away or `plug` in the board that the plant asks for."""
         match self.lockstep.plant.begin():
+            case None:
+                pass
             case Unplug(board):
                 self.remove(board, "unplugged")
             case Plug(board):
                 plug(board)
-
-    def answer(self, firmware: F, observation: Observation) -> Actuation:
-        """Have a board think about the open tick, and give the plant its answer."""
-        actuation = self.think_about(firmware, observation)
-        self.take(firmware.config.index, actuation)
-        return actuation
-
-    def think_about(self, firmware: F, observation: Observation) -> Actuation:
-        """Have a board think about the open tick; the plant has no answer yet."""
-        self.thinking = firmware.config.index
-        return firmware.tick(observation)
 
     def take(self, board: int, actuation: Actuation) -> None:
         """Give the plant a board's answer to the open tick."""
         for fault in actuation.faults:
             self.lockstep.report(board, fault)
         self.lockstep.answer(board, actuation.torque)
+
+    def pass_on(self, sender: int, frames: Sequence[bytes]) -> None:
+        """Bring each neighbour of a board its link frame; an empty one is not known."""
+        for place, receiver, link in self._cables[sender]:
+            firmware = self.boards[receiver]
+            if firmware is not None and frames[place]:
+                firmware.hear(link, frames[place])
 
     def deliver(self, sender: int, receiver: int, frame: bytes) -> None:
         """Bring a link frame to the board of the joint that it is for, if there is one."""
@@ -142,6 +148,12 @@ class AnyTwin(ABC, Generic[F]):
 
 class Twin(AnyTwin[Board]):
     """A twin whose boards can be looked into."""
+
+    def answer(self, firmware: Board, observation: Observation) -> Actuation:
+        """Have a board think about the open tick, and give the plant its answer."""
+        actuation = firmware.tick(observation)
+        self.take(firmware.config.index, actuation)
+        return actuation
 
     def _made(self, config: BoardConfig, run_id: int, incarnation: int) -> Board:
         return assemble(config, run_id, incarnation, custom=self._custom)

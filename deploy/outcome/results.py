@@ -1,4 +1,4 @@
-"""From a run's spool to its results. Imports numpy, so it is imported when the run is over.
+"""From a run's spool to its results. Imports numpy, so it is imported once the run is started.
 
 Rule: the spool goes when `run.mcap` is whole, and not before. Whatever comes in between, a full
 disk or Ctrl-C, what was recorded is there, and `decmesh recover` makes the file of it. The spool of
@@ -19,6 +19,7 @@ from deploy.outcome.summary import Mode, Summary, summary, write_summary
 from deploy.outcome.table_ii import report
 from deploy.recording.files import MCAP
 from deploy.recording.logical_digest import logical_sha256
+from deploy.recording.mcap.replayed import Replayed
 from deploy.recording.realtime_times import realtime_times
 from deploy.recording.recovery import rescue
 from deploy.recording.spools import read_spool_of
@@ -42,13 +43,12 @@ def read_run(folder: Path) -> Trajectory | None:
     return recorded_trajectory(spool)
 
 
-def conclude(folder: Path, mode: Mode) -> FinishedRun | None:
-    """Sum up what was recorded of a run; None if there is nothing to sum up."""
+def recorded(folder: Path) -> Spool | None:
+    """Read the spool of a run that is over; None if not even its beginning was written."""
     try:
-        spool = read_spool(folder / SPOOL)
-    except (OSError, ValueError):  # Not even its beginning was written.
+        return read_spool(folder / SPOOL)
+    except (OSError, ValueError):
         return None
-    return summed_up(spool, mode)
 
 
 def summed_up(spool: Spool, mode: Mode) -> FinishedRun | None:
@@ -60,14 +60,20 @@ def summed_up(spool: Spool, mode: Mode) -> FinishedRun | None:
     return FinishedRun(spool, run, summary(run, mode=mode, logical_sha256=digest, realtime=times))
 
 
-def write(concluded: FinishedRun, folder: Path, on_tick: Callable[[int], None]) -> Iterator[Path]:
+def write(
+    concluded: FinishedRun,
+    folder: Path,
+    on_tick: Callable[[int], None],
+    replayed: Replayed | None = None,
+) -> Iterator[Path]:
     """Write `summary.json`, then `run.mcap`; give each when it is there.
 
     Raises OSError, or `UnreadableError` when what boards have said cannot have come from boards.
     """
     write_summary(folder / SUMMARY, concluded.summary)
     yield folder / SUMMARY
-    rescue(concluded.spool, folder / MCAP, on_tick, concluded.trajectory)
+    spool, run, digest = concluded.spool, concluded.trajectory, concluded.summary["logical_sha256"]
+    rescue(spool, folder / MCAP, on_tick, run, replayed=replayed, digest=digest)
     if concluded.spool.complete:
         with suppress(OSError):  # It does no harm if it stays.
             (folder / SPOOL).unlink()

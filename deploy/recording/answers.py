@@ -9,7 +9,7 @@ from itertools import zip_longest
 from typing import Any
 
 from protocol.robot.states import COUNTERS
-from protocol.wire.frames import ProtocolError, TorqueFrame, decode
+from protocol.wire.frames import CRC_BYTES, ProtocolError, TorqueFrame, decode
 
 REFUSED = frozenset(i for i, name in enumerate(COUNTERS) if name.startswith("refused_"))
 """Counters of what the network brought, as `TorqueFrame.counter`."""
@@ -48,3 +48,8 @@ def _differ(recorded: Any, played: Any) -> bool:
 
 def _said(frame: bytes) -> str:
     return "said" if frame else NOTHING
+
+
+def crc_of(payload: bytes) -> int:
+    """The CRC-32 that a frame ends with, as the receipt in an answer names it."""
+    return int.from_bytes(payload[-CRC_BYTES:], "little")

@@ -16,7 +16,7 @@ import orjson
 from deploy.recording.answers import NOTHING
 from deploy.recording.differences import Difference
 from deploy.recording.mcap.contents import Content, Metadata, contents
-from deploy.recording.mcap.file import description, dump
+from deploy.recording.mcap.file import description
 from deploy.recording.mcap.messages import RecordingMessages
 from deploy.recording.trajectory import recorded_trajectory
 from plant_server.spool.spool import Spool
@@ -40,10 +40,12 @@ class _ExpectedMessages:
         """The next one on a channel."""
         waiting = self._by_topic[topic]
         while not waiting:
-            message = next(self._messages, None)
-            if message is None:
+            moment = next(self._messages, None)
+            if moment is None:
                 return None
-            self._by_topic[message.topic].append(_Expected(message.tick, dump(message.body)))
+            tick, messages = moment
+            for its_topic, data in messages:
+                self._by_topic[its_topic].append(_Expected(tick, data))
         return waiting.popleft()
 
 

@@ -6,7 +6,8 @@ Rule 2: every frame has one fate in the end, and one only, also when its copies 
 """
 
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+
+from msgspec import Struct
 
 from deploy.recording.frame_fate import NEVER, FrameFate, FrameOutcome
 from deploy.recording.replay import Link, LinkDraw, ReplayedTick
@@ -14,9 +15,10 @@ from protocol.robot.structure import Near
 from protocol.wire.frames import TorqueFrame
 
 MASK = 2**64 - 1
+HEARD = FrameFate.HEARD
 
 
-class PendingFrame(NamedTuple):
+class PendingFrame(Struct, gc=False):
     """A frame that may yet be heard."""
 
     incarnation: int
@@ -51,7 +53,12 @@ class FateTracker:
                 if answer is None or receiver in played.newcomers:
                     yield from self._all(FrameFate.NOBODY, link, under_way)
                 else:
-                    yield from _arrive(link, under_way, played, answer.links[index].heard_mask)
+                    heard_mask = answer.links[index].heard_mask
+                    if heard_mask == 1 and tick - 1 in under_way:  # As nearly always.
+                        del under_way[tick - 1]
+                        yield FrameOutcome(link, tick - 1, HEARD, tick)
+                    if under_way:
+                        yield from _arrive(link, under_way, played, heard_mask)
             if answers[sender] is not None:
                 under_way[tick] = PendingFrame(played.incarnations[sender], tick + 1)
             else:
@@ -83,16 +90,15 @@ def _arrive(
         heard_mask ^= 1 << ago
         said_tick = tick - 1 - ago
         if under_way.pop(said_tick, None) is not None:  # Else it is the second of two copies.
-            yield FrameOutcome(link, said_tick, FrameFate.LATE if ago else FrameFate.HEARD, tick)
+            yield FrameOutcome(link, said_tick, FrameFate.LATE if ago else HEARD, tick)
     sender = played.incarnations[link[0]]
     for said_tick, frame in list(under_way.items()):
         fate: FrameFate | None = None
         if said_tick == tick - 1:
-            drawn = played.drawn.get(link)
+            drawn = played.drawn(link)
             fate = _unheard(drawn)
             if fate is None and drawn is not None:
-                due_tick = tick + max(drawn.late_ticks)
-                under_way[said_tick] = frame._replace(due_tick=due_tick)
+                frame.due_tick = tick + max(drawn.late_ticks)
         elif tick >= frame.due_tick or sender not in (0, frame.incarnation):
             fate = FrameFate.VOID
         if fate is not None:

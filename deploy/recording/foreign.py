@@ -9,12 +9,12 @@ Rule 2: our firmware lives through the same ticks in its place. It draws the fau
 
 from typing import NamedTuple
 
-from deploy.recording.answers import Pair, answer_values, first_pair
+from deploy.recording.answers import Pair, answer_values, crc_of, first_pair
 from module_agent.firmware.firmware import Actuation, Firmware
 from plant_server.session.record import TickRecord
 from plant_server.spool.spool import PLANT, Spool
 from protocol.process.streams import one_line
-from protocol.wire.frames import CRC_BYTES, LinkFrame, TorqueFrame, decode
+from protocol.wire.frames import LinkFrame, TorqueFrame, decode
 from protocol.wire.trace import HeardFrame
 from protocol.wire.trace_differences import decode_account
 
@@ -104,7 +104,7 @@ class ForeignBoards:
             firmware.config.neighbours, ours.links, receipts, strict=True
         ):
             key = SaidOn(recorded.tick, board, firmware.incarnation, receiver)
-            same = receipt.sent_crc == int.from_bytes(own[-CRC_BYTES:], "little")
+            same = receipt.sent_crc == crc_of(own)
             links.append(own if same else self._heard.get(key, b""))
         return Actuation(torque, tuple(links))
 

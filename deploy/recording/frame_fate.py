@@ -1,7 +1,8 @@
 """What can become of a link frame."""
 
 from enum import IntEnum
-from typing import NamedTuple
+
+from msgspec import Struct
 
 from protocol.wire.frames import NO_TICK
 
@@ -33,7 +34,7 @@ class FrameFate(IntEnum):
     """The recording ends before it was due."""
 
 
-class FrameOutcome(NamedTuple):
+class FrameOutcome(Struct, frozen=True, gc=False):
     """A frame whose fate is known."""
 
     link: tuple[int, int]

@@ -23,6 +23,8 @@ from plant_server.spool.spool import Spool
 from protocol.robot.scenario import meaning
 from protocol.wire.frames import TorqueFrame, decode
 
+_COUNTED = TorqueFrame._fields.index("counted")
+
 
 def logical_sha256(spool: Spool) -> str:
     """Digest a recording, as hex digits."""
@@ -41,8 +43,11 @@ def _items(spool: Spool) -> Iterator[Any]:
     yield None if outcome is None else outcome._replace(wall_s=0.0)
 
 
-def _frame(answer: bytes) -> TorqueFrame | None:
+def _frame(answer: bytes) -> list[Any] | None:
     if not answer:
         return None
     frame = decode(TorqueFrame, answer)
-    return frame._replace(counted=0) if frame.counter in REFUSED else frame
+    fields: list[Any] = [*frame]
+    if frame.counter in REFUSED:
+        fields[_COUNTED] = 0
+    return fields

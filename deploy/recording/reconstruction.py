@@ -9,9 +9,10 @@ Rule 3: in realtime a link frame has no tick in which it ought to be heard, and 
 """
 
 from collections import Counter
-from typing import NamedTuple
 
-from deploy.recording.answers import REFUSED
+from msgspec import Struct
+
+from deploy.recording.answers import REFUSED, crc_of
 from deploy.recording.custom import RecordedParts
 from deploy.recording.fates import FateTracker
 from deploy.recording.foreign import ForeignBoards
@@ -23,8 +24,6 @@ from plant_server.spool.spool import Spool
 from protocol.robot.states import COUNTERS
 from protocol.robot.structure import Near
 from protocol.wire.frames import (
-    CRC_BYTES,
-    Observation,
     ProtocolError,
     Reason,
     TorqueFrame,
@@ -34,13 +33,13 @@ from protocol.wire.frames import (
 Answers = tuple[TorqueFrame | None, ...]
 
 
-class ReconstructedTick(NamedTuple):
+class ReconstructedTick(Struct, gc=False):
     """One tick in full."""
 
     recorded: TickRecord
     answers: Answers
     """Torque frames as recorded; None where a board did not answer."""
-    observations: dict[int, Observation]
+    observations: dict[int, bytes]
     """What each board received that answered."""
     links: dict[Link, bytes]
     """Link frames said, as far as their content is known."""
@@ -55,18 +54,29 @@ class Reconstruction:
         self._near = spool.scenario.near
         self.replay = Replay(spool.scenario, RecordedParts(spool), ForeignBoards(spool), quick=True)
         self.links = list(self.replay.twin.lockstep.plant.roster.links)
+        self._ends = [(link, link[0], self._near[link[0]].index(link[1])) for link in self.links]
+        """Each link, its sender, and its place among the links of that."""
         self._fates = FateTracker(self._near)
         self._refused: dict[tuple[int, int, int], int] = {}
         """Of each board, incarnation and reason: the last count beyond the replay's own."""
 
     def tick(self, recorded: TickRecord) -> ReconstructedTick:
         """Tell the next tick. Raises `replay.UnplayableError` or `ProtocolError`."""
-        answers = _answers(recorded, self._near)
         played = self.replay.play(recorded)
+        same = played.record.answers == recorded.answers  # Then the plant has just read them.
+        latest = self.replay.twin.lockstep.plant.latest
+        answers = tuple(latest) if same else _answers(recorded, self._near)
         self._count(recorded, played.record, answers)
-        links = {
-            link: said for link, said in played.links.items() if self._believed(link, said, answers)
-        }
+        links = {}
+        for link, sender, place in self._ends:
+            answer, said = answers[sender], played.said.get(sender)
+            if (
+                answer
+                and said
+                and said[place]
+                and crc_of(said[place]) == answer.links[place].sent_crc
+            ):
+                links[link] = said[place]
         settled = list(self._fates.tick(played, answers))
         return ReconstructedTick(recorded, answers, played.observations, links, settled)
 
@@ -91,14 +101,6 @@ class Reconstruction:
             if index == board and beyond > 0:
                 counts[COUNTERS[counter].removeprefix("refused_")] += beyond
         return dict(counts)
-
-    def _believed(self, link: Link, payload: bytes, answers: Answers) -> bool:
-        sender, receiver = link
-        answer = answers[sender]
-        if answer is None:
-            return False
-        place = self._near[sender].index(receiver)
-        return answer.links[place].sent_crc == int.from_bytes(payload[-CRC_BYTES:], "little")
 
     def _count(self, found: TickRecord, own: TickRecord, answers: Answers) -> None:
         for board, answer in enumerate(answers):
@@ -127,8 +129,7 @@ class RealtimeReconstruction:
         except IMPOSSIBLE as error:
             raise UnplayableError(f"tick {recorded.tick} cannot have been: {error}") from error
         self._plant.forget()  # Boards are not played on it, and a long run has many frames.
-        observations = {board: decode(Observation, said) for board, said in played.items()}
-        return ReconstructedTick(recorded, answers, observations, {}, [])
+        return ReconstructedTick(recorded, answers, played, {}, [])
 
     def end(self) -> list[FrameOutcome]:
         """No frame is under way."""

@@ -10,6 +10,7 @@ from deploy.failure import FailedError
 from deploy.launch.processes import SPOOL
 from deploy.recording.files import MCAP, UnreadableError, recording_file
 from deploy.recording.mcap.file import write_mcap
+from deploy.recording.mcap.replayed import Replayed
 from deploy.recording.replay import UnplayableError
 from deploy.recording.trajectory import Trajectory, recorded_trajectory
 from plant_server.spool.spool import Spool
@@ -39,14 +40,21 @@ def places(path: Path, folder: Path | None = None) -> tuple[Path, Path]:
 
 
 def rescue(
-    spool: Spool, target: Path, on_tick: Callable[[int], None], run: Trajectory | None = None
+    spool: Spool,
+    target: Path,
+    on_tick: Callable[[int], None],
+    run: Trajectory | None = None,
+    *,
+    replayed: Replayed | None = None,
+    digest: str | None = None,
 ) -> None:
-    """Write what was recorded of a run; if it is known already as arrays, with those.
+    """Write what was recorded of a run, with what is known of it already (`write_mcap`).
 
     Raises `UnreadableError`, or OSError.
     """
     target.parent.mkdir(parents=True, exist_ok=True)
     try:
-        write_mcap(spool, run or recorded_trajectory(spool), target, on_tick)
+        run = run or recorded_trajectory(spool)
+        write_mcap(spool, run, target, on_tick, replayed=replayed, digest=digest)
     except (UnplayableError, ProtocolError, OverflowError) as error:
         raise UnreadableError(f"what was recorded does not make a run: {error}") from error

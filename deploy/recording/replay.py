@@ -7,10 +7,12 @@ Rule 2: whatever a run went through, typed by hand or struck by the death of a p
         reached it is in its events. So a replay is the same to the bit, or something is wrong.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable
 from contextlib import redirect_stdout
 from io import TextIOBase
 from typing import Any, NamedTuple, assert_never
+
+from msgspec import Struct
 
 from deploy.launch.twin import AnyTwin, QuickTwin, Twin
 from deploy.recording.foreign import ForeignBoards
@@ -35,7 +37,7 @@ from protocol.robot.events import (
     check_event,
 )
 from protocol.robot.scenario import Scenario
-from protocol.wire.frames import Observation, ProtocolError, TorqueFrame, decode
+from protocol.wire.frames import ProtocolError, TorqueFrame, decode
 
 Link = tuple[int, int]
 """A directed link: sender and receiver."""
@@ -80,7 +82,7 @@ class RecordingLinkModel(LinkModel):
         return fate
 
 
-class ReplayedTick(NamedTuple):
+class ReplayedTick(Struct, gc=False):
     """One tick as the replay lived through it."""
 
     record: TickRecord
@@ -89,12 +91,12 @@ class ReplayedTick(NamedTuple):
     """Who drove each joint when the tick was opened; 0: nobody."""
     newcomers: frozenset[int]
     """Boards that had just been let in: what was said before was not said to them."""
-    observations: dict[int, Observation]
+    observations: dict[int, bytes]
     """What each board received that answered."""
-    links: dict[Link, bytes]
-    """Link frames said."""
-    drawn: dict[Link, LinkDraw]
-    """What the link models made of the frames of the tick before that were there to be used."""
+    said: dict[int, tuple[bytes, ...]]
+    """Link frames of those, one for each neighbour; empty where it is not known."""
+    drawn: Callable[[Link], LinkDraw | None]
+    """As `Replay.drawn`: to be asked before the next tick is played."""
 
 
 class Replay:
@@ -115,6 +117,7 @@ class Replay:
         kind = QuickTwin if quick else Twin
         self.twin: AnyTwin[Any] = kind(scenario, empty=True, custom=custom)
         self.witnesses: list[list[RecordingLinkModel]] = [[] for _ in self.twin.boards]
+        self._hushed = redirect_stdout(NOWHERE)
         self.everybody: list[Firmware] = []
         """All boards there have been, also those that are gone."""
 
@@ -134,50 +137,46 @@ class Replay:
         for event in recorded.events:
             if isinstance(event, Midway):
                 self._midway(event, observations)
-        received, links = {}, dict[Link, bytes]()
-        with redirect_stdout(NOWHERE):
+        said = {}
+        with self._hushed:
             for board, payload in observations.items():
-                received[board] = self._live(board, payload, links, recorded)
-        drawn = {link: draw for board in observations for link, draw in self._drawn_by(board)}
-        return ReplayedTick(lockstep.close(), incarnations, newcomers, received, links, drawn)
+                said[board] = self._live(board, payload, recorded)
+        record = lockstep.close()
+        return ReplayedTick(record, incarnations, newcomers, observations, said, self.drawn)
 
-    def _drawn_by(self, board: int) -> Iterator[tuple[Link, LinkDraw]]:
-        """What became of the frames of the tick before that a board could use."""
-        firmware = self.twin.boards[board]
+    def drawn(self, link: Link) -> LinkDraw | None:
+        """What a link model made of the frame due in the last tick; None: there was none to use."""
+        sender, receiver = link
+        firmware = self.twin.boards[receiver]
+        if firmware is None:
+            return None
+        place: int = firmware.config.neighbours.index(sender)
         if isinstance(firmware, BoardInC):
-            for sender, draw in zip(firmware.config.neighbours, firmware.drawn(), strict=True):
-                if draw is not None:
-                    yield (sender, board), LinkDraw(*draw)
-            return
-        for witness in self.witnesses[board]:
-            if witness.drawn is not None:
-                yield (witness.sender, board), witness.drawn
+            draw = firmware.drawn()[place]
+            return None if draw is None else LinkDraw(*draw)
+        return self.witnesses[receiver][place].drawn
 
-    def _live(
-        self, board: int, payload: bytes, links: dict[Link, bytes], recorded: TickRecord
-    ) -> Observation:
-        """Let a board live through the tick; what it received. Keep the link frames it says."""
-        firmware = self.twin.boards[board]
+    def _live(self, board: int, payload: bytes, recorded: TickRecord) -> tuple[bytes, ...]:
+        """Let a board live through the tick; the link frames that it says."""
+        twin = self.twin
+        firmware: Firmware | None = twin.boards[board]
         assert firmware is not None
         for witness in self.witnesses[board]:
             witness.drawn = None
         try:
-            observation: Observation = firmware.read(payload)
+            firmware.observe(payload)
         except ProtocolError as error:
             raise UnplayableError(
                 f"board {board} has no place in an observation: {error}"
             ) from error
-        actuation = self.twin.think_about(firmware, observation)
+        actuation = firmware.play()
         if self.foreign is not None and board in self.foreign.boards:
             actuation = self.foreign.said(firmware, recorded, actuation)
             faults = (event for event in recorded.events if isinstance(event, BoardFault))
-            self.twin.lockstep.plant.events += [one for one in faults if one.board == board]
-        self.twin.take(board, actuation)
-        for receiver, frame in zip(firmware.config.neighbours, actuation.links, strict=True):
-            if frame:
-                self.twin.deliver(board, receiver, frame)
-                links[board, receiver] = frame
-        return observation
+            twin.lockstep.plant.events += [one for one in faults if one.board == board]
+        twin.take(board, actuation)
+        twin.pass_on(board, actuation.links)
+        return actuation.links
 
     def _name(self, recorded: TickRecord) -> None:
         """Call the run what it was called: a plant that is started again chooses another name."""

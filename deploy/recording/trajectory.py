@@ -115,21 +115,22 @@ def trajectory(scenario: Scenario, records: Sequence[TickRecord], outcome: Outco
     """Turn the records of a run, warm-up included, into arrays."""
     free = [record for record in records if 0 <= record.tick < outcome.tick]
     joints = len(scenario.boards)
-    said = [
-        [decode(TorqueFrame, answer) if answer else NOBODY for answer in record.answers]
+    frames = [
+        decode(TorqueFrame, answer) if answer else NOBODY
         for record in free
+        for answer in record.answers
     ]
+    # Each field of all frames; one more goes first, as there may be none.
+    said = dict(zip(TorqueFrame._fields, zip(NOBODY, *frames, strict=True), strict=True))
 
     def states(name: str, last: tuple[float, ...]) -> Floats:
         return np.array([*(getattr(record, name) for record in free), last], dtype=np.float64)
 
     def floats(name: str) -> Floats:
-        values = [[getattr(frame, name) for frame in frames] for frames in said]
-        return np.array(values, dtype=np.float64).reshape(-1, joints)
+        return np.array(said[name][1:], dtype=np.float64).reshape(-1, joints)
 
     def integers(name: str) -> Integers:
-        values = [[getattr(frame, name) for frame in frames] for frames in said]
-        return np.array(values, dtype=np.int64).reshape(-1, joints)
+        return np.array(said[name][1:], dtype=np.int64).reshape(-1, joints)
 
     events = [(record.tick, event) for record in records for event in record.events]
     return Trajectory(

@@ -64,6 +64,7 @@ static void meet_fate(link_t *link, heard_t frame, int64_t slot) {
         }
         for (int i = 0; i < drawn.copies; i++) {
             frame.due[i] = slot - floor_div(-drawn.late_ticks[i], own);
+            if (frame.due[i] > slot && frame.due[i] > link->late_slot) link->late_slot = frame.due[i];
         }
         if (frame.due[0] == slot && frame.due[1] == slot) frame.due[1] = NO_TICK;
     }
@@ -219,8 +220,9 @@ int link_take(link_t *link, int64_t slot, const neighbour_t *other, const link_f
     if (realtime && link->heard_slot != NO_TICK) first = link->heard_slot + 1;
     link->heard_slot = slot;
     link->heard_mask = 0;
+    int places = realtime || slot <= link->late_slot ? LATE_FRAMES : 1;
     for (int64_t due = first; due <= slot; due++) {
-        for (int i = 0; i < LATE_FRAMES; i++) { /* In lockstep the one on time is the first. */
+        for (int i = 0; i < places; i++) { /* In lockstep the one on time is the first. */
             int64_t newest = realtime ? link->used_tick / link->period : slot - 1;
             int64_t of = realtime || i > 0 ? newest - LATE_FRAMES + i + realtime : newest;
             heard_t *frame = &link->under_way[(uint64_t)of % LATE_FRAMES];

@@ -35,7 +35,7 @@ typedef struct {
     int64_t newest_tick; /* of the newest frame used; a neighbour's successor inherits it */
     int64_t used_tick;   /* of the newest frame that was taken up; of all up to there none is due */
     int64_t heard_slot;  /* the last own period in which something could be heard */
-    int64_t unheard_ticks;
+    int64_t unheard_ticks, late_slot; /* the last own period in which a late frame is due */
     uint64_t heard_mask;
     int64_t refused[REASONS];
     uint32_t waiting_count;

@@ -14,15 +14,20 @@ static const struct {
     {0xDC, 0xDD, 2, ARRAY}, {0xA0, 0xBF, 0, TEXT}, {0xD9, 0xDB, 1, TEXT}, {0xC4, 0xC6, 1, BYTES},
 };
 
-uint32_t crc32_of(const uint8_t *bytes, size_t size) {
-    static uint32_t table[256];
-    for (uint32_t n = 0; table[255] == 0; n++) {
-        uint32_t value = n;
-        for (int bit = 0; bit < 8; bit++) value = value >> 1 ^ (value & 1 ? 0xEDB88320u : 0);
-        table[n] = value;
+/* Four bytes at a time: table[k] is of a byte that k zeros follow. */
+uint32_t crc32_of(const uint8_t *at, size_t size) {
+    static uint32_t table[4][256];
+    for (uint32_t n = 0, value = 0; table[3][255] == 0; value = ++n) {
+        for (int bit = 0; bit < 32; bit++) {
+            table[bit / 8][n] = value = value >> 1 ^ (value & 1 ? 0xEDB88320u : 0);
+        }
     }
     uint32_t crc = 0xFFFFFFFFu;
-    for (size_t i = 0; i < size; i++) crc = table[(crc ^ bytes[i]) & 0xFF] ^ crc >> 8;
+    for (; size >= 4; size -= 4, at += 4) {
+        crc = table[3][(crc & 0xFF) ^ at[0]] ^ table[2][(crc >> 8 & 0xFF) ^ at[1]] ^
+              table[1][(crc >> 16 & 0xFF) ^ at[2]] ^ table[0][crc >> 24 ^ at[3]];
+    }
+    for (; size > 0; size--) crc = table[0][(crc & 0xFF) ^ *at++] ^ crc >> 8;
     return ~crc;
 }
 
@@ -50,8 +55,10 @@ static kind_t read_head(reader_t *from, uint64_t *bits) {
         }
         int size = HEADS[i].size << step, unused = 64 - 8 * size;
         if (from->end - from->at < size) return NOTHING;
-        for (int byte = 0; byte < size; byte++) *bits = *bits << 8 | *from->at++;
-        if (kind == SIGNED) *bits = (uint64_t)((int64_t)(*bits << unused) >> unused);
+        uint64_t number = 0;
+        for (int byte = 0; byte < size; byte++) number = number << 8 | from->at[byte];
+        from->at += size;
+        *bits = kind == SIGNED ? (uint64_t)((int64_t)(number << unused) >> unused) : number;
         if (kind == FLOAT && size == 4) *bits = as_float_64(*bits);
         return kind;
     }
@@ -91,9 +98,11 @@ bool read_bytes(reader_t *from, bool text, const uint8_t **bytes, uint32_t *size
 }
 
 static void put(writer_t *to, uint8_t head, uint64_t value, int size) {
-    if (to->size < to->room) to->bytes[to->size] = head;
-    to->size++;
-    for (; size > 0; size--) put(to, (uint8_t)(value >> 8 * (size - 1)), 0, 0);
+    to->size += 1 + (size_t)size;
+    if (to->size > to->room) return;
+    uint8_t *at = to->bytes + to->size;
+    for (; size > 0; size--, value >>= 8) *--at = (uint8_t)value;
+    *--at = head;
 }
 
 void write_array(writer_t *to, uint32_t elements) {
@@ -103,11 +112,9 @@ void write_array(writer_t *to, uint32_t elements) {
 
 void write_unsigned(writer_t *to, uint64_t value) {
     int log2_size = value > UINT32_MAX ? 3 : value > UINT16_MAX ? 2 : value > UINT8_MAX;
-    if (value < 0x80) {
-        put(to, (uint8_t)value, 0, 0);
-    } else {
-        put(to, (uint8_t)(0xCC + log2_size), value, 1 << log2_size);
-    }
+    bool is_short = value < 0x80;
+    put(to, is_short ? (uint8_t)value : (uint8_t)(0xCC + log2_size), value,
+        is_short ? 0 : 1 << log2_size);
 }
 
 void write_int(writer_t *to, int64_t value) {
@@ -142,7 +149,7 @@ void write_text(writer_t *to, const char *text) {
 }
 
 size_t write_crc32(writer_t *to) {
-    uint32_t crc = crc32_of(to->bytes, to->size < to->room ? to->size : to->room);
+    uint32_t crc = to->size > to->room ? 0 : crc32_of(to->bytes, to->size);
     for (int i = 0; i < 4; i++) put(to, (uint8_t)(crc >> 8 * i), 0, 0);
     return to->size;
 }

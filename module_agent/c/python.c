@@ -43,17 +43,25 @@ static PyObject *core_hear(PyObject *self, PyObject *const *given, Py_ssize_t co
         board_hear(&core->board, link, (const uint8_t *)payload, (size_t)size));
 }
 
+/* The tick of an observation that is to be played. Of any other None: its driver counts it. */
 static PyObject *core_read(PyObject *self, PyObject *observation) {
+    board_t *board = &((core_t *)self)->board;
+    int64_t refused[REASONS];
     char *payload;
     Py_ssize_t size;
     if (PyBytes_AsStringAndSize(observation, &payload, &size) < 0) return NULL;
-    reading_t reading = board_read(&((core_t *)self)->board, (const uint8_t *)payload, (size_t)size);
-    return PyBool_FromLong(reading == TO_TICK);
+    memcpy(refused, board->refused, sizeof refused);
+    if (board_read(board, (const uint8_t *)payload, (size_t)size) == TO_TICK) {
+        return PyLong_FromLongLong(board->now.about.tick);
+    }
+    memcpy(board->refused, refused, sizeof refused);
+    Py_RETURN_NONE;
 }
 
 static PyObject *core_missing(PyObject *self, PyObject *none) {
+    int link = board_missing(&((core_t *)self)->board);
     (void)none;
-    return PyLong_FromLong(board_missing(&((core_t *)self)->board));
+    return link < 0 ? Py_NewRef(Py_None) : PyLong_FromLong(link);
 }
 
 static PyObject *bytes_of(const frame_t *frame) {

@@ -61,6 +61,8 @@ class Parts(NamedTuple):
 class Board(Firmware):
     """A board that is put together from its parts, ours or somebody else's."""
 
+    _observed: Observation
+
     def __init__(self, config: BoardConfig, parts: Parts, *, run_id: int, incarnation: int) -> None:
         super().__init__(config, run_id=run_id, incarnation=incarnation)
         self.hearings = parts.hearings
@@ -123,6 +125,19 @@ class Board(Firmware):
     def refusals(self, link: int | None = None) -> Mapping[Reason, int]:
         """How many frames of a link were refused, or observations, by the reason."""
         return self.refused if link is None else self.hearings[link].refused
+
+    def observe(self, payload: bytes) -> int:
+        """Take the observation of the next tick, as `Firmware.observe`."""
+        self._observed = self.read(payload)
+        return self._observed.tick
+
+    def awaited_link(self) -> int | None:
+        """As `missing`, of what was observed last."""
+        return self.missing(self._observed)
+
+    def play(self) -> Actuation:
+        """As `tick`, with what was observed last."""
+        return self.tick(self._observed)
 
     def missing(self, observation: Observation) -> int | None:
         """The first link whose frame of the tick before has yet to arrive, if any."""

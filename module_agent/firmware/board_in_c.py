@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.firmware import Actuation, Firmware
 from protocol.robot.states import State
-from protocol.wire.frames import Observation, Reason
+from protocol.wire.frames import NO_TICK, ProtocolError, Reason
 
 try:
     from module_agent.firmware.board_core import Core
@@ -32,28 +32,31 @@ class BoardInC(Firmware):
         """Raise ValueError, with the key of its file, if the board is to do more than C knows."""
         super().__init__(config, run_id=run_id, incarnation=incarnation)
         self._core = Core(config.file, run_id, incarnation)
+        self._tick = NO_TICK
 
-    def read(self, payload: bytes) -> Observation:
-        """Check the observation of the next tick, as `Firmware.read`."""
-        observation = super().read(payload)
-        self._core.read(payload)
-        return observation
+    def observe(self, payload: bytes) -> int:
+        """Take the observation of the next tick, as `Firmware.observe`."""
+        tick = self._core.read(payload)
+        if tick is None:
+            self.read(payload)  # It has the words for what is wrong.
+            raise ProtocolError(Reason.MALFORMED, "not an observation")
+        self._tick = tick
+        return tick
 
     def hear(self, link: int, payload: bytes) -> int:
         """Take a frame of a link, as `Firmware.hear`."""
         return self._core.hear(link, payload)
 
-    def missing(self, _observation: Observation) -> int | None:
+    def awaited_link(self) -> int | None:
         """The first link whose frame of the tick before has yet to arrive, if any."""
-        link = self._core.missing()
-        return None if link < 0 else link
+        return self._core.missing()
 
-    def tick(self, observation: Observation) -> Actuation:
-        """Go through the tick of the observation that was read last."""
-        self.next_tick = observation.tick + 1
-        said = self._core.play()
+    def play(self) -> Actuation:
+        """Go through the tick that was observed last."""
+        torque, links = self._core.play()
+        self.next_tick = self._tick + 1
         self.state = STATES[self._core.state]
-        return Actuation(*said)
+        return Actuation(torque, links)
 
     def drawn(self) -> tuple[tuple[tuple[int, ...], bool, bool] | None, ...]:
         """What became of each neighbour's frame of the tick before; None: there was none to use.

@@ -6,7 +6,8 @@ boards that have none, to the bit and many times as fast.
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
-from typing import NamedTuple
+
+from msgspec import Struct
 
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.controller import FaultError
@@ -22,7 +23,7 @@ from protocol.wire.frames import (
 from protocol.wire.trace import HeardFrame
 
 
-class Actuation(NamedTuple):
+class Actuation(Struct, frozen=True, gc=False):
     """What a tick says: encoded frames, the links in the order of `BoardConfig.neighbours`."""
 
     torque: bytes
@@ -61,12 +62,16 @@ class Firmware(ABC):
         """Take a frame of a link, whenever it came; the tick said, `NO_TICK` if it is of no use."""
 
     @abstractmethod
-    def missing(self, observation: Observation) -> int | None:
+    def observe(self, payload: bytes) -> int:
+        """Take the observation of the next tick, and tell which that is. Raises as `read`."""
+
+    @abstractmethod
+    def awaited_link(self) -> int | None:
         """The first link whose frame of the tick before has yet to arrive, if any."""
 
     @abstractmethod
-    def tick(self, observation: Observation) -> Actuation:
-        """Go through the tick of the observation that was read last; they come without gaps."""
+    def play(self) -> Actuation:
+        """Go through the tick that was observed last; they come without gaps."""
 
     @abstractmethod
     def refuse(self, reason: Reason, *, link: int | None = None, frames: int = 1) -> None:

@@ -10,8 +10,8 @@ Rule 3: a frame holds what surely fits: ticks that lie close together, or one ti
 """
 
 from protocol.process.machine import Effort
-from protocol.wire.frames import FRAME_BYTES_MAX, encode
-from protocol.wire.timing import TickTiming, Timing
+from protocol.wire.frames import FRAME_BYTES_MAX, encode_fields
+from protocol.wire.timing import Timing
 
 HEAD_BYTES_MAX = 55
 """Of a frame, what is no tick."""
@@ -22,7 +22,7 @@ ARRIVALS_MAX = 4
 NEVER = -1
 NEVER_NS = 2**64
 """While it is kept: later than anything that happens."""
-Stamps = tuple[int, ...]
+Stamps = list[int]
 """Readings of the clock: the first three fields of `TickTiming`, then one for each neighbour."""
 
 
@@ -56,8 +56,10 @@ class BoardTiming:
 
     def ticked(self, tick: int, taken_up_ns: int, decided_ns: int, said_ns: int) -> None:
         """Note a tick. Ticks come one after the other, without gaps."""
-        arrived_ns = [arrivals.pop(tick - 1, NEVER_NS) for arrivals in self._arrivals]
-        self.ticks.append((taken_up_ns, decided_ns, said_ns, *arrived_ns))
+        stamps = [taken_up_ns, decided_ns, said_ns]
+        for arrivals in self._arrivals:
+            stamps.append(arrivals.pop(tick - 1, NEVER_NS))  # noqa: PERF401 - of one or two
+        self.ticks.append(stamps)
         self._next_tick = tick + 1
 
     @property
@@ -74,9 +76,7 @@ class BoardTiming:
         self.ticks = self.ticks[len(said) :]
         entries = []
         for stamps in said:
-            up, decided, out, *arrived = (
-                NEVER if ns == NEVER_NS else (ns - base_ns) // 1000 for ns in stamps
-            )
-            entries.append(TickTiming(up, decided, out, tuple(arrived)))
+            us = [NEVER if ns == NEVER_NS else (ns - base_ns) // 1000 for ns in stamps]
+            entries.append((us[0], us[1], us[2], us[3:]))
         about = (self.run_id, self.incarnation, first_tick, base_ns, self.clock)
-        return encode(Timing(*about, effort.cpu_us, effort.memory_kb, tuple(entries)))
+        return encode_fields(Timing, (*about, effort.cpu_us, effort.memory_kb, entries))

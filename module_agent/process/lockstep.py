@@ -23,7 +23,7 @@ from module_agent.process.watchdog import Watchdog
 from protocol.process.exit_codes import ExitCode
 from protocol.process.machine import EffortMeter, clock_id
 from protocol.wire.enrolment import EnrolmentReply
-from protocol.wire.frames import Observation, ProtocolError, Reason, encode
+from protocol.wire.frames import ProtocolError, Reason, encode
 from protocol.wire.timing import Timing
 from protocol.wire.wiring import Rig
 
@@ -47,9 +47,11 @@ class BoardLockstepLoop:
         trouble: str | None = None,
     ) -> None:
         self.config = config
+        self._foreign_links = config.foreign_links
         self._take_up(inbox)
         self.member = Membership(self, network, config, rig, trouble=trouble)
-        self.pending: Observation | None = None
+        self.pending_tick: int | None = None
+        """The tick that was observed, and has yet to be played."""
         self.timing = BoardTiming(clock=clock_id(), links=len(config.neighbours))
         self.effort = EffortMeter()
         self.stalls = Stalls()
@@ -100,14 +102,14 @@ class BoardLockstepLoop:
         self.timing.begin(run_id, incarnation)
         return quickest(self.config, run_id=run_id, incarnation=incarnation)
 
-    def begin(self, board: Firmware) -> None:
+    def begin(self, _board: Firmware) -> None:
         """Take up an observation that has overtaken the answer to the enrolment."""
         if self._early is not None:
-            self._observe(board, self._early)
+            self._observe(self._early)
 
     def leave(self) -> None:
         """Forget what this board was about to do."""
-        self.pending = self._early = None
+        self.pending_tick = self._early = None
         self.stalls = Stalls()
 
     def end(self) -> None:
@@ -122,49 +124,48 @@ class BoardLockstepLoop:
 
     def take_next(self) -> None:
         """Take one thing that has come, if one has; tick, if nothing is missing any more."""
-        member = self.member
+        patience_s = ASK_EVERY_S if self.pending_tick is None else self._look_again_s()
         try:
-            event = self.inbox.events.get(timeout=self._patience_s())
+            event = self.inbox.events.get(patience_s)
         except Empty:
             pass
         else:
-            if isinstance(event, tuple):
-                member.handle(event)
+            if type(event) is tuple:
+                self.member.handle(event)
             else:
-                self._arrived(event.payload.to_bytes())
-        board = member.board
+                self._observe(event.payload.to_bytes())
+        board = self.member.board
         if board is not None:
-            for link, payload, arrived_ns in self.inbox.heard():
-                self.timing.arrived(link, board.hear(link, payload), arrived_ns)
-            if self.pending is not None and board.missing(self.pending) is None:
-                self._tick(board, self.pending)
+            self.inbox.hand_over(board, self.timing)
+            if self.pending_tick is not None:
+                if board.awaited_link() is None:
+                    self._tick(board, self.pending_tick)
+                else:
+                    self.stalls.begin(self.pending_tick, time.monotonic())
         now_s = time.monotonic()
         if now_s > self._look_s:
             self._look_s = now_s + LOOK_EVERY_S
             self._look(board, now_s)
 
-    def _patience_s(self) -> float:
-        """How long to wait for an event before looking for something else."""
-        if self.pending is None:
-            return ASK_EVERY_S
-        # A neighbour's frame wakes nobody, but is here in no time: look again, ever more rarely.
-        waited_s = time.monotonic() - self.member.waiting_since_s
+    def _look_again_s(self) -> float:
+        """A neighbour's frame wakes nobody, but is here in no time: look ever more rarely."""
+        waited_s = time.monotonic() - self.stalls.since_s
         return min(max(LOOK_AGAIN_S, waited_s / 4.0), LOOK_AGAIN_S_MAX)
 
-    def _tick(self, board: Firmware, observation: Observation) -> None:
-        actuation = board.tick(observation)
+    def _tick(self, board: Firmware, tick: int) -> None:
+        actuation = board.play()
         decided_ns = time.monotonic_ns()
         self.member.say(actuation)
-        self.timing.ticked(observation.tick, self._taken_up_ns, decided_ns, time.monotonic_ns())
+        self.timing.ticked(tick, self._taken_up_ns, decided_ns, time.monotonic_ns())
         if self.timing.due:
             self._report_timing()
-        for link in self.config.foreign_links:
+        for link in self._foreign_links:
             for heard in board.heard_frames(link):  # After the torque: nobody waits for it.
                 self.member.network.report_trace(encode(heard))
         if actuation.faults and board.fault is not None:
             fault = board.fault
-            self.member.tell(f"fault {fault.code} in tick {observation.tick}\n{fault.trace}")
-        self.pending = None
+            self.member.tell(f"fault {fault.code} in tick {tick}\n{fault.trace}")
+        self.pending_tick = None
         self.member.waiting_since_s = time.monotonic()
 
     def _report_timing(self) -> None:
@@ -175,15 +176,13 @@ class BoardLockstepLoop:
         else:
             self.timing.ticks.clear()
 
-    def _arrived(self, payload: bytes) -> None:
-        if self.member.board is None:
+    def _observe(self, payload: bytes) -> None:
+        board = self.member.board
+        if board is None:
             self._early = payload  # It may overtake the answer that lets this board in.
-        else:
-            self._observe(self.member.board, payload)
-
-    def _observe(self, board: Firmware, payload: bytes) -> None:
+            return
         try:
-            self.pending = board.read(payload)
+            self.pending_tick = board.observe(payload)
         except ProtocolError as error:
             board.refuse(error.reason)
         except AnsweredError:
@@ -195,12 +194,10 @@ class BoardLockstepLoop:
             self.member.enrol_again("the plant went on without this board; enrolling again")
         else:
             self._taken_up_ns = time.monotonic_ns()
-            self.stalls.begin(self.pending.tick, time.monotonic())
-            self.member.waiting_since_s = self.stalls.since_s
 
     def _look(self, board: Firmware | None, now_s: float) -> None:
         """Say once, and tell the plant, whose frame is missing; look for storms."""
-        member, pending = self.member, self.pending
+        member, pending = self.member, self.pending_tick
         if board is None or pending is None:
             member.waited()
         elif not member.ticking:
@@ -209,14 +206,14 @@ class BoardLockstepLoop:
             return
         if now_s > member.storms.due_s:
             member.look_for_storms(board, now_s)
-        link = None if pending is None else board.missing(pending)
+        link = None if pending is None else board.awaited_link()
         if link is None or pending is None:
             return
         if self.stalls.is_news(link, now_s):
-            member.report_stall(board, pending.tick, self.config.neighbours[link])
+            member.report_stall(board, pending, self.config.neighbours[link])
         if now_s - self.stalls.since_s > TELL_AFTER_S:
             sender = self.config.neighbour_joints[link]
-            member.tell(f"waiting for {sender}'s frame of tick {pending.tick - 1}")
+            member.tell(f"waiting for {sender}'s frame of tick {pending - 1}")
 
     def _report_stuck(self, where: str) -> None:
-        self.member.report_stuck(where, self.pending)
+        self.member.report_stuck(where, self.pending_tick)

@@ -18,7 +18,7 @@ from module_agent.process.network import END, MATCHING, REPLY, BoardNetwork, Eve
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.states import State, entered
 from protocol.wire.enrolment import EnrolmentReply
-from protocol.wire.frames import End, Observation, ProtocolError, StallReport, decode, encode
+from protocol.wire.frames import End, ProtocolError, StallReport, decode, encode
 from protocol.wire.storms import Refused, Storms
 from protocol.wire.wiring import Rig
 
@@ -40,7 +40,7 @@ class MemberLoop(Protocol):
         """Make the board that has been let in."""
         ...
 
-    def begin(self, board: Firmware) -> None:
+    def begin(self, board: Firmware, /) -> None:
         """Take up what has come already for the board that was made."""
         ...
 
@@ -186,13 +186,13 @@ class Membership:
             encode(StallReport(board.run_id, board.incarnation, tick, sender))
         )
 
-    def report_stuck(self, where: str, pending: Observation | None) -> None:
+    def report_stuck(self, where: str, pending_tick: int | None) -> None:
         """Say, from another thread, that this board does not come back from something."""
         board = self.board
-        tick = "" if pending is None else f" in tick {pending.tick}"
+        tick = "" if pending_tick is None else f" in tick {pending_tick}"
         self.tell(f"stuck{tick}, in {where}")
-        if board is not None and pending is not None:
-            self.report_stall(board, pending.tick, self.config.index)
+        if board is not None and pending_tick is not None:
+            self.report_stall(board, pending_tick, self.config.index)
 
     def look_for_storms(self, board: Firmware, now_s: float) -> None:
         """Name, seldom, what brings frames by the thousand that are of no use."""

@@ -8,13 +8,14 @@ each frame that comes, a reading of the clock: they are kept in order, with thei
 
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, Protocol
 
 import zenoh
 
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.firmware import Actuation
+from module_agent.firmware.firmware import Actuation, Firmware
+from module_agent.firmware.timing import BoardTiming
 from protocol.process.intake import SAMPLES_MAX, Intake
 from protocol.wire import keys
 from protocol.wire.frames import REPORTS, Report
@@ -58,7 +59,9 @@ class LockstepInbox:
         """Whether a neighbour's frame may be one that this board needs."""
         self.on_dropped: Callable[[int, int], None] = lambda _link, _count: None
         """Gets how many frames of a link were dropped."""
-        self._frames = [defaultdict[zenoh.Sample, int](time.monotonic_ns) for _ in range(links)]
+        self._frames = [
+            (link, defaultdict[zenoh.Sample, int](time.monotonic_ns)) for link in range(links)
+        ]
         """Of each neighbour. Without an observation they are no use."""
 
     def observation_handler(self) -> "zenoh.handlers.Callback[zenoh.Sample]":
@@ -67,21 +70,21 @@ class LockstepInbox:
 
     def frame_handler(self, link: int) -> "zenoh.handlers.Callback[zenoh.Sample]":
         """What leaves a frame of a neighbour, with its time of arrival."""
-        return zenoh.handlers.Callback(self._frames[link].__getitem__, indirect=False)
+        _, frames = self._frames[link]
+        return zenoh.handlers.Callback(frames.__getitem__, indirect=False)
 
-    def heard(self) -> Iterator[tuple[int, bytes, int]]:
-        """What neighbours have said since the last look: link, frame, time of arrival in ns."""
-        for link, frames in enumerate(self._frames):
-            if frames:
-                for sample in list(frames):  # At one go: more may come at any time.
-                    arrived_ns = frames.pop(sample, None)
-                    if arrived_ns is not None:  # Else it was let go of meanwhile.
-                        yield link, sample.payload.to_bytes(), arrived_ns
+    def hand_over(self, board: Firmware, timing: BoardTiming) -> None:
+        """Let a board hear what neighbours have said since the last look, and note when it came."""
+        for link, frames in self._frames:
+            for sample in [*frames]:  # At one go: more may come at any time.
+                arrived_ns = frames.pop(sample, None)
+                if arrived_ns is not None:  # Else it was let go of meanwhile.
+                    timing.arrived(link, board.hear(link, sample.payload.to_bytes()), arrived_ns)
 
     def relieve(self) -> bool:
         """Let go of what nobody could use, while the thread that thinks hangs; say if much."""
         much = self.events.relieve()
-        for link, frames in enumerate(self._frames):
+        for link, frames in self._frames:
             if len(frames) > BACKLOG_MAX:
                 waiting = list(frames)
                 useful = [one for one in waiting if self.could_hear(one.payload.to_bytes())]
@@ -97,7 +100,7 @@ class LockstepInbox:
         """Throw away what has come and was not looked at."""
         while not self.events.empty():
             self.events.get()
-        for frames in self._frames:
+        for _, frames in self._frames:
             frames.clear()
 
 
@@ -126,6 +129,7 @@ class BoardNetwork:
             publisher(session, keys.link(rig, joint, neighbour))
             for neighbour in config.neighbour_joints
         ]
+        self._puts = [(link, towards.put) for link, towards in enumerate(self._links)]
         self._declared = [
             session.declare_subscriber(keys.observation(rig, joint), inbox.observation_handler()),
             session.declare_subscriber(keys.end(rig), self._left(END)),
@@ -150,8 +154,8 @@ class BoardNetwork:
 
     def say_to_neighbours(self, payloads: Sequence[bytes]) -> None:
         """Send each neighbour its link frame."""
-        for link, payload in zip(self._links, payloads, strict=True):
-            link.put(payload)
+        for link, put in self._puts:
+            put(payloads[link])
 
     def report_trace(self, payload: bytes | None) -> None:
         """Tell the plant what this board has gone through, if there is a frame."""

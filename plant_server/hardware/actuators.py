@@ -114,10 +114,10 @@ class Actuators:
 
     def torques_nm(self, body: Body, undriven_since: Sequence[int | None]) -> list[float]:
         """The torques of a tick; joints that nobody drives have a tick since when."""
-        asked = [
-            0.0 if since_tick is not None else asked_nm
-            for asked_nm, since_tick in zip(self._asked_nm, undriven_since, strict=True)
-        ]
+        asked = self._asked_nm.copy()
+        for joint, since_tick in enumerate(undriven_since):
+            if since_tick is not None:
+                asked[joint] = 0.0
         for joint, motor in self._motors.items():
             if undriven_since[joint] is None:
                 asked[joint] = motor.torque_nm(asked[joint])

@@ -45,8 +45,9 @@ def truth(body: Body, board: int, has: frozenset[SensorName], imu_height_m: floa
         across_m_s2, along_m_s2 = specific_force_m_s2(body, board, imu_height_m)
     if FOOT in has:
         foot_force_n, foot_cop_m = body.foot_force_n, body.foot_cop_m
-    # By place: by name costs as much again, for every board in every tick. A test compares each.
-    return Readings(
+    # By place, past the constructor, which costs as much again for every board.
+    # A test compares each.
+    values = (
         body.angles_rad[board],
         body.rates_rad_s[board],
         body.torques_nm[board],
@@ -57,6 +58,7 @@ def truth(body: Body, board: int, has: frozenset[SensorName], imu_height_m: floa
         across_m_s2,
         along_m_s2,
     )
+    return tuple.__new__(Readings, values)
 
 
 class Differentiator:

@@ -94,7 +94,7 @@ class BoardProcesses:
 
     def admit_newcomers(self) -> None:
         """Let in whoever has come unannounced, and is connected."""
-        for board in sorted(self._newcomers):
+        for board in sorted(self._newcomers) if self._newcomers else ():
             if self.connected(board) and not self.driver.plant.agenda.expects_plug(board):
                 self.admit(board)
                 self._tell_back(board)
@@ -175,9 +175,7 @@ class BoardProcesses:
     def handle(self, event: "zenoh.Sample | Event") -> None:
         """Take what the network has brought."""
         if not isinstance(event, tuple):
-            board = self.network.torque_keys[str(event.key_expr)]
-            if self.driver.answer(board, event.payload.to_bytes()):
-                self.answered_ns[board] = time.monotonic_ns()
+            self.take_torque(event)
             return
         kind, content = event
         if kind == ENROL:
@@ -192,6 +190,12 @@ class BoardProcesses:
             self._gone(str(content.key_expr))
         else:
             self._keep_trace(content)
+
+    def take_torque(self, sample: zenoh.Sample) -> None:
+        """Take what has come as a board's answer."""
+        board = self.network.torque_keys[str(sample.key_expr)]
+        if self.driver.answer(board, sample.payload.to_bytes()):
+            self.answered_ns[board] = time.monotonic_ns()
 
     def _could_use(self, sample: zenoh.Sample) -> int | None:
         """Which board's a torque frame is, if it may be one that is waited for."""

@@ -20,6 +20,9 @@ from protocol.process.stopping import undisturbed
 from protocol.robot.events import Plug, Unplug, Why
 
 STALL_AFTER_S = 1.0
+CHORES_EVERY_S = 0.005
+"""Code that runs once between two waits finds its caches cold: for ten ticks at one go, recording
+takes little longer than for one."""
 LOOK_AGAIN_S = 1.0
 """How long the queue is waited for at a time, while the body is held."""
 
@@ -44,6 +47,7 @@ class PlantLockstepLoop:
         self._patience_s = patience_s
         self._pace = pace
         self._look_every_s = min(patience_s or STALL_AFTER_S, STALL_AFTER_S)
+        self._chores_s = 0.0
         self._silence = Silence()
         self._starved: dict[int, int] = {}
         """Boards that say whose frame they wait for."""
@@ -65,6 +69,7 @@ class PlantLockstepLoop:
     def _wait_until_due(self) -> None:
         pace, tick = self._pace, self.lockstep.plant.tick
         while (wait_s := pace.wait_s(tick, time.monotonic())) > 0.0:
+            self._do_chores()
             with suppress(Empty):
                 self.boards.handle(self._network.events.get(timeout=min(wait_s, LOOK_AGAIN_S)))
 
@@ -72,10 +77,14 @@ class PlantLockstepLoop:
         """Between two ticks: boards come and go."""
         plant, boards = self.lockstep.plant, self.boards
         match plant.begin():
+            case None:
+                pass
             case Unplug(board) if plant.roster.present(board):
+                self._do_chores()
                 boards.kill(board)
                 boards.wait_until_gone(board)
             case Plug(board) if not plant.roster.present(board):
+                self._do_chores()
                 boards.start(board)
                 if boards.comes(board):
                     boards.admit(board)
@@ -89,23 +98,7 @@ class PlantLockstepLoop:
         opened_ns = time.monotonic_ns()
         for board, payload in lockstep.open():
             self._network.observe(board, payload)
-        if self._recorder is not None:
-            self._recorder.write(self._network.reports())
-        self._network.events.open_tick()
-        now_s = time.monotonic()
-        self._silence.begin(now_s)
-        look_s = now_s + self._look_every_s
-        while lockstep.waiting:
-            with suppress(Empty):
-                self._handle(self._network.events.get(timeout=self._look_every_s))
-            now_s = time.monotonic()
-            if now_s >= look_s:
-                look_s = now_s + self._look_every_s
-                self._lose_patience(now_s)
-            boards.look_for_storms()
-        self._network.events.close_tick()
-        self._starved.clear()
-        boards.watch.late = []
+        self._wait_for_answers()
         walls = TickWallTimes(opened_ns, tuple(boards.answered_ns), time.monotonic_ns())
         with undisturbed:  # A body that is half way to the next tick is no ending.
             record = lockstep.close()
@@ -113,11 +106,44 @@ class PlantLockstepLoop:
                 self._recorder.keep(record, walls)
         boards.console.show(record.tick, self.released_s)
 
-    def _handle(self, event: "zenoh.Sample | Event") -> None:
-        """Take what comes while a tick is open."""
-        if not isinstance(event, tuple):
-            self.boards.handle(event)
-        elif event[0] == STALLED:
+    def _wait_for_answers(self) -> None:
+        """Do what can wait while the boards think; then take what comes until all have answered."""
+        lockstep, boards, events = self.lockstep, self.boards, self._network.events
+        now_s = time.monotonic()
+        if now_s >= self._chores_s:
+            self._do_chores()
+        self._silence.begin(now_s)
+        look_s = now_s + self._look_every_s
+        events.open_tick()
+        while lockstep.waiting:
+            try:
+                event = events.get(self._look_every_s)
+            except Empty:
+                pass
+            else:
+                if type(event) is tuple:
+                    self._handle(event)
+                else:
+                    boards.take_torque(event)
+            now_s = time.monotonic()
+            if now_s >= look_s:
+                look_s = now_s + self._look_every_s
+                self._do_chores()
+                self._lose_patience(now_s)
+        events.close_tick()
+        self._starved.clear()
+        boards.watch.late = []
+
+    def _do_chores(self) -> None:
+        """Record the ticks that are over, and look for storms: now and then, and at long waits."""
+        self._chores_s = time.monotonic() + CHORES_EVERY_S
+        if self._recorder is not None:
+            self._recorder.write(self._network.reports())
+        self.boards.look_for_storms()
+
+    def _handle(self, event: Event) -> None:
+        """Take what comes besides torques while a tick is open."""
+        if event[0] == STALLED:
             self._starve(event[1])
         else:
             self.boards.handle(event)

@@ -25,7 +25,7 @@ from plant_server.session.plant import Plant
 from plant_server.session.record import TickRecord
 from plant_server.session.telemetry import Failure
 from protocol.robot.events import FreshTorque, StaleTorque, Why
-from protocol.wire.frames import ProtocolError, Reason, TorqueFrame, encode
+from protocol.wire.frames import ProtocolError, Reason, TorqueFrame
 from protocol.wire.trace import Mark, Trace
 
 
@@ -66,7 +66,7 @@ class FreeRunning:
         plant.start_tick()
         for board, period in enumerate(self.cadence.ticks_per_period):
             if plant.tick % period == 0 and plant.roster.present(board):
-                yield board, encode(plant.observation(board))
+                yield board, plant.observation(board)
 
     def answer(self, board: int, payload: bytes) -> bool:
         """Take a torque frame; tell whether it is in force now."""

@@ -13,12 +13,13 @@ Rule 3: whoever drives this decides how long it waits.
 """
 
 from collections.abc import Iterator
+from typing import cast
 
 from plant_server.session.plant import Plant
 from plant_server.session.record import TickRecord
 from plant_server.session.telemetry import Failure
 from protocol.robot.events import Excuse, Why
-from protocol.wire.frames import Observation, ProtocolError, encode
+from protocol.wire.frames import Observation, ProtocolError, decode, encode
 from protocol.wire.trace import HeardFrame
 
 
@@ -28,7 +29,7 @@ class Lockstep:
     def __init__(self, plant: Plant) -> None:
         self.plant = plant
         self._answers: list[bytes | None] = [None] * plant.size
-        self._given: dict[int, Observation] = {}
+        self._given: dict[int, bytes] = {}
         """The observation of each board in the open tick; empty between two ticks."""
         self._leaving: dict[int, Why] = {}
         """Boards that are gone since they answered the open tick, and why."""
@@ -59,20 +60,20 @@ class Lockstep:
         Should the frame come after all, it is not used, so that the verdict has one meaning (S6).
         """
         plant = self.plant
-        given, near = self._given[receiver], plant.roster.near[receiver]
+        given, near = decode(Observation, self._given[receiver]), plant.roster.near[receiver]
         if sender in near and given.neighbours[near.index(sender)].waits:
             about = list(given.neighbours)
             link = near.index(sender)
             completed_tick = min(about[link].completed_tick, plant.tick - 2)
             about[link] = about[link]._replace(completed_tick=completed_tick, waits=0)
-            self._given[receiver] = given._replace(neighbours=tuple(about))
+            self._given[receiver] = encode(given._replace(neighbours=tuple(about)))
             plant.events.append(Excuse(sender, receiver))
         return self.observation(receiver)
 
     def observation(self, board: int) -> bytes:
         """A board's observation in the open tick, once more; or that it is not on the roster."""
         incarnation = self.plant.roster.incarnations[board]
-        return encode(self._given[board]._replace(incarnation=incarnation))
+        return encode(decode(Observation, self._given[board])._replace(incarnation=incarnation))
 
     def open(self) -> Iterator[tuple[int, bytes]]:
         """Start the tick: each board that is there, and what it senses, from the ground up.
@@ -81,13 +82,12 @@ class Lockstep:
         """
         plant = self.plant
         plant.start_tick()
-        there = [plant.roster.present(board) for board in range(plant.size)]
-        self._answers = [None if present else b"" for present in there]
+        self._answers = [None if there else b"" for there in plant.roster.incarnations]
         self._given = {}
-        for board, present in enumerate(there):
-            if present:
+        for board, answer in enumerate(self._answers):
+            if answer is None:
                 observation = self._given[board] = plant.observation(board)
-                yield board, encode(observation)
+                yield board, observation
 
     def answer(self, board: int, payload: bytes) -> bool:
         """Take a torque frame; tell whether it was the answer that was waited for."""
@@ -125,9 +125,9 @@ class Lockstep:
     def close(self) -> TickRecord:
         """End the tick: integrate to the next one, and return what happened in this one."""
         assert not self.waiting, "a tick is closed when every board has answered"
-        record = self.plant.advance([answer or b"" for answer in self._answers])
+        record = self.plant.advance(cast("list[bytes]", self._answers))
         self._given = {}
-        for board in sorted(self._leaving):
-            self.remove(board, self._leaving[board])
-        self._leaving.clear()
+        while self._leaving:
+            board = min(self._leaving)
+            self.remove(board, self._leaving.pop(board))
         return record

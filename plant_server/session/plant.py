@@ -56,7 +56,14 @@ from protocol.robot.events import (
     Unplug,
     Why,
 )
-from protocol.wire.frames import Observation, ProtocolError, Reason, TorqueFrame, receive
+from protocol.wire.frames import (
+    Observation,
+    ProtocolError,
+    Reason,
+    TorqueFrame,
+    encode_fields,
+    receive,
+)
 from protocol.wire.trace import HeardFrame, Trace
 from protocol.wire.trace_differences import decode_account
 
@@ -201,16 +208,18 @@ class Plant:
             self._sides = sides
             self.events.append(Sides(tuple(map(tuple, sides))))
 
-    def observation(self, board: int) -> Observation:
-        """Read a board's sensors, and say what else it is to know in this tick."""
-        return Observation(
+    def observation(self, board: int) -> bytes:
+        """Read a board's sensors, and say what else it is to know in this tick, as a frame."""
+        roster, tick = self.roster, self.tick
+        fields = (
             self.run_id,
-            self.roster.incarnations[board],
-            self.tick,
-            self.sensors.read(self.body, board, self.tick),
-            self.roster.command_for(board),
-            self.roster.neighbours_of(board),
+            roster.incarnations[board],
+            tick,
+            self.sensors.read(self.body, board, tick),
+            roster.command_for(board),
+            roster.neighbours_of(board),
         )
+        return encode_fields(Observation, fields)
 
     def read_answer(self, board: int, payload: bytes, *, tick: int | None) -> TorqueFrame:
         """Read and check a torque frame, of any tick if `tick` is None. Raises `ProtocolError`."""
@@ -321,9 +330,10 @@ class Plant:
 
     def _hand_over(self) -> None:
         """Joints whose boards went during the tick, and those whose boards drive from now on."""
-        for board in sorted(self._left):
-            self._leave_alone(board)
-        self._left.clear()
+        if self._left:
+            for board in sorted(self._left):
+                self._leave_alone(board)
+            self._left.clear()
         for board, since_tick in enumerate(self._attendance.undriven_since):
             if since_tick is not None:
                 self._attendance.begin(board, self.latest[board])

@@ -23,7 +23,7 @@ from protocol.robot.events import (
 )
 from protocol.robot.hardware import Link
 from protocol.robot.structure import Near
-from protocol.wire.frames import NO_TICK, Neighbour
+from protocol.wire.frames import NO_TICK
 
 
 class Roster:
@@ -106,15 +106,13 @@ class Roster:
         outbox = self._outboxes[board]
         return outbox.popleft() if outbox else b""
 
-    def neighbours_of(self, board: int) -> tuple[Neighbour, ...]:
-        """The roster as one board sees it: its mechanical neighbours."""
-        new, completed_ticks = board in self.newcomers, self.completed_ticks
-        return tuple(
-            [
-                Neighbour(self.incarnations[other], NO_TICK if new else completed_ticks[other], 1)
-                for other in self.near[board]
-            ]
-        )
+    def neighbours_of(self, board: int) -> list[tuple[int, int, int]]:
+        """The roster as one board sees it: of each of its neighbours, the fields of `Neighbour`."""
+        new, told = board in self.newcomers, []
+        for other in self.near[board]:
+            completed_tick = NO_TICK if new else self.completed_ticks[other]
+            told.append((self.incarnations[other], completed_tick, 1))
+        return told
 
     def sides(self) -> list[list[int]]:
         """The boards that are there, grouped by who can reach whom over links that are not cut."""

@@ -5,7 +5,7 @@ Rule 2: of a board that has failed, the first report counts; it is an event of t
         last part came, which in lockstep is the tick in which the board failed.
 """
 
-from collections import Counter
+from collections import Counter, defaultdict
 from typing import NamedTuple
 
 from protocol.robot.states import COUNTERS, Counters, FaultCode
@@ -37,7 +37,7 @@ class Telemetry:
         """Of each board, the last value reported of each counter."""
         self.rounds: list[list[TorqueFrame]] = [[] for _ in range(size)]
         """Of each board, the first frame of each round of the election that it is in."""
-        self.heard: list[Counter[int]] = [Counter() for _ in range(size)]
+        self.heard = [defaultdict[int, int](int) for _ in range(size)]
         """Link frames that each board has used since the run began, by the place of their sender
         among its neighbours: one in each tick, if all came."""
         self._parts: list[list[str]] = [[] for _ in range(size)]

@@ -18,6 +18,7 @@ flock                         that the file system has no locks: `UNFIT`
 """
 
 import errno
+import gc
 import os
 import resource
 import signal
@@ -70,7 +71,9 @@ def run_at_edge(main: Callable[[], int], *, output_is_result: bool = False) -> N
     guard_streams(output_is_result=output_is_result)
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
         signal.signal(signal.SIGINT, signal.SIG_DFL)  # Until there is something to be closed.
-    sys.exit(_run(main))
+    code = _run(main)
+    gc.freeze()  # On its way out Python would search all that was loaded for cycles, twice.
+    sys.exit(code)
 
 
 def run_among_controllers(main: Callable[[], int]) -> NoReturn:

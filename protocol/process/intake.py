@@ -88,7 +88,7 @@ class Intake:
         self.rounds += 1
         if self._kept or self._queries or self._arrived.qsize() > self.backlog_max:
             return self._get(timeout)
-        item = self._arrived.get(timeout=timeout)
+        item = self._arrived.get(True, timeout)  # By name it takes twice as long.
         if type(item) is not tuple:
             return item
         return self._get(timeout, item)

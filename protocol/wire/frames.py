@@ -428,8 +428,13 @@ def kind_of(payload: bytes) -> type | None:
 
 def encode(frame: AnyFrame) -> bytes:
     """Write one frame, CRC-32 included."""
-    payload = seal(_encode((VERSION, KINDS[type(frame)], frame)))
-    assert len(payload) <= FRAME_BYTES_MAX, f"{type(frame).__name__} of {len(payload)} bytes"
+    return encode_fields(type(frame), frame)
+
+
+def encode_fields(kind: type, fields: tuple[Any, ...]) -> bytes:
+    """The same of plain tuples, which are made and written in half the time of named ones."""
+    payload = seal(_encode((VERSION, KINDS[kind], fields)))
+    assert len(payload) <= FRAME_BYTES_MAX, f"{kind.__name__} of {len(payload)} bytes"
     return payload
 
 

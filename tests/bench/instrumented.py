@@ -3,7 +3,7 @@
     python -m tests.bench.instrumented FOLDER ROLE MODULE ARGUMENT ...
 
 The program is the one that a user runs. Only the ends of its ticks are watched from here, through
-`Console.show` and `BoardTiming.ticked`, which are never compiled, and some settings of the
+`Console.show` and `BoardTiming.ticked`, and some settings of the
 transport can be others (`Place`):
 
     lowlatency      false: with priorities and fragmentation
@@ -24,7 +24,6 @@ from unittest.mock import patch
 import protocol.wire.wiring
 from module_agent.firmware.timing import BoardTiming
 from plant_server.process.console import Console
-from protocol.wire.wiring import Rig
 from tests.bench import knobs
 from tests.bench.job import PLANT, Place, tick_figures, write_figures
 from tests.bench.marks import Marks
@@ -122,12 +121,12 @@ def _set_transport(place: Place) -> None:
             del unicast["lowlatency"], unicast["qos"]
         return found
 
-    def endpoint(rig: Rig, port_offset: int) -> str:
-        return f"unixsock-stream/{place.folder}/zenoh-{rig.base_port + port_offset}"
+    def endpoint(_transport: str, _host: str, port: int) -> str:
+        return f"unixsock-stream/{place.folder}/zenoh-{port}"
 
     patch.object(protocol.wire.wiring, "_config", config).start()
     if options.get("link") == "unixsock-stream":
-        patch.object(Rig, "endpoint", endpoint).start()
+        patch.object(protocol.wire.wiring, "_endpoint", endpoint).start()
 
 
 if __name__ == "__main__":

@@ -2,8 +2,8 @@
 
 switch_interval_s   how long a Python thread may keep the interpreter when another wants it
 runtime             threads of Zenoh, as ZENOH_RUNTIME says it
-cores               which core each role may use: "one", "plant-apart", "in-turn" (as `decmesh run`
-                    has it where there are fewer cores than roles) or "any"
+cores               which core each role may use: "one", "plant-apart", "as-run" (as `decmesh run`
+                    has it where there are fewer cores than roles), "in-turn" or "any"
 batch               true: SCHED_BATCH, under which who is woken does not push others aside
 realtime            true: SCHED_FIFO (needs the right to)
 """
@@ -22,7 +22,7 @@ def turn(options: dict[str, Any], role: int, roles: int) -> None:
     if "switch_interval_s" in options:
         sys.setswitchinterval(options["switch_interval_s"])
     layout = options.get("cores", "any")
-    if layout == "in-turn":
+    if layout == "as-run":
         place(0, role, roles)
     elif layout != "any":
         os.sched_setaffinity(0, cores(layout, role, sorted(os.sched_getaffinity(0))))
@@ -37,5 +37,7 @@ def cores(layout: str, role: int, there: list[int]) -> set[int]:
     first, rest = there[:1], there[1:] or there
     if layout == "one":
         return set(first)
+    if layout == "in-turn":
+        return {there[role % len(there)]}
     assert layout == "plant-apart", layout
     return set(first if role == 0 else rest)

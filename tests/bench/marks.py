@@ -41,8 +41,8 @@ class Marks:
             self._watch(Lockstep, "close", after="closed")
         else:
             for kind in (Board, BoardInC):  # A process has one of them.
-                self._watch(kind, "read", before="seen")
-                self._watch(kind, "tick", before="begun", after="thought")
+                self._watch(kind, "observe", before="seen")
+                self._watch(kind, "play", before="begun", after="thought")
             self._watch(module_agent.process.network.BoardNetwork, "say", after="said")
 
     def write(self, place: Place, role: int) -> None:

@@ -50,7 +50,7 @@ class Rig(NamedTuple):
 
 def as_run(options: dict[str, Any] | None) -> dict[str, Any]:
     """What `decmesh run` does with processes, unless something else is to be measured."""
-    return {"cores": "in-turn", **(options or {})}
+    return {"cores": "as-run", **(options or {})}
 
 
 @contextmanager

@@ -57,7 +57,7 @@ OUR_SETTINGS = System(
     "bare Zenoh, our settings",
     "bare_zenoh",
     "eclipse-zenoh",
-    options={"tuned": True, "cores": "in-turn"},
+    options={"tuned": True, "cores": "as-run"},
 )
 SYSTEMS = [
     System("Unix sockets", "unix_sockets"),

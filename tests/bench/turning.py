@@ -20,6 +20,7 @@ ONE_RUNTIME = (
 PROCESS: dict[str, dict[str, Any]] = {
     "all on one core": {"cores": "one"},
     "plant on one core, boards on the other": {"cores": "plant-apart"},
+    "roles on cores in turn": {"cores": "in-turn"},
     "roles on any core": {"cores": "any"},
     "SCHED_BATCH": {"batch": True},
     "SCHED_BATCH, all on one core": {"batch": True, "cores": "one"},

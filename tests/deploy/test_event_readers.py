@@ -20,7 +20,7 @@ from hypothesis import strategies as st
 from deploy.launch.twin import Twin
 from deploy.outcome.summary import summary
 from deploy.recording.mcap import bodies, schema
-from deploy.recording.mcap.file import dump
+from deploy.recording.mcap.json_text import dump
 from deploy.recording.replay import Replay
 from deploy.recording.trajectory import Trajectory
 from deploy.recording.words import Wording

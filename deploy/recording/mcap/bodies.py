@@ -4,12 +4,15 @@ Rule: back and forth gives the same record, bytes of frames included.
 """
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import starmap
 from operator import index
 from typing import Any
 
+import msgspec
+
 from deploy.recording.epochs import Epochs
-from deploy.recording.frame_fate import FrameOutcome
+from deploy.recording.mcap.frame_bodies import struct_of
 from deploy.recording.named_events import event_from, named
 from deploy.recording.support_motion import SupportState
 from plant_server.session.record import Outcome, TickRecord, TickWallTimes, UndrivenJoint
@@ -20,17 +23,22 @@ from protocol.robot.scenario import Scenario, canonical
 from protocol.robot.states import COUNTERS
 from protocol.wire.fields import fields
 from protocol.wire.frames import (
-    LinkFrame,
     LinkUse,
-    Observation,
     Report,
     TorqueFrame,
-    decode,
     encode,
 )
 
 Body = dict[str, Any]
 WHOLE_END = 2**63
+ByJoint = Callable[..., Any]
+"""Takes a value for each joint, from the ground up, and gives them the names of the joints."""
+
+
+def by_joint(joints: Sequence[str]) -> ByJoint:
+    """For the joints of one body."""
+    names = {f"joint_{number}": joint for number, joint in enumerate(joints)}
+    return msgspec.defstruct("ByJoint", list(names), rename=names, gc=False)
 
 
 def of_scenario(scenario: Scenario) -> Body:
@@ -63,13 +71,13 @@ def to_facts(body: Body) -> dict[str, Any]:
     return facts
 
 
-def of_tick(record: TickRecord, joints: Sequence[str], support: SupportState | None = None) -> Body:
+def of_tick(record: TickRecord, joints: ByJoint, support: SupportState | None = None) -> Body:
     """The body in one tick, and what it stands on, if that moves in this run."""
     return {
         "tick": record.tick,
-        "angles_rad": _by_joint(joints, record.angles_rad),
-        "rates_rad_s": _by_joint(joints, record.rates_rad_s),
-        "torques_nm": _by_joint(joints, record.torques_nm),
+        "angles_rad": joints(*record.angles_rad),
+        "rates_rad_s": joints(*record.rates_rad_s),
+        "torques_nm": joints(*record.torques_nm),
         **_of_support(support),
     }
 
@@ -88,25 +96,6 @@ def to_tick(
     )
 
 
-def of_observation(observation: Observation) -> Body:
-    """What a board received."""
-    body = observation._asdict()
-    body |= body.pop("readings")._asdict()
-    body["command_hex"] = body.pop("command").hex()
-    body["neighbours"] = [neighbour._asdict() for neighbour in observation.neighbours]
-    return body
-
-
-def of_torque(frame: TorqueFrame, payload: bytes) -> Body:
-    """What a board answered."""
-    body = frame._asdict()
-    body["counter"] = COUNTERS[frame.counter]
-    body["links"] = [use._asdict() for use in frame.links]
-    if encode(frame) != payload:  # Foreign, but right: integers have several encodings.
-        body["frame_hex"] = payload.hex()
-    return body
-
-
 def to_torque(body: Body) -> bytes:
     """The frame, as it was on the wire."""
     if "frame_hex" in body:
@@ -117,26 +106,6 @@ def to_torque(body: Body) -> bytes:
     values["counter"] = COUNTERS.index(body["counter"])
     values["links"] = tuple(LinkUse(**use) for use in body["links"])
     return encode(TorqueFrame(**values))
-
-
-def of_link(settled: FrameOutcome, sent_crc: int | None, payload: bytes | None) -> Body:
-    """What was said to a neighbour, as far as it is known, and what became of it.
-
-    Without a receipt of its sender, `sent_crc`, it is not known to have been said.
-    """
-    about = {
-        "tick": settled.said_tick,
-        "fate": settled.fate.name.lower(),
-        "heard_tick": settled.heard_tick,
-        "frame_bytes": 0 if payload is None else len(payload),
-    }
-    if sent_crc is not None:
-        about["sent_crc"] = sent_crc
-    if payload is None:
-        return about
-    body = decode(LinkFrame, payload)._asdict()
-    body["echo_tick"] = body.pop("heard_tick")
-    return {**body, **about}
 
 
 def of_epochs(found: Epochs | None, joints: Sequence[str]) -> Iterator[Body]:
@@ -171,12 +140,12 @@ def to_event(body: Body, scenario: Scenario) -> Event:
     return event_from(body["what"], body, scenario)
 
 
-def of_walls(tick: int, walls: TickWallTimes, joints: Sequence[str]) -> Body:
+def of_walls(tick: int, walls: TickWallTimes, joints: ByJoint) -> Body:
     """When the plant did what."""
     return {
         "tick": tick,
         "opened_ns": walls.opened_ns,
-        "answered_ns": _by_joint(joints, walls.answered_ns),
+        "answered_ns": joints(*walls.answered_ns),
         "closed_ns": walls.closed_ns,
     }
 
@@ -192,10 +161,12 @@ def to_walls(body: Body, joints: Sequence[str]) -> TickWallTimes:
 
 def of_report(report: Report) -> Body:
     """What a board reported for the recording."""
-    return {
-        name: [entry._asdict() for entry in value] if isinstance(value, tuple) else value
-        for name, value in report._asdict().items()
-    }
+    body = report._asdict()
+    kind: Any = type(report)
+    for of in fields(kind):
+        if of.repeats:
+            body[of.name] = [*starmap(struct_of(of.type._fields), body[of.name])]
+    return body
 
 
 def to_report(kind: type[Report], body: Body) -> Report:
@@ -221,14 +192,12 @@ def _part(kind: Any, value: Any) -> Any:
     return _whole(value) if kind is int else kind(value)
 
 
-def of_outcome(
-    outcome: Outcome, joints: Sequence[str], support: SupportState | None = None
-) -> Body:
+def of_outcome(outcome: Outcome, joints: ByJoint, support: SupportState | None = None) -> Body:
     """How the run ended."""
     return {
         **outcome._asdict(),
-        "angles_rad": _by_joint(joints, outcome.angles_rad),
-        "rates_rad_s": _by_joint(joints, outcome.rates_rad_s),
+        "angles_rad": joints(*outcome.angles_rad),
+        "rates_rad_s": joints(*outcome.rates_rad_s),
         "undriven": [
             {**joint._asdict(), "has_board": int(joint.has_board)} for joint in outcome.undriven
         ],
@@ -280,10 +249,6 @@ def of_joints(values: Mapping[str, Any], joints: Sequence[str]) -> list[Any]:
 
 def _of_support(support: SupportState | None) -> Body:
     return {} if support is None else {"support": support._asdict()}
-
-
-def _by_joint(joints: Sequence[str], values: Sequence[Any]) -> Body:
-    return dict(zip(joints, values, strict=True))
 
 
 def _whole(number: int) -> int:

@@ -7,7 +7,6 @@ Rule 3: metadata say what one wants to know without reading on. Named `decmesh`:
         ticks. Named `facts`: those.
 """
 
-import math
 import os
 from collections import defaultdict
 from collections.abc import Callable
@@ -32,6 +31,7 @@ from deploy.recording.mcap.contents import (
 )
 from deploy.recording.mcap.log_time import log_time_ns
 from deploy.recording.mcap.messages import RecordingMessages
+from deploy.recording.mcap.replayed import Replayed
 from deploy.recording.mcap.writer import MessageWriter
 from deploy.recording.trajectory import Trajectory
 from plant_server.session.record import Outcome, TickRecord, TickWallTimes
@@ -44,15 +44,25 @@ UNFINISHED = ".unfinished"
 _REPORTS = {kind.name: report for report, kind in schema.REPORTS.items()}
 
 
-def write_mcap(spool: Spool, run: Trajectory, path: Path, on_tick: Callable[[int], None]) -> None:
+def write_mcap(
+    spool: Spool,
+    run: Trajectory,
+    path: Path,
+    on_tick: Callable[[int], None],
+    *,
+    replayed: Replayed | None = None,
+    digest: str | None = None,
+) -> None:
     """Write a recording, of which `run` is the trajectory.
+
+    Whoever has begun its replay, or has its `logical_sha256`, spares the time for those.
 
     Raises OSError, or as `RecordingMessages.messages`, and then leaves nothing.
     """
     unfinished = path.with_name(path.name + UNFINISHED)
     try:
         with unfinished.open("wb") as file, no_collector():
-            _write(spool, run, file, on_tick)
+            _write(RecordingMessages(spool, run, replayed), digest, file, on_tick)
             file.flush()
             os.fsync(file.fileno())
         unfinished.replace(path)
@@ -92,39 +102,37 @@ def _read(file: IO[bytes], reading: "_Reading") -> None:
             reading.metadata = item
 
 
-def _write(spool: Spool, run: Trajectory, file: IO[bytes], on_tick: Callable[[int], None]) -> None:
-    telling = RecordingMessages(spool, run)
+def _write(
+    telling: RecordingMessages, digest: str | None, file: IO[bytes], on_tick: Callable[[int], None]
+) -> None:
+    spool = telling.spool
     writer = MessageWriter(file, library="decmesh")
-    writer.add_metadata(METADATA, description(spool))
+    writer.add_metadata(METADATA, description(spool, digest))
     writer.add_metadata(FACTS, _facts(spool))
-    numbers = _declare(writer, telling)
-    tick_s, last_tick, time_ns = spool.scenario.run.tick_s, None, 0
-    for topic, tick, body in telling.messages(on_tick):
-        if tick != last_tick:
-            last_tick, time_ns = tick, log_time_ns(tick, tick_s)
-        writer.add_message(numbers[topic], time_ns, dump(body))
+    _declare(writer, telling)
+    for tick, messages in telling.messages(on_tick):
+        writer.add_messages(log_time_ns(tick, spool.scenario.run.tick_s), messages)
     writer.finish()
 
 
-def _declare(writer: MessageWriter, telling: RecordingMessages) -> dict[str, int]:
-    """Register schemas and channels; the number of each channel by its topic."""
+def _declare(writer: MessageWriter, telling: RecordingMessages) -> None:
+    """Register schemas and channels."""
     channels, joints = telling.channels, telling.joints
     schemas = {
         kind.name: writer.add_schema(kind.name, orjson.dumps(kind.schema(joints)))
         for kind in {kind.name: kind for kind in channels.values()}.values()
     }
-    return {
-        topic: writer.add_channel(topic, schemas[kind.name]) for topic, kind in channels.items()
-    }
+    for topic, kind in channels.items():
+        writer.add_channel(topic, schemas[kind.name])
 
 
-def description(spool: Spool) -> Metadata:
+def description(spool: Spool, digest: str | None = None) -> Metadata:
     """What the file says of itself."""
     return {
         "format": FORMAT,
         WIRE: str(VERSION),
         "complete": str(spool.complete and spool.outcome is not None).lower(),
-        "logical_sha256": logical_sha256(spool),
+        "logical_sha256": digest or logical_sha256(spool),
         "scenario": spool.scenario.name,
         "digest": spool.scenario.digest.hex(),
         "ticks": str(max(0, spool.ticks[-1].tick + 1)),
@@ -136,25 +144,6 @@ def _facts(spool: Spool) -> Metadata:
         name: fact if isinstance(fact, str) else orjson.dumps(fact).decode()
         for name, fact in spool.facts.items()
     }
-
-
-def dump(body: bodies.Body) -> bytes:
-    """Write a body as JSON."""
-    data = orjson.dumps(body)
-    if b"null" in data:  # Nothing of ours is null: what is no number becomes one here.
-        data = orjson.dumps(_spelled(body))
-    return data
-
-
-def _spelled(value: Any) -> Any:
-    """The same with a word in place of every number that is none."""
-    if isinstance(value, dict):
-        return {name: _spelled(inner) for name, inner in value.items()}
-    if isinstance(value, list | tuple):
-        return [_spelled(inner) for inner in value]
-    if isinstance(value, float) and not math.isfinite(value):
-        return "NaN" if math.isnan(value) else "Infinity" if value > 0 else "-Infinity"
-    return value
 
 
 class _Reading:

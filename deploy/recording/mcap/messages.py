@@ -1,20 +1,19 @@
 """A recording as messages: what is said on which channel of `run.mcap`, and when.
 
 Rule 1: a message has one time, the body's (`log_time`).
-Rule 2: messages come tick by tick. A link frame is with the tick in which it was said, though its
-        fate is known only later, so a tick is held back until the fates of its frames are known.
+Rule 2: messages come tick by tick. What the recording does not hold comes from `replayed`.
 Rule 3: what came from the recording is in them byte for byte, so it can be read back. What is said
         again for viewers (`showing`) is not read.
 """
 
 from collections import deque
 from collections.abc import Callable, Container, Iterable, Iterator
-from typing import Any, NamedTuple
+from typing import Any
 
 from deploy.recording.epochs import epochs
-from deploy.recording.frame_fate import FrameFate, FrameOutcome
 from deploy.recording.mcap import (
     bodies,
+    frame_bodies,
     realtime,
     realtime_schema,
     schema,
@@ -22,31 +21,23 @@ from deploy.recording.mcap import (
     viewer_schema,
 )
 from deploy.recording.mcap.bodies import Body
+from deploy.recording.mcap.json_text import dump
+from deploy.recording.mcap.replayed import Messages, Replayed, replayed_messages
 from deploy.recording.mcap.schema import ChannelKind
-from deploy.recording.mcap.showing import Showing, Shown
-from deploy.recording.reconstruction import (
-    RealtimeReconstruction,
-    ReconstructedTick,
-    Reconstruction,
-)
-from deploy.recording.replay import UnplayableError
+from deploy.recording.mcap.showing import Showing
 from deploy.recording.support_motion import SupportState
 from deploy.recording.trajectory import Trajectory
 from plant_server.session.record import TickRecord, TickWallTimes
 from plant_server.spool.spool import PLANT, Spool
 from protocol.robot.cadence import cadence_of
 from protocol.robot.structure import Near
-from protocol.wire.frames import REPORTS
+from protocol.wire.frames import REPORTS, TorqueFrame, decode
 from protocol.wire.trace import HeardFrame, Trace
 from protocol.wire.trace_differences import decode_account
 
-
-class Message(NamedTuple):
-    """One message."""
-
-    topic: str
-    tick: int
-    body: Body
+PROGRESS_EVERY_TICKS = 50
+Moments = Iterator[tuple[int, Messages]]
+"""Ticks, each with messages of its time."""
 
 
 def channels(
@@ -88,15 +79,6 @@ def channels(
     return found
 
 
-class PendingTick:
-    """A tick that waits until it is known what became of its frames."""
-
-    def __init__(self, rebuilt: ReconstructedTick, walls: TickWallTimes | None) -> None:
-        self.rebuilt = rebuilt
-        self.walls = walls
-        self.fates: list[FrameOutcome] = []
-
-
 Account = Trace | HeardFrame | None
 """What a board reported of its turns; None: it is the plant's account."""
 
@@ -104,7 +86,7 @@ Account = Trace | HeardFrame | None
 class RecordingMessages:
     """Turns a recording into messages."""
 
-    def __init__(self, spool: Spool, run: Trajectory) -> None:
+    def __init__(self, spool: Spool, run: Trajectory, replayed: Replayed | None = None) -> None:
         self.spool = spool
         self.scenario = spool.scenario
         self.joints = self.scenario.joints
@@ -115,96 +97,64 @@ class RecordingMessages:
             in_realtime=cadence is not None,
             foreign=self.scenario.foreign,
         )
-        self._reconstruction = RealtimeReconstruction(spool) if cadence else Reconstruction(spool)
+        self._replayed = replayed or replayed_messages(spool)
+        self._answered = [topics.torque(joint) for joint in self.joints]
+        self._by_joint = bodies.by_joint(self.joints)
         self._periods = cadence.ticks_per_period if cadence else ()
         self._accounts = _decoded(spool.realtime)
         self._next_account = next(self._accounts, None)
-        self._held: dict[int, PendingTick] = {}
         self._reports = deque(spool.reports)
         self._epochs = deque(bodies.of_epochs(epochs(run), self.joints))
         self._support = run.support
         self._showing = Showing(spool.scenario)
 
-    def messages(self, on_tick: Callable[[int], None]) -> Iterator[Message]:
+    def messages(self, on_tick: Callable[[int], None]) -> Moments:
         """Tell it from the first tick to the last. Raises as `Reconstruction.tick`."""
         spool = self.spool
-        first_tick = spool.ticks[0].tick
-        yield Message(topics.SCENARIO, first_tick, bodies.of_scenario(self.scenario))
-        yield Message(topics.FACTS, first_tick, bodies.of_facts(spool.facts))
-        yield from _at(first_tick, self._showing.begin(first_tick))
+        first_tick, last_tick = spool.ticks[0].tick, spool.ticks[-1].tick
+        yield _one(first_tick, topics.SCENARIO, bodies.of_scenario(self.scenario))
+        yield _one(first_tick, topics.FACTS, bodies.of_facts(spool.facts))
+        yield _at(first_tick, self._showing.begin(first_tick))
         for record, walls in zip(spool.ticks, spool.walls, strict=True):
-            yield from self._tick(record, walls)
-            on_tick(record.tick)
-        self._settle(self._reconstruction.end())
-        for tick, held in self._held.items():
-            yield from self._tell(tick, held)
+            tick = record.tick
+            yield tick, self._of_tick(record, walls)
+            while self._reports and self._reports[0][1].tick <= tick:
+                yield self._report()
+            yield from self._realtime(tick)
+            while self._epochs and self._epochs[0]["tick"] == tick:
+                election = self._epochs.popleft()
+                yield _at(tick, [(topics.EPOCH, election), *self._showing.election(election)])
+            if tick % PROGRESS_EVERY_TICKS == 0:
+                on_tick(tick)
         while self._reports:
             yield self._report()
-        yield from self._realtime(spool.ticks[-1].tick, to_the_end=True)
-        yield Message(topics.REFUSED, spool.ticks[-1].tick, self._refused())
-        if spool.outcome is not None:
-            support = self._support_at(spool.outcome.tick)
-            body = bodies.of_outcome(spool.outcome, self.joints, support)
-            yield Message(topics.OUTCOME, spool.outcome.tick, body)
-            yield from _at(spool.outcome.tick, self._showing.end(spool.outcome))
+        yield from self._realtime(last_tick, to_the_end=True)
+        yield last_tick, next(self._replayed)
+        if (outcome := spool.outcome) is not None:
+            body = bodies.of_outcome(outcome, self._by_joint, self._support_at(outcome.tick))
+            yield _at(outcome.tick, [(topics.OUTCOME, body), *self._showing.end(outcome)])
 
-    def _refused(self) -> Body:
-        return bodies.of_refused(
-            {
-                (self.joints[sender], self.joints[receiver]): self._reconstruction.refused(
-                    (sender, receiver)
-                )
-                for sender, receiver in self._reconstruction.links
-            },
-            {
-                joint: self._reconstruction.refused_by_network(board)
-                for board, joint in enumerate(self.joints)
-            },
-        )
-
-    def _tick(self, record: TickRecord, walls: TickWallTimes | None) -> Iterator[Message]:
-        """Take one tick; give those that are complete by now."""
-        rebuilt = self._reconstruction.tick(record)
-        self._held[record.tick] = PendingTick(rebuilt, walls)
-        self._settle(rebuilt.settled)
-        while self._held:
-            tick, held = next(iter(self._held.items()))
-            if len(held.fates) < len(self._reconstruction.links):
-                return
-            del self._held[tick]
-            yield from self._tell(tick, held)
-
-    def _settle(self, settled: list[FrameOutcome]) -> None:
-        for frame in settled:
-            if frame.said_tick not in self._held:
-                raise UnplayableError(f"a frame of tick {frame.said_tick} comes a second time")
-            self._held[frame.said_tick].fates.append(frame)
-
-    def _tell(self, tick: int, held: PendingTick) -> Iterator[Message]:
-        rebuilt, walls = held.rebuilt, held.walls
-        for event in rebuilt.recorded.events:
-            yield Message(topics.EVENT, tick, bodies.of_event(tick, event, self.scenario))
-        for board, observation in rebuilt.observations.items():
-            body = bodies.of_observation(observation)
-            yield Message(topics.observation(self.joints[board]), tick, body)
-        yield from self._answers(tick, held)
-        for frame in held.fates:
-            message = self._link(frame, rebuilt)
-            if message is not None:
-                yield message
-        support = self._support_at(tick)
-        body = bodies.of_tick(rebuilt.recorded, self.joints, support)
-        yield Message(topics.PLANT_TICK, tick, body)
-        yield from _at(tick, self._showing.tick(rebuilt.recorded, rebuilt.answers, support))
+    def _of_tick(self, record: TickRecord, walls: TickWallTimes | None) -> Messages:
+        observations, links = next(self._replayed), next(self._replayed)
+        tick, support = record.tick, self._support_at(record.tick)
+        found = [
+            (topics.EVENT, dump(bodies.of_event(tick, event, self.scenario)))
+            for event in record.events
+        ]
+        found += observations
+        answers = []
+        for board, payload in enumerate(record.answers):
+            answer = decode(TorqueFrame, payload) if payload else None
+            answers.append(answer)
+            if answer is not None:
+                found.append((self._answered[board], dump(frame_bodies.of_torque(answer, payload))))
+        found += links
+        found.append((topics.PLANT_TICK, dump(bodies.of_tick(record, self._by_joint, support))))
+        for topic, body in self._showing.tick(record, answers, support):
+            found.append((topic, dump(body)))
         if walls is not None:
-            yield Message(topics.TIMING, tick, bodies.of_walls(tick, walls, self.joints))
-        while self._reports and self._reports[0][1].tick <= tick:
-            yield self._report()
-        yield from self._realtime(tick)
-        while self._epochs and self._epochs[0]["tick"] == tick:
-            election = self._epochs.popleft()
-            yield Message(topics.EPOCH, tick, election)
-            yield from _at(tick, self._showing.election(election))
+            found.append((topics.TIMING, dump(bodies.of_walls(tick, walls, self._by_joint))))
+        return found
 
     def _support_at(self, tick: int) -> SupportState | None:
         """How the support lies and moves, if it does; in warm-up it lies as at the release."""
@@ -212,52 +162,35 @@ class RecordingMessages:
             return None
         return SupportState(*self._support[max(tick, 0)].tolist())
 
-    def _answers(self, tick: int, held: PendingTick) -> Iterator[Message]:
-        answers = zip(self.joints, held.rebuilt.answers, held.rebuilt.recorded.answers, strict=True)
-        for joint, frame, payload in answers:
-            if frame is not None:
-                yield Message(topics.torque(joint), tick, bodies.of_torque(frame, payload))
-
-    def _link(self, frame: FrameOutcome, rebuilt: ReconstructedTick) -> Message | None:
-        sender, receiver = frame.link
-        answer = rebuilt.answers[sender]
-        if frame.fate is FrameFate.UNSAID:
-            return None
-        place = self.scenario.near[sender].index(receiver)
-        return Message(
-            topics.link(self.joints[sender], self.joints[receiver]),
-            frame.said_tick,
-            bodies.of_link(
-                frame, answer and answer.links[place].sent_crc, rebuilt.links.get(frame.link)
-            ),
-        )
-
-    def _report(self) -> Message:
+    def _report(self) -> tuple[int, Messages]:
         board, report = self._reports.popleft()
         topic = topics.report(self.joints[board], type(report))
-        return Message(topic, report.tick, bodies.of_report(report))
+        return _one(report.tick, topic, bodies.of_report(report))
 
-    def _realtime(self, tick: int, *, to_the_end: bool = False) -> Iterator[Message]:
+    def _realtime(self, tick: int, *, to_the_end: bool = False) -> Moments:
         """What boards reported of turns that are over by a tick, in the order in which it came."""
         while self._next_account is not None:
             board, payload, account = self._next_account
             if account is None:
-                yield Message(topics.PACE, tick, payload)
+                yield _one(tick, topics.PACE, payload)
             elif isinstance(account, HeardFrame):
                 body = realtime.of_heard_frame(account, payload)
-                yield Message(topics.heard(self.joints[board]), tick, body)
+                yield _one(tick, topics.heard(self.joints[board]), body)
             else:
                 period = self._periods[board]
                 if account.lived[-1].slot * period > tick and not to_the_end:
                     return
                 for body in realtime.of_trace(account, payload, period):
-                    yield Message(topics.turn(self.joints[board]), body["tick"], body)
+                    yield _one(body["tick"], topics.turn(self.joints[board]), body)
             self._next_account = next(self._accounts, None)
 
 
-def _at(tick: int, shown: Shown) -> Iterator[Message]:
-    """What viewers are shown in a tick."""
-    return (Message(topic, tick, body) for topic, body in shown)
+def _one(tick: int, topic: str, body: Body) -> tuple[int, Messages]:
+    return _at(tick, [(topic, body)])
+
+
+def _at(tick: int, said: Iterable[tuple[str, Body]]) -> tuple[int, Messages]:
+    return tick, [(topic, dump(body)) for topic, body in said]
 
 
 def _decoded(realtime: Iterable[tuple[int, Any]]) -> Iterator[tuple[int, Any, Account]]:

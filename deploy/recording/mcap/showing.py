@@ -29,7 +29,8 @@ class Showing:
         )
         self._lengths_m = [board.link.length_m for board in scenario.boards]
         self._wording = Wording.of(scenario)
-        self._scene: Body | None = None
+        self._shown: object = None
+        """What the last scene was made of."""
 
     def begin(self, tick: int) -> Shown:
         """Say what is bad from the start."""
@@ -56,9 +57,10 @@ class Showing:
             *((support.tilt_rad, support.translation_m) if support else ()),
         )
         boards = [(said.state, said.enabled) if said else (0, 0) for said in answers]
-        scene = viewers.scene(self._body, self._lengths_m, boards)
-        if scene != self._scene:
-            self._scene = scene
+        looks = [(viewers.BOARD_COLOURS[state], enabled) for state, enabled in boards]
+        if (looks, self._lengths_m) != self._shown:
+            self._shown = looks, list(self._lengths_m)
+            scene = viewers.scene(self._body, self._lengths_m, boards)
             yield topics.SCENE, viewers.at(now.time_ns, scene)
         if now.can_be_drawn:
             yield topics.TRANSFORMS, viewers.transforms(self._body, now)

@@ -2,10 +2,11 @@
 
 That one makes an object and seven writes of each message, which is a fifth of the time that a
 recording of a hundred thousand takes. Here a message is packed at one go; every other record is the
-library's own. A test compares the files.
+library's own. A test compares the files, at one level of compression.
 """
 
 from collections import defaultdict
+from collections.abc import Iterable
 from struct import Struct
 from typing import IO
 from zlib import crc32
@@ -30,8 +31,11 @@ from mcap.records import (
 from mcap.writer import MCAP0_MAGIC
 
 CHUNK_BYTES = 1024 * 1024
+LEVEL = 1
+"""Of zstd: for these messages smaller than the library's level 3, in little over half the time."""
 _MESSAGE = Struct("<BQHIQQ")
 _MESSAGE_HEAD_BYTES = 22
+_MESSAGE_OPCODE = int(Opcode.MESSAGE)
 _INDEX = Struct("<BQHI")
 _FOOTER = Struct("<BQQQ")
 
@@ -39,7 +43,8 @@ _FOOTER = Struct("<BQQQ")
 class MessageWriter:
     """One file, from its header to its footer. Schemas and channels come before all messages."""
 
-    def __init__(self, file: IO[bytes], *, library: str) -> None:
+    def __init__(self, file: IO[bytes], *, library: str, level: int = LEVEL) -> None:
+        self._compress = zstandard.ZstdCompressor(level).compress
         self._file = file
         self._crc = 0
         self._schemas: list[Schema] = []
@@ -47,7 +52,7 @@ class MessageWriter:
         self._metadata: list[MetadataIndex] = []
         self._chunks: list[ChunkIndex] = []
         self._chunk = bytearray()
-        self._first_ns = self._last_ns = -1
+        self._numbers: dict[str, int] = {}
         self._index: defaultdict[int, list[int]] = defaultdict(list)
         """Of each channel in this chunk: time and place of each message, in turn."""
         self._counts: defaultdict[int, int] = defaultdict(int)
@@ -69,21 +74,23 @@ class MessageWriter:
 
     def add_channel(self, topic: str, schema: int) -> int:
         """Register a channel of JSON messages; its number."""
-        number = len(self._channels) + 1
+        number = self._numbers[topic] = len(self._channels) + 1
         self._channels.append(Channel(number, topic, "json", {}, schema))
         self._chunk += _written(self._channels[-1])
         return number
 
-    def add_message(self, channel: int, time_ns: int, data: bytes) -> None:
-        """Add the next message of a channel."""
-        chunk, length = self._chunk, _MESSAGE_HEAD_BYTES + len(data)
-        self._index[channel] += (time_ns, len(chunk))
-        sequence = self._counts[channel]
-        self._counts[channel] = sequence + 1
-        chunk += _MESSAGE.pack(Opcode.MESSAGE, length, channel, sequence, time_ns, time_ns)
-        chunk += data
-        if len(chunk) > CHUNK_BYTES:
-            self._end_chunk()
+    def add_messages(self, time_ns: int, messages: Iterable[tuple[str, bytes]]) -> None:
+        """Add messages of one time, each with its topic."""
+        chunk, counts, pack = self._chunk, self._counts, _MESSAGE.pack
+        for topic, data in messages:
+            channel, length = self._numbers[topic], _MESSAGE_HEAD_BYTES + len(data)
+            self._index[channel].extend((time_ns, len(chunk)))
+            sequence = counts[channel]
+            counts[channel] = sequence + 1
+            chunk += pack(_MESSAGE_OPCODE, length, channel, sequence, time_ns, time_ns)
+            chunk += data
+            if len(chunk) > CHUNK_BYTES:
+                self._end_chunk()
 
     def finish(self) -> None:
         """Write what is left, and the summary."""
@@ -97,8 +104,8 @@ class MessageWriter:
         self._file.write(data)
 
     def _end_chunk(self) -> None:
-        data, times = bytes(self._chunk), [time for at in self._index.values() for time in at[::2]]
-        compressed = zstandard.compress(data)
+        data, times = self._chunk, [time for at in self._index.values() for time in at[::2]]
+        compressed = self._compress(data)
         first_ns, last_ns, start = min(times), max(times), self._file.tell()
         record = _written(Chunk("zstd", compressed, last_ns, first_ns, crc32(data), len(data)))
         self._write(record)

@@ -30,7 +30,7 @@ from deploy.recording.trajectory import recorded_trajectory
 from plant_server.session.record import CUT_OFF
 from plant_server.spool import spool as spools
 from plant_server.spool.chunks import ChunkWriter, read_chunks
-from plant_server.spool.spool import Spool, SpoolWriter
+from plant_server.spool.spool import Spool, SpoolWriter, read_spool
 from protocol.process.exit_codes import ExitCode
 from protocol.process.fingerprint import fingerprint
 from protocol.robot.events import Plug, tag_of
@@ -86,7 +86,7 @@ def test_a_run_that_cannot_have_been_has_a_summary_and_its_spool(tmp_path: Path)
     of = of_here()
     ticks = [*of.ticks[:50], of.ticks[50]._replace(events=(Plug(99),)), *of.ticks[51:]]
     spooled(of._replace(ticks=ticks), tmp_path)
-    concluded = results.conclude(tmp_path, "twin")
+    concluded = results.summed_up(read_spool(tmp_path / "run.spool"), "twin")
     assert concluded is not None
     with pytest.raises(UnreadableError, match=r"Plug.*cannot have happened"):
         list(results.write(concluded, tmp_path, lambda _tick: None))

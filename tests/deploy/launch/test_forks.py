@@ -99,3 +99,35 @@ def test_one_core_begins_nothing_beside() -> None:
 def test_what_draws_is_loaded_while_a_recording_is_read() -> None:
     script = "import sys, json, deploy.report.runs; print(json.dumps('matplotlib' in sys.modules))"
     assert run(script) is False
+
+
+AHEAD = """
+import json, os, signal
+from deploy.launch.forks import made_ahead
+
+def work():
+    for number in range(20_000):
+        if number == 15_000 and os.getpid() != parent:
+            {fate}
+        yield number, os.getpid() != parent
+
+parent = os.getpid()
+with made_ahead(work, 2) as items:
+    print(json.dumps(list(items)))
+"""
+
+
+@pytest.mark.parametrize("fate", ["pass", "1 / 0", "os.kill(os.getpid(), signal.SIGKILL)"])
+def test_what_is_made_ahead_comes_once_and_in_order_whatever_befalls_the_fork(fate: str) -> None:
+    command = [sys.executable, "-c", AHEAD.format(fate=fate)]
+    done = subprocess.run(command, capture_output=True, check=True, timeout=120)
+    numbers, by_the_fork = zip(*json.loads(done.stdout), strict=True)
+    assert numbers == tuple(range(20_000))
+    assert (by_the_fork[0], by_the_fork[-1], done.stderr) == (True, fate == "pass", b"")
+
+
+def test_a_fork_that_is_ahead_ends_with_its_parent() -> None:
+    """Else it would keep the output open, and this would wait in vain."""
+    killed = AHEAD.format(fate="pass").replace("print(json.dumps(list(items)))", "os._exit(7)")
+    command = [sys.executable, "-c", killed.replace("20_000", "10**12")]
+    assert subprocess.run(command, capture_output=True, check=False, timeout=120).returncode == 7

@@ -35,8 +35,8 @@ def test_a_tick_makes_no_cycles(name: str) -> None:
     """So the twin may leave its memory to reference counts while it lives."""
     twin = Twin(load(name))
     for record in twin.run():
-        if record.tick == 0:
-            gc.collect()
+        while record.tick == 0 and gc.collect():
+            pass  # What other tests have left may leave more as it goes.
     assert gc.collect() == 0
     assert twin.lockstep.plant.tick > 1000
 

@@ -1,4 +1,4 @@
-"""The machine: placing gives every process one core, in turn, but only where they have to share."""
+"""The machine: placing gives every process one core, but only where they have to share."""
 
 import os
 import subprocess
@@ -18,11 +18,11 @@ def sleeper() -> Iterator[int]:
         process.kill()
 
 
-def test_more_processes_than_cores_get_theirs_in_turn(sleeper: int) -> None:
+def test_more_processes_than_cores_get_theirs_to_and_fro(sleeper: int) -> None:
     cores = sorted(os.sched_getaffinity(0))
-    for role in range(2 * len(cores)):
+    for role, core in enumerate([*cores, *reversed(cores), *cores]):
         place(sleeper, role, len(cores) + 1)
-        assert os.sched_getaffinity(sleeper) == {cores[role % len(cores)]}
+        assert os.sched_getaffinity(sleeper) == {core}
 
 
 def test_with_a_core_for_each_they_run_wherever_there_is_room(sleeper: int) -> None:

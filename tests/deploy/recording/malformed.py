@@ -3,6 +3,7 @@
 import json
 import struct
 from collections.abc import Callable, Iterator
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -33,6 +34,7 @@ def chunk(packed: bytes, size: int) -> bytes:
     return record(Opcode.CHUNK, head + struct.pack("<Q", len(packed)) + packed)
 
 
+@cache
 def bomb(size: int) -> bytes:
     """Zeros, packed without ever being all there."""
     packing = ZstdCompressor().compressobj(size=size)

@@ -10,7 +10,7 @@ import pytest
 
 from deploy.failure import FailedError
 from deploy.launch import run as runs
-from deploy.launch.processes import LaunchWatch
+from deploy.launch.processes import SPOOL, LaunchWatch
 from deploy.outcome import results
 from deploy.recording.arrays import Recording
 from deploy.recording.frame_fate import FrameFate
@@ -23,6 +23,7 @@ from deploy.report.sections.links import NO_SHARED_CLOCK, traffic
 from deploy.report.sections.motion_and_elections import motion, one_epoch
 from deploy.report.sections.run_table import NO_WALL_TIME
 from deploy.scenario_file.load import load
+from plant_server.spool.spool import read_spool
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.deploy.recordings import chain, recording, run
@@ -247,7 +248,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path.mkdir()
     scenario = load("lossy", ["run.duration_s=0.3"])
     runs.run(scenario, path, twin=True, watch=LaunchWatch(lambda _tick: None, lambda _line: None))
-    done = results.conclude(path, "twin")
+    done = results.summed_up(read_spool(path / SPOOL), "twin")
     assert done is not None
     assert len(list(results.write(done, path, lambda _tick: None))) == 2
     return path

@@ -1,6 +1,6 @@
 """Our board in C says and does what the one in Python does, to the bit, and counts as it does."""
 
-from itertools import zip_longest
+from itertools import product, zip_longest
 from typing import Any
 
 import pytest
@@ -14,7 +14,16 @@ from module_agent.firmware.config import board_config
 from module_agent.firmware.firmware import AnsweredError, Firmware, ReplacedError
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import State
-from protocol.wire.frames import NO_TICK, Observation, ProtocolError, Reason, decode, encode
+from protocol.wire.frames import (
+    NO_TICK,
+    Observation,
+    ProtocolError,
+    Reason,
+    decode,
+    encode,
+    opened,
+    seal,
+)
 from tests.deploy.spools import SHORT
 from tests.sim.adversary import Adversary
 from tests.sim.plans import Plan, plan
@@ -85,12 +94,13 @@ def test_it_refuses_and_counts_as_the_other() -> None:
     seen = decode(Observation, payload)._replace(run_id=GRANTED[0], incarnation=GRANTED[1])
     for board in boards:
         with pytest.raises(ReplacedError):
-            board.read(encode(seen._replace(incarnation=4)))
-        assert board.tick(board.read(encode(seen))).links
+            board.observe(encode(seen._replace(incarnation=4)))
+        assert board.observe(encode(seen)) == seen.tick
+        assert board.play().links
         with pytest.raises(AnsweredError):
-            board.read(encode(seen))
+            board.observe(encode(seen))
         with pytest.raises(ProtocolError):
-            board.read(encode(seen._replace(tick=seen.tick + 2)))
+            board.observe(encode(seen._replace(tick=seen.tick + 2)))
         assert State(board.state) is State.SYNCING
         assert board.hear(1, b"rubbish") == NO_TICK
         board.refuse(Reason.TICK)
@@ -101,4 +111,24 @@ def test_it_refuses_and_counts_as_the_other() -> None:
     with pytest.raises(IndexError):
         boards[1].hear(2, b"")
     with pytest.raises(RuntimeError):
-        boards[1].tick(seen)
+        boards[1].play()
+
+
+def test_it_takes_the_observations_that_the_other_takes() -> None:
+    """Each byte in turn begins a value of any kind, under a checksum that is right."""
+    twins: list[AnyTwin[Any]] = [Twin(load("paper")), QuickTwin(load("paper"))]
+    for twin in twins:
+        twin.tick()
+    body = opened(dict(twins[0].lockstep.open())[1])
+    for at, byte in product(range(len(body)), (0, 1, 2, 0x80, 0x92, 0xA0, *range(0xC0, 0xE1))):
+        payload = seal(body[:at] + bytes([byte]) + body[at + 1 :])
+        in_python, in_c = (_verdict(twin.boards[1], payload) for twin in twins)
+        assert in_c == in_python, payload.hex()
+
+
+def _verdict(board: Firmware | None, payload: bytes) -> object:
+    assert board is not None
+    try:
+        return board.observe(payload), board.awaited_link()
+    except (ProtocolError, AnsweredError, ReplacedError) as error:
+        return repr(error)

@@ -121,13 +121,13 @@ def test_the_neighbours_of_a_board() -> None:
     """The ends of the chain have one; who is absent has incarnation 0; nobody sees further."""
     whole = roster()
     whole.completed_ticks = [7, 8, 9]
-    assert whole.neighbours_of(ANKLE) == (Neighbour(1, 8, 1),)
-    assert whole.neighbours_of(KNEE) == (Neighbour(1, 7, 1), Neighbour(1, 9, 1))
+    assert whole.neighbours_of(ANKLE) == [Neighbour(1, 8, 1)]
+    assert whole.neighbours_of(KNEE) == [Neighbour(1, 7, 1), Neighbour(1, 9, 1)]
     whole.remove(HIP)
-    assert whole.neighbours_of(KNEE) == (Neighbour(1, 7, 1), Neighbour(0, 9, 1))
+    assert whole.neighbours_of(KNEE) == [Neighbour(1, 7, 1), Neighbour(0, 9, 1)]
     whole.admit(HIP, 2)
-    assert whole.neighbours_of(KNEE) == (Neighbour(1, 7, 1), Neighbour(2, NO_TICK, 1))
-    assert whole.neighbours_of(HIP) == (Neighbour(1, NO_TICK, 1),)
+    assert whole.neighbours_of(KNEE) == [Neighbour(1, 7, 1), Neighbour(2, NO_TICK, 1)]
+    assert whole.neighbours_of(HIP) == [Neighbour(1, NO_TICK, 1)]
 
 
 @pytest.mark.parametrize(

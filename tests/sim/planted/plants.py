@@ -55,9 +55,8 @@ def ticks_count_as_completed_by_the_dead(lockstep: Lockstep) -> None:
     plant = lockstep.plant
 
     def spoil(neighbours_of: Method) -> Method:
-        def spoiled(board: int) -> tuple[Neighbour, ...]:
-            told: tuple[Neighbour, ...] = neighbours_of(board)
-            return tuple(other._replace(completed_tick=plant.tick - 1) for other in told)
+        def spoiled(board: int) -> list[Neighbour]:
+            return [Neighbour(who, plant.tick - 1, waits) for who, _, waits in neighbours_of(board)]
 
         return spoiled
 

@@ -13,7 +13,10 @@ from deploy.recording.mcap.writer import CHUNK_BYTES, MessageWriter
 def test_the_files_are_equal(bytes_of_messages: int) -> None:
     """Without a message, in a chunk, and in several."""
     chance, ours, theirs = random.Random(5), BytesIO(), BytesIO()
-    own, reference = MessageWriter(ours, library="x"), Writer(theirs, enable_data_crcs=True)
+    own, reference = (
+        MessageWriter(ours, library="x", level=3),
+        Writer(theirs, enable_data_crcs=True),
+    )
     reference.start(library="x")
     for writer in (own, reference):
         writer.add_metadata("about", {"format": "1", "ticks": "7"})
@@ -27,7 +30,7 @@ def test_the_files_are_equal(bytes_of_messages: int) -> None:
     while written < bytes_of_messages:
         channel, time_ns = chance.choice((1, 2)), chance.randrange(10**12)
         data = chance.randbytes(chance.randrange(500))
-        own.add_message(channel, time_ns, data)
+        own.add_messages(time_ns, [(("/x", "/y")[channel - 1], data)])
         reference.add_message(channel, time_ns, data, time_ns, sequences[channel])
         sequences[channel] += 1
         written += len(data)
