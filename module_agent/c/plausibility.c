@@ -83,14 +83,15 @@ static verdict_t consider(judge_t *judge, int64_t tick, double rad, double rad_s
         judge->rad = NAN; /* The next reading has nothing to be compared with. */
         return NONSENSE;
     }
-    bool same = rad == judge->rad;
+    /* A joint that turns round between two readings may well be where it was. */
+    bool same = rad == judge->rad, turns = rad_s * judge->rad_s < 0.0;
     judge->off_rad = isnan(judge->rad) ? 0.0 : off_rad;
     judge->rad = rad;
     judge->rad_s = rad_s;
     double reach_rad = judge->jump_rad * (double)judge->ticks + judge->slack_rad;
     if (fabs(judge->off_rad) > judge->slack_rad) return INCONSISTENT;
     if (fabs(rad - judge->good_rad) > reach_rad) return INCONSISTENT;
-    return same && is_stuck(&judge->stillness, tick, rad_s, witness) ? STUCK : PLAUSIBLE;
+    return same && is_stuck(&judge->stillness, tick, turns ? 0.0 : rad_s, witness) ? STUCK : PLAUSIBLE;
 }
 
 verdict_t judge(judge_t *judge, int64_t tick, double rad, double rad_s, double witness) {

@@ -154,12 +154,14 @@ class Angle:
             self._rad = nan  # The next reading has nothing to be compared with.
             return ReadingVerdict.NONSENSE
         same = rad == self._rad
+        # A joint that turns round between two readings may well be where it was.
+        onward_rad_s = 0.0 if rad_s * self._rad_s < 0.0 else rad_s
         self._off_rad = 0.0 if isnan(self._rad) else off_rad
         self._rad, self._rad_s = rad, rad_s
         reach_rad = self._jump_rad * self._ticks + self._slack_rad
         if fabs(self._off_rad) > self._slack_rad or fabs(rad - self._good_rad) > reach_rad:
             return ReadingVerdict.INCONSISTENT
-        if same and self._stillness.stuck(tick, rad_s, witness):
+        if same and self._stillness.stuck(tick, onward_rad_s, witness):
             return ReadingVerdict.STUCK
         return FINE
 

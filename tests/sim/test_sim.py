@@ -16,6 +16,12 @@ def test_safety_while_everything_goes_wrong_and_liveness_once_it_is_healed(seed:
     assert find(seed).broken == ""
 
 
+@pytest.mark.parametrize("seed", [1_049_983, 1_080_404])
+def test_an_encoder_is_not_called_stuck_where_its_joint_turns_round(seed: int) -> None:
+    """Two readings on either side of the turn are the same, though the rate is high."""
+    assert find(seed).broken == ""
+
+
 def test_a_seed_replays_to_the_same_bytes() -> None:
     """S19: everything recorded, faults and deaths and all."""
     assert find(3) == find(3)
