@@ -57,23 +57,21 @@ static bool is_stuck(stillness_t *still, int64_t tick, double rad_s, double witn
         still->turned_rad = 0.0;
         still->witness = NAN;
     }
-    if (!(fabs(witness - still->witness) <= still->witness_leap)) { /* Also if one is a NaN. */
-        still->steady_ticks = 0;
-        still->least = still->most = witness;
-    }
+    double change = witness - still->witness, most = still->witness_change / STUCK_TICKS;
+    if (fabs(change) <= still->witness_leap) still->way += fmin(fmax(change, -most), most);
+    else still->way = still->least = still->most = 0.0; /* Also if one is a NaN. */
     still->next_tick = tick + 1;
     still->witness = witness;
     still->ticks++;
-    still->steady_ticks++;
     still->turned_rad += rad_s * still->tick_s;
-    if (witness < still->least) still->least = witness;
-    if (witness > still->most) still->most = witness;
+    if (still->way < still->least) still->least = still->way;
+    if (still->way > still->most) still->most = still->way;
     still->accused_ticks--;
     if (fabs(still->turned_rad) > still->turn_rad && still->accused_ticks < WINDOW_TICKS) {
         still->accused_ticks = WINDOW_TICKS;
     }
     bool moved = still->exact && still->most - still->least > still->witness_change;
-    if (moved && still->steady_ticks >= STUCK_TICKS) still->accused_ticks = FOR_GOOD_TICKS;
+    if (moved) still->accused_ticks = FOR_GOOD_TICKS;
     return still->accused_ticks > 0;
 }
 

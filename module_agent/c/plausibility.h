@@ -14,8 +14,8 @@ typedef struct { /* as the data sheet has them; all zero: exact */
 typedef struct { /* An angle that stays the same to the bit, and what others say meanwhile. */
     double tick_s, turn_rad, witness_change, witness_leap;
     bool exact;
-    int64_t next_tick, ticks, steady_ticks, accused_ticks;
-    double turned_rad, least, most, witness;
+    int64_t next_tick, ticks, accused_ticks;
+    double turned_rad, witness, way, least, most; /* how far the witness went, and extremes */
 } stillness_t;
 
 typedef struct { /* One angle sensor with its rate, judged tick by tick. */

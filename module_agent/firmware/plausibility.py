@@ -8,7 +8,8 @@
 Rule 1: a sensor that works is not accused, unless a joint turns at 40 rad/s, or a brake stops one
         of a body that turns at 10 rad/s, which nobody saw coming: there is room for the
         steps, noise and bias of its data sheet, a body that stands still to the bit is no
-        witness against its sensors, and neither is a reading that leaps as garbage does.
+        witness against its sensors, and neither is a reading that leaps as garbage does, or that
+        changes only a few times, as by a glitch.
 Rule 2: a reading that says nothing wrong passes by a sum and some comparisons. Thinking begins with
         a doubt, or when the same number comes again.
 
@@ -46,7 +47,7 @@ UNEVEN_RAD_S = 20.0
 STUCK_RAD = 1e-4
 """An angle may stay the same to the bit while the joint turns by so much, and by two steps."""
 STUCK_TICKS = 20
-"""A witness is heard when the angle has stayed the same for so long."""
+"""A witness is believed when it has gone on changing for so long: no tick counts for more."""
 WINDOW_TICKS = 250
 """Evidence that an angle is stuck is forgotten after so long."""
 NEVER_TICKS = FOR_GOOD_TICKS = 10**9
@@ -180,11 +181,13 @@ class Stillness:
         self._witness_change = sheet.witness_change
         self._witness_leap = sheet.witness_leap_per_s * tick_s
         self._next_tick: int | None = None
-        self._ticks = self._steady_ticks = 0
-        """Since the window began; and since the witness leapt."""
+        self._ticks = 0
+        """Since the window began."""
         self._accused_ticks = 0
         """For how long it still counts as stuck."""
-        self._turned_rad = self._least = self._most = self._witness = 0.0
+        self._turned_rad = self._witness = 0.0
+        self._way = self._least = self._most = 0.0
+        """How far the witness has gone since it leapt, as far as that counts; and its extremes."""
 
     def stuck(self, tick: int, rate_rad_s: float, witness: float) -> bool:
         """Hear the witnesses of a tick with the same angle as in the one before.
@@ -196,18 +199,19 @@ class Stillness:
             self._accused_ticks = 0
         if tick != self._next_tick or self._ticks == WINDOW_TICKS:
             self._ticks, self._turned_rad, self._witness = 0, 0.0, nan
-        if not fabs(witness - self._witness) <= self._witness_leap:  # Also if one is a NaN.
-            self._steady_ticks, self._least, self._most = 0, witness, witness
+        change, most = witness - self._witness, self._witness_change / STUCK_TICKS
+        if fabs(change) <= self._witness_leap:  # Not if one is a NaN.
+            self._way += min(max(change, -most), most)
+        else:
+            self._way = self._least = self._most = 0.0
         self._next_tick, self._witness = tick + 1, witness
         self._ticks += 1
-        self._steady_ticks += 1
         self._turned_rad += rate_rad_s * self._tick_s
-        self._least, self._most = min(self._least, witness), max(self._most, witness)
+        self._least, self._most = min(self._least, self._way), max(self._most, self._way)
         self._accused_ticks -= 1
         if fabs(self._turned_rad) > self._turn_rad:
             self._accused_ticks = max(self._accused_ticks, WINDOW_TICKS)
-        moved = self._exact and self._most - self._least > self._witness_change
-        if moved and self._steady_ticks >= STUCK_TICKS:
+        if self._exact and self._most - self._least > self._witness_change:
             self._accused_ticks = FOR_GOOD_TICKS
         return self._accused_ticks > 0
 

@@ -22,6 +22,12 @@ def test_an_encoder_is_not_called_stuck_where_its_joint_turns_round(seed: int) -
     assert find(seed).broken == ""
 
 
+@pytest.mark.parametrize("seed", [1_041_566, 1_043_318])
+def test_garbage_of_one_sensor_does_not_have_another_called_stuck(seed: int) -> None:
+    """The body stands still to the bit, and the garbage happens to end near the truth."""
+    assert find(seed).broken == ""
+
+
 def test_a_seed_replays_to_the_same_bytes() -> None:
     """S19: everything recorded, faults and deaths and all."""
     assert find(3) == find(3)

@@ -259,6 +259,20 @@ def test_a_witness_that_lies_accuses_no_angle_that_stands(lie: list[float], sinc
     assert set(found) == {FINE}
 
 
+@given(
+    lie=st.lists(st.floats(-LEAP, LEAP), min_size=1, max_size=STUCK_TICKS - 2),
+    since=st.integers(0, 60),
+    after_nm=st.floats(-LEAP, LEAP),
+)
+@LAW
+def test_nor_does_one_that_glitches_or_slips_by_less_than_a_leap(
+    lie: list[float], since: int, after_nm: float
+) -> None:
+    told = [0.0] * since + lie + [after_nm] * WINDOW_TICKS
+    sheet = AngleSheet(witness_leap_per_s=LEAP / TICK_S)
+    assert set(verdicts(still, len(told), sheet, told.__getitem__)) == {FINE}
+
+
 def test_a_witness_that_is_steady_again_is_heard_as_one_that_always_was() -> None:
     sheet = AngleSheet(witness_leap_per_s=LEAP / TICK_S)
     torque = {tick: 900.0 * (-1) ** tick for tick in range(50, 70)}
