@@ -225,4 +225,6 @@ class PlantLockstepLoop:
         self.boards.plugs.end(board)
         self.lockstep.remove(board, why)
         self._excuse_orphans()
-        self._network.observe(board, self.lockstep.observation(board))
+        # One that the launcher is about to end must not enrol again first, and then die.
+        if why != "unplugged" or not self.boards.plugs.launched:
+            self._network.observe(board, self.lockstep.observation(board))

@@ -28,6 +28,9 @@ LOOK_S, LOOK_S_MIN = 0.1, 0.01
 """How often somebody looks whether samples are taken, and how often during a storm."""
 IDLE_S = 0.002
 """For so long nothing else has come when a query is taken out of its turn."""
+BRIEF_S = 0.1
+"""A shorter wait may be over before it has begun, if the thread is interrupted."""
+FOR_LONG_S = 3600.0
 
 CouldUse = Callable[[Any], Hashable | None]
 """Whose a sample is, such as a board; None if it could not be used. By whichever thread."""
@@ -83,19 +86,20 @@ class Intake:
         """From here on everything is taken as it comes."""
         self._rationed = False
 
-    def get(self, timeout: float | None = None) -> Any:
+    def get(self, timeout: float = FOR_LONG_S) -> Any:
         """Take the next sample or event, or wait for one. Raises `Empty`."""
         self.rounds += 1
-        if self._kept or self._queries or self._arrived.qsize() > self.backlog_max:
+        behind = self._kept or self._queries or self._arrived.qsize() > self.backlog_max
+        if behind or timeout < BRIEF_S:
             return self._get(timeout)
         item = self._arrived.get(True, timeout)  # By name it takes twice as long.
         if type(item) is not tuple:
             return item
         return self._get(timeout, item)
 
-    def _get(self, timeout: float | None, item: Any = None) -> Any:
-        """The same where there is more than a sample."""
-        until_s = time.monotonic() + (3600.0 if timeout is None else timeout)
+    def _get(self, timeout: float, item: Any = None) -> Any:
+        """The same where there is more than a sample, or little time."""
+        until_s = time.monotonic() + timeout
         if self._arrived.qsize() > self.backlog_max:
             self.examine()
         while True:
@@ -118,15 +122,26 @@ class Intake:
         if self._kept:
             return self._kept.popleft()
         if not self._queries:
-            return self._arrived.get(timeout=timeout)
+            return self._wait(timeout)
         if self._rationed and self._ration <= 0:
             try:
-                return self._arrived.get(timeout=min(timeout, IDLE_S))
+                return self._wait(min(timeout, IDLE_S))
             except Empty:
                 if timeout <= IDLE_S:
                     raise
         self._ration = max(self._ration, 1)
         return self._queries.popleft()
+
+    def _wait(self, timeout: float) -> Any:
+        """Take what arrives within a time, however short.
+
+        In Python 3.11 a `SimpleQueue` that has just been emptied looks twice, and waits for ever
+        if its time has run out in between. Once it was found empty it does not.
+        """
+        try:
+            return self._arrived.get_nowait()
+        except Empty:
+            return self._arrived.get(True, timeout)
 
     def examine(self) -> None:
         """Keep of what has arrived all events, and the newest samples that could be used.

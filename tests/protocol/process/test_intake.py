@@ -3,7 +3,7 @@
 import time
 from collections.abc import Hashable
 from queue import Empty
-from threading import Event
+from threading import Event, Timer
 from typing import Any
 
 import pytest
@@ -29,6 +29,22 @@ def rest(of: Intake) -> list[Any]:
     while not of.empty():
         found.append(of.get(timeout=0.0))
     return found
+
+
+def test_a_wait_ends_whose_time_runs_out_while_it_begins() -> None:
+    """Else a board misses its neighbour's frame, and a plant that keeps a pace stands still."""
+    queue = intake()
+    rescue = Timer(60.0, queue.put, ["it would have waited for ever"])
+    rescue.start()
+    try:
+        for attempt in range(20_000):
+            queue.put("knee 1")
+            queue.get()
+            with pytest.raises(Empty):
+                queue.get(attempt % 30 * 1e-7)
+    finally:
+        rescue.cancel()
+        rescue.join()
 
 
 def test_everything_comes_in_the_order_in_which_it_was_left() -> None:
