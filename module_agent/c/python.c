@@ -1,4 +1,4 @@
-/* The board for Python: `module_agent.firmware.board_in_c` gives it the doors of our others. */
+/* The board for Python: what `module_agent.firmware.board_in_c` is asked in every tick. */
 #define PY_SSIZE_T_CLEAN
 #include <Python.h>
 
@@ -6,23 +6,25 @@
 
 typedef struct {
     PyObject_HEAD
+    PyObject *actuation, *state; /* The classes of what a tick says, and of states. */
     board_file_t file;
     board_t board;
 } core_t;
 
-static int core_init(PyObject *self, PyObject *arguments, PyObject *named) {
+static PyObject *core_begin(PyObject *self, PyObject *arguments) {
     core_t *core = (core_t *)self;
     const char *text;
     long long run_id, incarnation;
-    if (named != NULL && PyDict_GET_SIZE(named) > 0) return PyErr_BadArgument(), -1;
-    if (!PyArg_ParseTuple(arguments, "yLL", &text, &run_id, &incarnation)) return -1;
-    const char *wrong = read_board_file(text, &core->file);
-    if (wrong != NULL) {
-        PyErr_SetString(PyExc_ValueError, wrong);
-        return -1;
+    PyObject *said, *state;
+    if (!PyArg_ParseTuple(arguments, "yLLOO", &text, &run_id, &incarnation, &said, &state)) {
+        return NULL;
     }
+    const char *wrong = read_board_file(text, &core->file);
+    if (wrong != NULL) return PyErr_SetString(PyExc_ValueError, wrong), NULL;
     board_begin(&core->board, &core->file, run_id, incarnation);
-    return 0;
+    Py_XSETREF(core->actuation, Py_NewRef(said));
+    Py_XSETREF(core->state, Py_NewRef(state));
+    Py_RETURN_NONE;
 }
 
 static int link_of(core_t *core, PyObject *number) {
@@ -43,8 +45,9 @@ static PyObject *core_hear(PyObject *self, PyObject *const *given, Py_ssize_t co
         board_hear(&core->board, link, (const uint8_t *)payload, (size_t)size));
 }
 
-/* The tick of an observation that is to be played. Of any other None: its driver counts it. */
-static PyObject *core_read(PyObject *self, PyObject *observation) {
+/* The tick of an observation that is to be played. Python says what is wrong with any other, and
+ * its driver counts it. */
+static PyObject *core_observe(PyObject *self, PyObject *observation) {
     board_t *board = &((core_t *)self)->board;
     int64_t refused[REASONS];
     char *payload;
@@ -55,7 +58,7 @@ static PyObject *core_read(PyObject *self, PyObject *observation) {
         return PyLong_FromLongLong(board->now.about.tick);
     }
     memcpy(board->refused, refused, sizeof refused);
-    Py_RETURN_NONE;
+    return PyObject_CallMethod(self, "_reject", "O", observation);
 }
 
 static PyObject *core_missing(PyObject *self, PyObject *none) {
@@ -82,7 +85,11 @@ static PyObject *core_play(PyObject *self, PyObject *none) {
         if (frame == NULL) Py_CLEAR(links);
         else PyTuple_SET_ITEM(links, i, frame);
     }
-    return links == NULL ? NULL : Py_BuildValue("(NN)", bytes_of(&core->board.torque), links);
+    PyObject *parts[] = {links == NULL ? NULL : bytes_of(&core->board.torque), links};
+    PyObject *said = parts[0] == NULL ? NULL : PyObject_Vectorcall(core->actuation, parts, 2, NULL);
+    Py_XDECREF(parts[0]);
+    Py_XDECREF(links);
+    return said;
 }
 
 /* Of each link, what its model made of the frame of the tick before: the copies' delays in ticks,
@@ -132,37 +139,48 @@ static PyObject *core_refuse(PyObject *self, PyObject *const *given, Py_ssize_t 
 }
 
 static PyObject *state_of(PyObject *self, void *none) {
+    core_t *core = (core_t *)self;
     (void)none;
-    return PyLong_FromLong(((core_t *)self)->board.state);
+    return PyObject_CallFunction(core->state, "i", (int)core->board.state);
+}
+
+static PyObject *next_tick_of(PyObject *self, void *none) {
+    int64_t tick = ((core_t *)self)->board.next_slot;
+    (void)none;
+    return tick == NO_TICK ? Py_NewRef(Py_None) : PyLong_FromLongLong(tick);
 }
 
 static void core_free(PyObject *self) {
     PyTypeObject *type = Py_TYPE(self);
+    Py_XDECREF(((core_t *)self)->actuation);
+    Py_XDECREF(((core_t *)self)->state);
     type->tp_free(self);
     Py_DECREF(type);
 }
 
 #define FAST(function) ((PyCFunction)(void (*)(void))(function))
 static PyMethodDef METHODS[] = {
+    {"_begin", core_begin, METH_VARARGS, NULL},
     {"hear", FAST(core_hear), METH_FASTCALL, NULL},
-    {"read", core_read, METH_O, NULL},
-    {"missing", core_missing, METH_NOARGS, NULL},
+    {"observe", core_observe, METH_O, NULL},
+    {"awaited_link", core_missing, METH_NOARGS, NULL},
     {"play", core_play, METH_NOARGS, NULL},
     {"drawn", core_drawn, METH_NOARGS, NULL},
-    {"refused", core_refused, METH_O, NULL},
-    {"refuse", FAST(core_refuse), METH_FASTCALL, NULL},
+    {"_refused", core_refused, METH_O, NULL},
+    {"_refuse", FAST(core_refuse), METH_FASTCALL, NULL},
     {0},
 };
 static PyGetSetDef FIELDS[] = {
     {"state", state_of, NULL, NULL, NULL},
+    {"next_tick", next_tick_of, NULL, NULL, NULL},
     {0},
 };
 static PyType_Slot SLOTS[] = {
-    {Py_tp_init, core_init}, {Py_tp_dealloc, core_free}, {Py_tp_methods, METHODS},
-    {Py_tp_getset, FIELDS}, {0, NULL},
+    {Py_tp_dealloc, core_free}, {Py_tp_methods, METHODS}, {Py_tp_getset, FIELDS}, {0, NULL},
 };
 static PyType_Spec CORE = {
-    "module_agent.firmware.board_core.Core", sizeof(core_t), 0, Py_TPFLAGS_DEFAULT, SLOTS,
+    "module_agent.firmware.board_core.Core", sizeof(core_t), 0,
+    Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE, SLOTS,
 };
 static struct PyModuleDef MODULE = {PyModuleDef_HEAD_INIT, .m_name = "board_core", .m_size = -1};
 

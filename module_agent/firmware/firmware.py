@@ -47,6 +47,8 @@ class ReplacedError(Exception):
 class Firmware(ABC):
     """The firmware of one joint board, from the tick in which the plant admits it."""
 
+    state: State = State.ENROLLING
+    next_tick: int | None = None
     fault: FaultError | None = None
     """What has put this board out of action."""
 
@@ -54,8 +56,6 @@ class Firmware(ABC):
         self.config = config
         self.run_id = run_id
         self.incarnation = incarnation
-        self.state = State.ENROLLING
-        self.next_tick: int | None = None
 
     @abstractmethod
     def hear(self, link: int, payload: bytes) -> int:

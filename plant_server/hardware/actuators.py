@@ -8,7 +8,7 @@ Rule 2: an ideal motor costs nothing: it gives what it is asked for, within its 
 Rule 3: a motor that nobody drives is off, at once: its torque is 0 and it starts again from there.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from math import copysign, expm1, fabs, floor, isfinite
 
 from plant_server.body.body import Body
@@ -112,19 +112,18 @@ class Actuators:
         self._asked_nm[joint] = 0.0
         self._invalid_ticks[joint] = 0
 
-    def torques_nm(self, body: Body, undriven_since: Sequence[int | None]) -> list[float]:
-        """The torques of a tick; joints that nobody drives have a tick since when."""
+    def torques_nm(self, body: Body, undriven: Collection[int]) -> list[float]:
+        """The torques of a tick, in which nobody drives some joints."""
         asked = self._asked_nm.copy()
-        for joint, since_tick in enumerate(undriven_since):
-            if since_tick is not None:
-                asked[joint] = 0.0
+        for joint in undriven:
+            asked[joint] = 0.0
         for joint, motor in self._motors.items():
-            if undriven_since[joint] is None:
+            if joint not in undriven:
                 asked[joint] = motor.torque_nm(asked[joint])
             else:
                 motor.stop()
         if self._foot is not None:
-            driven = undriven_since[0] is None
+            driven = 0 not in undriven
             asked[0] = self._foot.pass_on(asked[0], body) if driven else self._foot.lift()
             self.tipping = self._foot.tipping
         return asked

@@ -36,8 +36,13 @@ IMU: Final[SensorName] = "imu"
 FOOT: Final[SensorName] = "foot"
 
 
-def truth(body: Body, board: int, has: frozenset[SensorName], imu_height_m: float) -> Readings:
-    """Read the joint of a board, and IMU and force plate if it has them; 0 if it has not."""
+def truth(
+    body: Body, board: int, has: frozenset[SensorName], imu_height_m: float
+) -> tuple[float, ...]:
+    """Read the joint of a board, and IMU and force plate if it has them; 0 if it has not.
+
+    The fields of `Readings`, which would cost as much again for every board. A test compares each.
+    """
     imu_rad = imu_rad_s = foot_force_n = foot_cop_m = across_m_s2 = along_m_s2 = 0.0
     if IMU in has:
         imu_rad = body.orientations_rad()[board]
@@ -45,9 +50,7 @@ def truth(body: Body, board: int, has: frozenset[SensorName], imu_height_m: floa
         across_m_s2, along_m_s2 = specific_force_m_s2(body, board, imu_height_m)
     if FOOT in has:
         foot_force_n, foot_cop_m = body.foot_force_n, body.foot_cop_m
-    # By place, past the constructor, which costs as much again for every board.
-    # A test compares each.
-    values = (
+    return (
         body.angles_rad[board],
         body.rates_rad_s[board],
         body.torques_nm[board],
@@ -58,7 +61,6 @@ def truth(body: Body, board: int, has: frozenset[SensorName], imu_height_m: floa
         across_m_s2,
         along_m_s2,
     )
-    return tuple.__new__(Readings, values)
 
 
 class Differentiator:
@@ -184,12 +186,12 @@ class Sensors:
         self._special = set(self._instruments)
         """Boards that do not simply get the truth."""
 
-    def read(self, body: Body, board: int, tick: int) -> Readings:
-        """What a board senses in a tick."""
-        has = self._has[board]
-        taken = truth(body, board, has, self._imu_heights_m[board])
+    def read(self, body: Body, board: int, tick: int) -> tuple[float, ...]:
+        """What a board senses in a tick: the fields of `Readings`."""
+        exact = truth(body, board, self._has[board], self._imu_heights_m[board])
         if board not in self._special:
-            return taken
+            return exact
+        taken = Readings._make(exact)
         instruments = self._instruments.get(board)
         if instruments is not None:
             taken = instruments.measure(tick, taken)

@@ -19,12 +19,12 @@ class Attendance:
     def __init__(self, config: PlantConfig, body: Body) -> None:
         self.config = config
         self.body = body
-        self.undriven_since: list[int | None] = [None] * len(config.joints)
-        """Since which tick nobody drives a joint; None: somebody does."""
+        self.undriven_since: dict[int, int] = {}
+        """Joints that nobody drives, and since which tick."""
 
     def drive(self, board: int) -> None:
         """Give a joint to its board."""
-        self.undriven_since[board] = None
+        self.undriven_since.pop(board, None)
         self.body.release(board)
 
     def begin(self, board: int, frame: TorqueFrame | None) -> None:
@@ -34,8 +34,7 @@ class Attendance:
 
     def leave(self, board: int, tick: int) -> EnergyLoss | None:
         """Leave a joint alone; what happened to the body by it, if anything."""
-        if self.undriven_since[board] is None:
-            self.undriven_since[board] = tick
+        self.undriven_since.setdefault(board, tick)
         match self.config.unattended[board]:
             case UnattendedJoint(how="braked"):
                 return EnergyLoss(board, self.body.brake(board))
@@ -52,6 +51,5 @@ class Attendance:
         config = self.config
         return tuple(
             UndrivenJoint(config.joints[i], since_tick, config.unattended[i].how, roster.present(i))
-            for i, since_tick in enumerate(self.undriven_since)
-            if since_tick is not None
+            for i, since_tick in sorted(self.undriven_since.items())
         )

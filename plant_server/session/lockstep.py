@@ -93,7 +93,7 @@ class Lockstep:
         """Take a torque frame; tell whether it was the answer that was waited for."""
         plant = self.plant
         try:
-            frame = plant.read_answer(board, payload, tick=plant.tick)
+            frame = plant.read_answer(board, payload, plant.tick)
         except ProtocolError as error:
             plant.refuse(board, error.reason)
             return False
@@ -124,7 +124,7 @@ class Lockstep:
 
     def close(self) -> TickRecord:
         """End the tick: integrate to the next one, and return what happened in this one."""
-        assert not self.waiting, "a tick is closed when every board has answered"
+        assert None not in self._answers, "a tick is closed when every board has answered"
         record = self.plant.advance(cast("list[bytes]", self._answers))
         self._given = {}
         while self._leaving:

@@ -101,6 +101,7 @@ class Plant:
             config.torque_limits_nm, config.motor_sheets, config.foot, tick_s=config.run.tick_s
         )
         self.tick = -config.warm_up_ticks
+        self._ticks = config.run.ticks
         self.roster = Roster(
             config.near, config.standing_links, config.references_rad, config.links
         )
@@ -126,7 +127,7 @@ class Plant:
     @property
     def over(self) -> bool:
         """The run has had its ticks, or the body lies on the ground or has flown apart."""
-        return self.tick >= self.config.run.ticks or self.body.ended
+        return self.tick >= self._ticks or self.body.ended
 
     def begin(self) -> Plugging | None:
         """Carry out what is due before the tick is opened. Returns as `obey` does."""
@@ -221,7 +222,7 @@ class Plant:
         )
         return encode_fields(Observation, fields)
 
-    def read_answer(self, board: int, payload: bytes, *, tick: int | None) -> TorqueFrame:
+    def read_answer(self, board: int, payload: bytes, tick: int | None) -> TorqueFrame:
         """Read and check a torque frame, of any tick if `tick` is None. Raises `ProtocolError`."""
         frame, out_of_range = receive(TorqueFrame, payload)
         if frame.run_id != self.run_id:
@@ -274,40 +275,40 @@ class Plant:
 
         `answers` are the torque frames that the record shows; empty where there was none.
         """
-        state = tuple(self.body.angles_rad), tuple(self.body.rates_rad_s)
-        self._hand_over()
-        applied = [0.0] * self.size
-        if self.tick >= 0:
-            was_tipping = self.actuators.tipping
-            applied = self.actuators.torques_nm(self.body, self._attendance.undriven_since)
-            if self.actuators.tipping != was_tipping:
+        body, actuators, tick = self.body, self.actuators, self.tick
+        angles, rates = tuple(body.angles_rad), tuple(body.rates_rad_s)
+        undriven = self._attendance.undriven_since
+        if undriven or self._left:
+            self._hand_over()
+        if tick < 0:
+            applied = [0.0] * self.size
+        else:
+            was_tipping = actuators.tipping
+            applied = actuators.torques_nm(body, undriven)
+            if actuators.tipping != was_tipping:
                 self.events.append(Tipping(not was_tipping))
-            self.body.loads = self._disturbances.next_loads()
-        record = TickRecord(self.tick, *state, tuple(applied), tuple(answers), tuple(self.events))
-        if self.events:
-            self._lost.extend((self.tick, event) for event in self.events if is_loss(event))
-            self.newest_events.extend((self.tick, event) for event in self.events)
-            self.events_recorded += len(self.events)
-            self.events = []
-        for board, answer in enumerate(answers):
-            if answer:
-                self.roster.completed_ticks[board] = self.tick
-        self.roster.newcomers.clear()
-        if self._platform.moves and self.tick >= 0:
+            body.loads = self._disturbances.next_loads()
+        events = self._take_events() if self.events else ()
+        self.roster.complete(tick, answers)
+        if self._platform.moves and tick >= 0:
             self._step_on_moving_support(applied)
         else:
-            self.body.step(applied)
-        self._tell_blows()
-        self.tick += 1
-        if self.tick == self.config.run.ticks:
-            self.body.check_motion()
-        return record
-
-    def _tell_blows(self) -> None:
-        """Joints that have come to their stops: in the record of the tick that follows."""
-        for joint, lost_j in self.body.blows:
+            body.step(applied)
+        for joint, lost_j in body.blows:  # At their stops: in the record of the tick that follows.
             if lost_j > TOLD_J:
                 self.events.append(EnergyLoss(joint, lost_j))
+        self.tick = tick + 1
+        if self.tick == self._ticks:
+            body.check_motion()
+        return TickRecord._make((tick, angles, rates, tuple(applied), tuple(answers), events))
+
+    def _take_events(self) -> tuple[Event, ...]:
+        """What has happened in the tick that ends."""
+        events, self.events = tuple(self.events), []
+        self._lost.extend((self.tick, event) for event in events if is_loss(event))
+        self.newest_events.extend((self.tick, event) for event in events)
+        self.events_recorded += len(events)
+        return events
 
     @property
     def lost(self) -> BoardLosses:
@@ -330,13 +331,11 @@ class Plant:
 
     def _hand_over(self) -> None:
         """Joints whose boards went during the tick, and those whose boards drive from now on."""
-        if self._left:
-            for board in sorted(self._left):
-                self._leave_alone(board)
-            self._left.clear()
-        for board, since_tick in enumerate(self._attendance.undriven_since):
-            if since_tick is not None:
-                self._attendance.begin(board, self.latest[board])
+        for board in sorted(self._left):
+            self._leave_alone(board)
+        self._left.clear()
+        for board in sorted(self._attendance.undriven_since):
+            self._attendance.begin(board, self.latest[board])
 
     def _leave_alone(self, board: int) -> None:
         event = self._attendance.leave(board, self.tick)

@@ -6,6 +6,7 @@ Rule 2: a board that is put in finds out from the plant what has been changed si
 
 from collections import deque
 from collections.abc import Sequence
+from itertools import compress
 
 from protocol.robot.body_changes import LinkSheetOrder, said_of
 from protocol.robot.events import (
@@ -77,6 +78,15 @@ class Roster:
         self.incarnations[board] = 0
         self._sides = None
         self._outboxes[board].clear()
+
+    def complete(self, tick: int, answers: Sequence[bytes]) -> None:
+        """End a tick; the answer of a board that has not completed it is empty."""
+        if all(answers):
+            self.completed_ticks = [tick] * self.size
+        else:
+            for board in compress(range(self.size), answers):
+                self.completed_ticks[board] = tick
+        self.newcomers.clear()
 
     def present(self, board: int) -> bool:
         """Whether a joint has a board."""

@@ -137,7 +137,7 @@ def _board(plant: Plant, watch: PlantWatch, board: int) -> dict[str, Any]:
 
 def _election(plant: Plant, joints: list[str], board: int) -> dict[str, Any] | None:
     """The election that a board is in: the largest urgency it knew, and whose, round by round."""
-    rounds = plant.telemetry.rounds[board]
+    rounds = plant.telemetry.rounds(board)
     if not rounds or rounds[-1].epoch == NO_EPOCH:
         return None
     known = [[said.round, said.urgency, joints[said.candidate]] for said in rounds]
@@ -146,7 +146,7 @@ def _election(plant: Plant, joints: list[str], board: int) -> dict[str, Any] | N
 
 def _heard(plant: Plant, sender: int, receiver: int) -> int:
     """How many link frames a board has used of another, since the run began."""
-    return plant.telemetry.heard[receiver][plant.roster.near[receiver].index(sender)]
+    return plant.telemetry.heard(receiver, plant.roster.near[receiver].index(sender))
 
 
 def _state(plant: Plant, watch: PlantWatch, board: int) -> str:

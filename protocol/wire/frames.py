@@ -10,6 +10,7 @@ is for the recording alone also stands in `Report`: it is then recorded, and is 
 """
 
 from enum import StrEnum
+from struct import Struct
 from typing import Annotated, Any, Final, Literal, NamedTuple, TypeVar
 from zlib import crc32
 
@@ -352,6 +353,7 @@ def report_name(kind: type[Report]) -> str:
 
 
 _encode = msgspec.msgpack.Encoder().encode
+_crc_bytes = Struct("<I").pack
 
 
 def _decoder(kind: int, fields: Any) -> Any:
@@ -385,7 +387,7 @@ def version_trouble(version: object) -> str | None:
 
 def seal(body: bytes) -> bytes:
     """Append the CRC-32 of `body`, little-endian."""
-    return body + crc32(body).to_bytes(CRC_BYTES, "little")
+    return body + _crc_bytes(crc32(body))
 
 
 def is_sealed(payload: bytes) -> bool:
@@ -433,7 +435,8 @@ def encode(frame: AnyFrame) -> bytes:
 
 def encode_fields(kind: type, fields: tuple[Any, ...]) -> bytes:
     """The same of plain tuples, which are made and written in half the time of named ones."""
-    payload = seal(_encode((VERSION, KINDS[kind], fields)))
+    payload = _encode((VERSION, KINDS[kind], fields))
+    payload += _crc_bytes(crc32(payload))
     assert len(payload) <= FRAME_BYTES_MAX, f"{kind.__name__} of {len(payload)} bytes"
     return payload
 

@@ -27,7 +27,7 @@ def every_board_counts_as_the_first(lockstep: Lockstep) -> None:
 
 def answers_of_any_incarnation_count(lockstep: Lockstep) -> None:
     def spoil(read_answer: Method) -> Method:
-        def spoiled(board: int, payload: bytes, *, tick: int | None) -> Any:
+        def spoiled(board: int, payload: bytes, tick: int | None) -> Any:
             frame, _ = receive(TorqueFrame, payload)
             if frame.tick == tick and frame.incarnation > 0:
                 return frame
