@@ -1,8 +1,8 @@
 """Timing: when a board did what, gathered over some ticks for a plant that records.
 
     timing.arrived(link, said_tick, now_ns)          for each frame of a neighbour
-    timing.ticked(tick, taken_up, decided, said)     after each tick
-    if timing.due: put(timing.frame(effort))         and the rest at the end of the run
+    if timing.ticked(tick, taken_up, decided, said): after each tick
+        put(timing.frame(effort))                    and the rest at the end of the run
 
 Rule 1: no clock. It is given readings of the board's monotonic clock, in nanoseconds.
 Rule 2: nothing that a board does depends on it, and nobody waits for what it says.
@@ -54,17 +54,13 @@ class BoardTiming:
         if len(arrivals) > ARRIVALS_MAX:
             del arrivals[min(arrivals)]
 
-    def ticked(self, tick: int, taken_up_ns: int, decided_ns: int, said_ns: int) -> None:
-        """Note a tick. Ticks come one after the other, without gaps."""
+    def ticked(self, tick: int, taken_up_ns: int, decided_ns: int, said_ns: int) -> bool:
+        """Note a tick, and tell whether there is enough for a frame. Ticks come without gaps."""
         stamps = [taken_up_ns, decided_ns, said_ns]
         for arrivals in self._arrivals:
             stamps.append(arrivals.pop(tick - 1, NEVER_NS))  # noqa: PERF401 - of one or two
         self.ticks.append(stamps)
         self._next_tick = tick + 1
-
-    @property
-    def due(self) -> bool:
-        """Whether there is enough for a frame."""
         return len(self.ticks) >= self.ticks_max
 
     def frame(self, effort: Effort) -> bytes:

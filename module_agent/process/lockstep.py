@@ -156,8 +156,8 @@ class BoardLockstepLoop:
         actuation = board.play()
         decided_ns = time.monotonic_ns()
         self.member.say(actuation)
-        self.timing.ticked(tick, self._taken_up_ns, decided_ns, time.monotonic_ns())
-        if self.timing.due:
+        said_ns = time.monotonic_ns()
+        if self.timing.ticked(tick, self._taken_up_ns, decided_ns, said_ns):
             self._report_timing()
         for link in self._foreign_links:
             for heard in board.heard_frames(link):  # After the torque: nobody waits for it.
@@ -166,7 +166,7 @@ class BoardLockstepLoop:
             fault = board.fault
             self.member.tell(f"fault {fault.code} in tick {tick}\n{fault.trace}")
         self.pending_tick = None
-        self.member.waiting_since_s = time.monotonic()
+        self.member.waiting_since_s = said_ns * 1e-9
 
     def _report_timing(self) -> None:
         """Tell a plant that records when this board did what; another one need not know."""

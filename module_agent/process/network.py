@@ -146,8 +146,9 @@ class BoardNetwork:
 
     def say(self, actuation: Actuation) -> None:
         """Send what a tick says."""
-        # Neighbours first: their frames travel while the plant waits for the slowest torque.
-        self.say_to_neighbours(actuation.links)
+        # Neighbours first: with its torque in hand, the plant may unplug this board (S10, S16).
+        for link, put in self._puts:
+            put(actuation.links[link])
         for payload in actuation.faults:
             self._fault.put(payload)  # Before the torque, so that the tick is still open.
         self._torque.put(actuation.torque)

@@ -205,7 +205,7 @@ class Body:
             self._fly_apart()
         self._ticks += 1
         self._judge()
-        if self.ended:
+        if self.fallen or self.diverged:
             return
         rise_m_s = self._com_rise_m_s()
         gained_m_s, self._rise_m_s = rise_m_s - self._rise_m_s, rise_m_s
@@ -250,16 +250,17 @@ class Body:
         """Of each link in space, from the vertical."""
         return list(self.chain.in_space(self._angles_in_space_rad()))
 
-    def orientation_rates_rad_s(self) -> list[float]:
-        """Of each link in space."""
-        return list(self.chain.in_space(self._rates_in_space_rad_s()))
+    def orientation(self, link: int) -> tuple[float, float]:
+        """That of one link, rad, and its rate, rad/s."""
+        q, v = self._state_in_space()
+        return self.chain.orientation(q, v, link)
 
     def motion_in_space(self) -> tuple[list[float], list[float], list[float]]:
         """Angles, rates and accelerations of the joints, the ankle's from the vertical.
 
         Accelerations are with what acted during the last tick; held until released: 0.
         """
-        q, v = self._angles_in_space_rad(), self._rates_in_space_rad_s()
+        q, v = self._state_in_space()
         if self._ticks == 0:
             return q, v, [0.0] * self.chain.size
         accelerations = self.accelerations_rad_s2(self.torques_nm)
@@ -272,17 +273,18 @@ class Body:
         support, angles = self.support, self.angles_rad
         return angles if support is LEVEL else support.angles_rad(angles)
 
-    def _rates_in_space_rad_s(self) -> list[float]:
-        support, rates = self.support, self.rates_rad_s
-        return rates if support is LEVEL else support.rates_rad_s(rates)
+    def _state_in_space(self) -> tuple[list[float], list[float]]:
+        """Those, and their rates."""
+        support, q, v = self.support, self.angles_rad, self.rates_rad_s
+        return (q, v) if support is LEVEL else (support.angles_rad(q), support.rates_rad_s(v))
 
     def _com_rise_m_s(self) -> float:
         """Vertical velocity of the centre of mass."""
-        return self.chain.com_rise_m_s(self._angles_in_space_rad(), self._rates_in_space_rad_s())
+        return self.chain.com_rise_m_s(*self._state_in_space())
 
     def energy_j(self) -> float:
         """Of links and springs."""
-        energy_j = self.chain.energy_j(self._angles_in_space_rad(), self._rates_in_space_rad_s())
+        energy_j = self.chain.energy_j(*self._state_in_space())
         for springs in (self._springs, self._own):
             for joint, spring in springs.items():
                 energy_j += spring.energy_j(self.angles_rad[joint])
@@ -366,7 +368,7 @@ class Body:
         self.foot_force_n = self.foot_force_n * cos(tilt_rad) + forward_n * sin(tilt_rad)
 
     def _momentum_in_space_kg_m_s(self) -> float:
-        q, v = self._angles_in_space_rad(), self._rates_in_space_rad_s()
+        q, v = self._state_in_space()
         carried = self.chain.mass_kg * self.support.translation_m_s
         return self.chain.momentum_kg_m_s(q, v) + carried
 
@@ -382,9 +384,7 @@ class Body:
         """All that passes through each joint at this moment, what holds it included."""
         q, v, support = self.angles_rad, self.rates_rad_s, self.support
         accelerations = self._accelerations_rad_s2(q, v, self.torques_nm, support)
-        return self._borne_nm(
-            self._angles_in_space_rad(), self._rates_in_space_rad_s(), accelerations, support
-        )
+        return self._borne_nm(*self._state_in_space(), accelerations, support)
 
     def _borne_nm(
         self,
@@ -459,16 +459,13 @@ class Body:
         now = midway = then = self.support
         if now is not LEVEL:
             midway, then = now.ahead(half), now.ahead(step_s)
-        acceleration = self._accelerations_rad_s2
+        acceleration, moved = self._accelerations_rad_s2, self.chain.moved
         a1 = acceleration(q, v, tau, now)
-        q2 = [x + half * r for x, r in zip(q, v, strict=True)]
-        v2 = [x + half * a for x, a in zip(v, a1, strict=True)]
+        q2, v2 = moved(q, v, half), moved(v, a1, half)
         a2 = acceleration(q2, v2, tau, midway)
-        q3 = [x + half * r for x, r in zip(q, v2, strict=True)]
-        v3 = [x + half * a for x, a in zip(v, a2, strict=True)]
+        q3, v3 = moved(q, v2, half), moved(v, a2, half)
         a3 = acceleration(q3, v3, tau, midway)
-        q4 = [x + step_s * r for x, r in zip(q, v3, strict=True)]
-        v4 = [x + step_s * a for x, a in zip(v, a3, strict=True)]
+        q4, v4 = moved(q, v3, step_s), moved(v, a3, step_s)
         a4 = acceleration(q4, v4, tau, then)
         sixth = step_s / 6.0
         if now is not LEVEL:
@@ -477,11 +474,5 @@ class Body:
             ends_w = power(q, v, a1, now) + power(q4, v4, a4, then)
             self._support_j += sixth * (ends_w + 2.0 * middle_w)
         self.support = then
-        self.angles_rad = [
-            x + sixth * (r1 + 2.0 * (r2 + r3) + r4)
-            for x, r1, r2, r3, r4 in zip(q, v, v2, v3, v4, strict=True)
-        ]
-        self.rates_rad_s = [
-            x + sixth * (r1 + 2.0 * (r2 + r3) + r4)
-            for x, r1, r2, r3, r4 in zip(v, a1, a2, a3, a4, strict=True)
-        ]
+        self.angles_rad = moved(q, self.chain.weighted(v, v2, v3, v4), sixth)
+        self.rates_rad_s = moved(v, self.chain.weighted(a1, a2, a3, a4), sixth)

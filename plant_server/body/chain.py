@@ -80,6 +80,14 @@ class Chain:
         """Angles and rates after a Runge-Kutta step of a short line that only motors act on."""
         return self._written_out_step(*angles_rad, *rates_rad_s, *torques_nm, step_s)
 
+    def moved(self, values: Sequence[float], rates: Sequence[float], time_s: float) -> list[float]:
+        """A value of each joint after a time at its rate, shape (n,)."""
+        return [value + time_s * rate for value, rate in zip(values, rates, strict=True)]
+
+    def weighted(self, *stages: Sequence[float]) -> list[float]:
+        """Six times the mean of the rates at the four stages of a Runge-Kutta step, shape (n,)."""
+        return [a + 2.0 * (b + c) + d for a, b, c, d in zip(*stages, strict=True)]
+
     @cached_property
     def _written_out(self) -> Accelerations:
         return accelerations(self._inertias, self._weights, self._across)
@@ -120,6 +128,12 @@ class Chain:
     def in_space(self, joints: Sequence[float]) -> Iterable[float]:
         """Orientations of the links from the angles of the joints, or their rates."""
         return accumulate(joints)
+
+    def orientation(
+        self, angles_rad: Sequence[float], rates_rad_s: Sequence[float], link: int
+    ) -> tuple[float, float]:
+        """Of one link in space, and its rate."""
+        return list(self.in_space(angles_rad))[link], list(self.in_space(rates_rad_s))[link]
 
     def mass_matrix(self, angles_rad: Sequence[float]) -> list[list[float]]:
         """M(q), shape (n, n), in joint coordinates, kg m^2."""

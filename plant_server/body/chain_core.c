@@ -293,6 +293,31 @@ METHOD(specific_force_m_s2) {
     return Py_BuildValue("dd", x * cosine - y * sine, x * sine + y * cosine);
 }
 
+METHOD(orientation) {
+    vector_t q, v;
+    double link;
+    if (READ(2, q, v, &link) < 0) return NULL;
+    if (!(link >= 0 && link < of->links)) return PyErr_Format(PyExc_IndexError, "no such link");
+    in_space(of->links, q);
+    in_space(of->links, v);
+    return Py_BuildValue("dd", q[(int)link], v[(int)link]);
+}
+
+METHOD(moved) {
+    vector_t values, rates;
+    double time_s;
+    if (READ(2, values, rates, &time_s) < 0) return NULL;
+    for (int i = 0; i < of->links; i++) values[i] += time_s * rates[i];
+    return list_of(of->links, values);
+}
+
+METHOD(weighted) {
+    vector_t a, b, c, d;
+    if (READ(4, a, b, c, d) < 0) return NULL;
+    for (int i = 0; i < of->links; i++) a[i] = a[i] + 2.0 * (b[i] + c[i]) + d[i];
+    return list_of(of->links, a);
+}
+
 METHOD(free_step) {
     vector_t q, v, tau, a, b, c, d, at = {0.0}, u = {0.0}, w = {0.0}, z = {0.0};
     double h;
@@ -325,7 +350,8 @@ METHOD(take_constants) {
 static PyMethodDef METHODS[] = {
     FAST(accelerations_rad_s2), FAST(braked_accelerations_rad_s2), FAST(inverse_nm),
     FAST(impulses_nms), FAST(push_torques_nm), FAST(com_m), FAST(com_rise_m_s),
-    FAST(momentum_kg_m_s), FAST(specific_force_m_s2), FAST(free_step), FAST(take_constants), {0},
+    FAST(momentum_kg_m_s), FAST(specific_force_m_s2), FAST(orientation), FAST(moved),
+    FAST(weighted), FAST(free_step), FAST(take_constants), {0},
 };
 static PyType_Slot SLOTS[] = {{Py_tp_methods, METHODS}, {0, NULL}};
 static PyType_Spec EQUATIONS = {

@@ -45,8 +45,7 @@ def truth(
     """
     imu_rad = imu_rad_s = foot_force_n = foot_cop_m = across_m_s2 = along_m_s2 = 0.0
     if IMU in has:
-        imu_rad = body.orientations_rad()[board]
-        imu_rad_s = body.orientation_rates_rad_s()[board]
+        imu_rad, imu_rad_s = body.orientation(board)
         across_m_s2, along_m_s2 = specific_force_m_s2(body, board, imu_height_m)
     if FOOT in has:
         foot_force_n, foot_cop_m = body.foot_force_n, body.foot_cop_m

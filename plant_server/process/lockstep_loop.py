@@ -14,7 +14,6 @@ from plant_server.process.board_processes import BoardProcesses
 from plant_server.process.network import STALLED, Event
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.pace import Pace
-from plant_server.session.record import TickWallTimes
 from plant_server.session.silence import Silence
 from protocol.process.stopping import undisturbed
 from protocol.robot.events import Plug, Unplug, Why
@@ -47,6 +46,9 @@ class PlantLockstepLoop:
         self._patience_s = patience_s
         self._pace = pace
         self._look_every_s = min(patience_s or STALL_AFTER_S, STALL_AFTER_S)
+        near = lockstep.plant.roster.near
+        self._order = sorted(range(len(near)), key=lambda board: -len(near[board]))
+        """Who has most frames to put is waited for longest, and so is told first."""
         self._chores_s = 0.0
         self._silence = Silence()
         self._starved: dict[int, int] = {}
@@ -96,10 +98,10 @@ class PlantLockstepLoop:
             self.released_s = time.monotonic()
         boards.answered_ns = [0] * len(boards.joints)
         opened_ns = time.monotonic_ns()
-        for board, payload in lockstep.open():
+        for board, payload in lockstep.open(self._order):
             self._network.observe(board, payload)
         self._wait_for_answers()
-        walls = TickWallTimes(opened_ns, tuple(boards.answered_ns), time.monotonic_ns())
+        walls = opened_ns, tuple(boards.answered_ns), time.monotonic_ns()
         with undisturbed:  # A body that is half way to the next tick is no ending.
             record = lockstep.close()
             if self._recorder is not None:

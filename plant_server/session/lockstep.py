@@ -12,7 +12,7 @@ Rule 2: ticks -W ... -1 are the warm-up: the normal barrier, with the body locke
 Rule 3: whoever drives this decides how long it waits.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import cast
 
 from plant_server.session.plant import Plant
@@ -28,6 +28,7 @@ class Lockstep:
 
     def __init__(self, plant: Plant) -> None:
         self.plant = plant
+        self._boards = tuple(range(plant.size))
         self._answers: list[bytes | None] = [None] * plant.size
         self._given: dict[int, bytes] = {}
         """The observation of each board in the open tick; empty between two ticks."""
@@ -75,17 +76,19 @@ class Lockstep:
         incarnation = self.plant.roster.incarnations[board]
         return encode(decode(Observation, self._given[board])._replace(incarnation=incarnation))
 
-    def open(self) -> Iterator[tuple[int, bytes]]:
-        """Start the tick: each board that is there, and what it senses, from the ground up.
+    def open(self, order: Sequence[int] = ()) -> Iterator[tuple[int, bytes]]:
+        """Start the tick: each board that is there, and what it senses.
 
-        One by one, so that a board thinks while the next one's sensors are read.
+        One by one, so that a board thinks while the next one's sensors are read; in an `order` of
+        all boards, or else from the ground up.
         """
         plant = self.plant
         plant.start_tick()
-        self._answers = [None if there else b"" for there in plant.roster.incarnations]
+        there = plant.roster.incarnations
+        self._answers = [None] * plant.size if all(there) else [None if n else b"" for n in there]
         self._given = {}
-        for board, answer in enumerate(self._answers):
-            if answer is None:
+        for board in order or self._boards:
+            if self._answers[board] is None:
                 observation = self._given[board] = plant.observation(board)
                 yield board, observation
 

@@ -16,6 +16,8 @@ from protocol.wire.frames import NO_TICK, ProtocolError, Reason, Report, receive
 
 Reports = Iterable[tuple[int, type[Report], bytes]]
 """Boards, and frames of a kind of report that have come from them."""
+WallFields = tuple[int, tuple[int, ...], int]
+"""Those of `TickWallTimes`: between two ticks, when all wait, there is no time to name them."""
 
 
 class Recorder:
@@ -26,12 +28,12 @@ class Recorder:
         """Reports that were not of this run, of these boards, or of a tick to be reported."""
         self._writer = writer
         self._enrolment = enrolment
-        self._unwritten: list[tuple[TickRecord, TickWallTimes]] = []
+        self._unwritten: list[tuple[TickRecord, WallFields]] = []
         self._open_tick = NO_TICK
         self._reported_ticks: dict[tuple[type[Report], int], int] = {}
         """The last tick that each board has reported, in each kind of report."""
 
-    def keep(self, record: TickRecord, walls: TickWallTimes) -> None:
+    def keep(self, record: TickRecord, walls: WallFields) -> None:
         """Take a tick that is over, to write it when there is time."""
         self._unwritten.append((record, walls))
 
@@ -39,7 +41,7 @@ class Recorder:
         """Write what has been taken, and what boards have reported meanwhile."""
         with undisturbed:  # A tick is written once.
             for record, walls in self._unwritten:
-                self._writer.append(record, walls)
+                self._writer.append(record, TickWallTimes._make(walls))
                 self._open_tick = record.tick + 1
             self._unwritten.clear()
             self._keep_reports(reports)

@@ -25,6 +25,7 @@ from protocol.wire.trace import HeardFrame, Trace
 VERSION: Final = 3
 FRAME_BYTES_MAX = 256
 CRC_BYTES = 4
+_BODY = slice(-CRC_BYTES)
 _RESIDUE = 0x2144DF1C
 """The CRC-32 of anything that ends with its own CRC-32, little-endian."""
 
@@ -401,7 +402,7 @@ def opened(payload: bytes) -> bytes:
         raise ProtocolError(Reason.SIZE, f"{len(payload)} bytes")
     if crc32(payload) != _RESIDUE:
         raise ProtocolError(Reason.CORRUPT, f"CRC-32 of {len(payload)} bytes does not match")
-    return payload[:-CRC_BYTES]
+    return payload[_BODY]
 
 
 def unseal(payload: bytes) -> tuple[Any, ...]:

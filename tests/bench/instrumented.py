@@ -101,11 +101,12 @@ def _watch_plant(watch: Watch) -> None:
 
 
 def _watch_board(watch: Watch) -> None:
-    ticked = BoardTiming.ticked
+    ticked, edges = BoardTiming.ticked, (watch.first - 1, watch.last)
 
-    def noted(timing: BoardTiming, tick: int, *stamps_ns: int) -> None:
-        ticked(timing, tick, *stamps_ns)
-        watch.end_of_tick(tick)
+    def noted(timing: BoardTiming, tick: int, taken_ns: int, decided_ns: int, said_ns: int) -> bool:
+        if tick in edges:
+            watch.end_of_tick(tick)
+        return ticked(timing, tick, taken_ns, decided_ns, said_ns)
 
     patch.object(BoardTiming, "ticked", noted).start()
 

@@ -47,7 +47,7 @@ def test_it_is_to_the_bit_what_the_body_stood_on() -> None:
     assert found.support is not None
     assert found.support.tolist() == [*map(list, states), list(state(body))]
     assert found.orientations_rad[-1] == pytest.approx(body.orientations_rad(), abs=1e-12)
-    rates = body.orientation_rates_rad_s()
+    rates = [body.orientation(link)[1] for link in range(body.chain.size)]
     assert found.orientation_rates_rad_s[-1] == pytest.approx(rates, abs=1e-12)
 
 

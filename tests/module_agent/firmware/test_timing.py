@@ -57,11 +57,10 @@ def test_every_tick_is_told_once_in_order_and_to_the_microsecond(
         for link, arrived in enumerate(arrivals):
             if arrived != NEVER:
                 timing.arrived(link, tick - 1, arrived)
-        timing.ticked(tick, taken_up, decided, now_ns)
         stamps.append((taken_up, decided, now_ns, *arrivals))
-        if timing.due:
+        if timing.ticked(tick, taken_up, decided, now_ns):
             frames.append(decode(Timing, timing.frame(EFFORT)))
-            assert not timing.due
+            assert len(timing.ticks) < timing.ticks_max
     frames += told(timing)
     tick = first_tick
     for frame in frames:
@@ -80,11 +79,10 @@ def test_ticks_that_lie_close_together_share_a_frame() -> None:
     """The cost of a frame is that of many ticks, so an ordinary run has few of them."""
     timing = begun()
     for n in range(timing.ticks_max):
-        assert not timing.due
         start_ns = START_NS + n * 5_000_000
         timing.arrived(0, n - 1, start_ns - 100_000)
-        timing.ticked(n, start_ns, start_ns + 60_000, start_ns + 90_000)
-    assert timing.due
+        due = timing.ticked(n, start_ns, start_ns + 60_000, start_ns + 90_000)
+        assert due == (n == timing.ticks_max - 1)
     (frame,) = told(timing)
     assert frame.base_ns == START_NS - 100_000
     assert frame.ticks[1] == TickTiming(5100, 5160, 5190, (5000, NEVER))

@@ -32,6 +32,9 @@ def questions(dice: random.Random, size: int) -> dict[str, tuple[Any, ...]]:
         "com_rise_m_s": (q, v),
         "momentum_kg_m_s": (q, v),
         "specific_force_m_s2": (q, v, f, number(5.0), dice.randrange(size), number(1.0)),
+        "orientation": (q, v, dice.randrange(size)),
+        "moved": (q, v, 0.001),
+        "weighted": (q, v, f, v[::-1]),
         "free_step": (q, v, f, 0.001),
     }
 

@@ -186,9 +186,8 @@ def test_a_steady_tilt_moves_nobody_whose_ankle_is_limp() -> None:
         tilting.step(torques)
         assert tilting.support.tilt_rad == pytest.approx(0.05 + 0.6e-3 * tick)
     assert tilting.orientations_rad() == pytest.approx(level.orientations_rad(), abs=1e-9)
-    assert tilting.orientation_rates_rad_s() == pytest.approx(
-        level.orientation_rates_rad_s(), abs=1e-9
-    )
+    for link in range(level.chain.size):
+        assert tilting.orientation(link) == pytest.approx(level.orientation(link), abs=1e-9)
 
 
 def test_a_steady_translation_moves_nobody() -> None:
@@ -310,7 +309,7 @@ def test_a_brake_that_closes_on_a_tilting_support_takes_up_its_rate() -> None:
     before_j = body.energy_j() - body.work_j
     lost_j = body.brake(0)
     assert lost_j > 0.0
-    assert body.orientation_rates_rad_s()[0] == STEADY_TILT.tilt_rad_s
+    assert body.orientation(0)[1] == STEADY_TILT.tilt_rad_s
     assert body.energy_j() - body.work_j == pytest.approx(before_j - lost_j, abs=1e-12)
 
 

@@ -78,7 +78,7 @@ def test_from_it_boards_reckon_what_comes_from_outside(seed: int) -> None:
     dice = random.Random(seed)
     body = moving(dice)
     links, joints = body.chain.links, body.accelerations_rad_s2(body.torques_nm)
-    angles, rates = body.orientations_rad(), body.orientation_rates_rad_s()
+    angles, rates = zip(*map(body.orientation, range(body.chain.size)), strict=True)
     turning, top = list(body.chain.in_space(body.motion_in_space()[2])), len(links) - 1
     height_m = 0.3 * links[top].length_m
     own = OwnAccelerations(0.0, turning[top], *specific_force_m_s2(body, top, height_m))
