@@ -56,6 +56,7 @@ class Reconstruction:
         self.links = list(self.replay.twin.lockstep.plant.roster.links)
         self._ends = [(link, link[0], self._near[link[0]].index(link[1])) for link in self.links]
         """Each link, its sender, and its place among the links of that."""
+        self._all_ours = not spool.scenario.foreign
         self._fates = FateTracker(self._near)
         self._refused: dict[tuple[int, int, int], int] = {}
         """Of each board, incarnation and reason: the last count beyond the replay's own."""
@@ -66,17 +67,14 @@ class Reconstruction:
         same = played.record.answers == recorded.answers  # Then the plant has just read them.
         latest = self.replay.twin.lockstep.plant.latest
         answers = tuple(latest) if same else _answers(recorded, self._near)
-        self._count(recorded, played.record, answers)
-        links = {}
+        if self._refused or not same:
+            self._count(recorded, played.record, answers)
+        links, sure = {}, same and self._all_ours
         for link, sender, place in self._ends:
             answer, said = answers[sender], played.said.get(sender)
-            if (
-                answer
-                and said
-                and said[place]
-                and crc_of(said[place]) == answer.links[place].sent_crc
-            ):
-                links[link] = said[place]
+            frame = said and said[place]
+            if answer and frame and (sure or crc_of(frame) == answer.links[place].sent_crc):
+                links[link] = frame
         settled = list(self._fates.tick(played, answers))
         return ReconstructedTick(recorded, answers, played.observations, links, settled)
 

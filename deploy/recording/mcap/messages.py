@@ -31,7 +31,7 @@ from plant_server.session.record import TickRecord, TickWallTimes
 from plant_server.spool.spool import PLANT, Spool
 from protocol.robot.cadence import cadence_of
 from protocol.robot.structure import Near
-from protocol.wire.frames import REPORTS, TorqueFrame, decode
+from protocol.wire.frames import REPORTS
 from protocol.wire.trace import HeardFrame, Trace
 from protocol.wire.trace_differences import decode_account
 
@@ -120,7 +120,8 @@ class RecordingMessages:
             yield tick, self._of_tick(record, walls)
             while self._reports and self._reports[0][1].tick <= tick:
                 yield self._report()
-            yield from self._realtime(tick)
+            if self._next_account is not None:
+                yield from self._realtime(tick)
             while self._epochs and self._epochs[0]["tick"] == tick:
                 election = self._epochs.popleft()
                 yield _at(tick, [(topics.EPOCH, election), *self._showing.election(election)])
@@ -141,13 +142,14 @@ class RecordingMessages:
             (topics.EVENT, dump(bodies.of_event(tick, event, self.scenario)))
             for event in record.events
         ]
-        found += observations
+        for topic, payload in observations:
+            found.append((topic, dump(frame_bodies.of_observation(payload))))
         answers = []
         for board, payload in enumerate(record.answers):
-            answer = decode(TorqueFrame, payload) if payload else None
+            answer = frame_bodies.of_torque(payload) if payload else None
             answers.append(answer)
             if answer is not None:
-                found.append((self._answered[board], dump(frame_bodies.of_torque(answer, payload))))
+                found.append((self._answered[board], dump(answer)))
         found += links
         found.append((topics.PLANT_TICK, dump(bodies.of_tick(record, self._by_joint, support))))
         for topic, body in self._showing.tick(record, answers, support):

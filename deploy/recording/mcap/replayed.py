@@ -26,7 +26,9 @@ from protocol.robot.scenario import Scenario
 Messages = list[tuple[str, bytes]]
 """Topics, and what is said there as JSON."""
 Replayed = Iterator[Messages]
-"""For each tick its observations, then its link frames; after the last, what boards refused."""
+"""For each tick its observations, then its link frames; after the last, what boards refused.
+
+Observations are still frames: to write them is left to the other half, which has less to do."""
 TICKS_AT_ONCE = 64
 """Played before any is told: each of the two finds its code in the caches."""
 FORKED_TICKS_MIN = 1000
@@ -93,8 +95,7 @@ class PendingTicks:
                 return
             del self._held[tick]
             yield [
-                (self._observed[board], dump(frame_bodies.of_observation(payload)))
-                for board, payload in rebuilt.observations.items()
+                (self._observed[board], payload) for board, payload in rebuilt.observations.items()
             ]
             yield [self._link(frame, rebuilt) for frame in fates if frame.fate is not UNSAID]
 

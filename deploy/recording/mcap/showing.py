@@ -12,7 +12,6 @@ from plant_server.session.record import COMPLETE, Outcome, TickRecord
 from protocol.robot.body_changes import Refit
 from protocol.robot.events import Admission, Event
 from protocol.robot.scenario import Scenario
-from protocol.wire.frames import TorqueFrame
 
 Shown = Iterator[tuple[str, Body]]
 """Topics, and what is said there."""
@@ -40,10 +39,13 @@ class Showing:
     def tick(
         self,
         record: TickRecord,
-        answers: Sequence[TorqueFrame | None],
+        answers: Sequence[Any],
         support: SupportState | None,
     ) -> Shown:
-        """Show the body at the start of a tick, and tell what happened in it."""
+        """Show the body at the start of a tick, and tell what happened in it.
+
+        `answers` are the bodies of its torque frames; None where there was none.
+        """
         for event in record.events:
             yield from self._event(record.tick, event)
         if record.tick % self._every_ticks:

@@ -6,7 +6,8 @@ library's own. A test compares the files, at one level of compression.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from itertools import count
 from struct import Struct
 from typing import IO
 from zlib import crc32
@@ -52,7 +53,8 @@ class MessageWriter:
         self._metadata: list[MetadataIndex] = []
         self._chunks: list[ChunkIndex] = []
         self._chunk = bytearray()
-        self._numbers: dict[str, int] = {}
+        self._numbers: dict[str, tuple[int, Iterator[int]]] = {}
+        """By topic: that of its channel, and those of its messages."""
         self._index: defaultdict[int, list[int]] = defaultdict(list)
         """Of each channel in this chunk: time and place of each message, in turn."""
         self._counts: defaultdict[int, int] = defaultdict(int)
@@ -74,20 +76,20 @@ class MessageWriter:
 
     def add_channel(self, topic: str, schema: int) -> int:
         """Register a channel of JSON messages; its number."""
-        number = self._numbers[topic] = len(self._channels) + 1
+        number = len(self._channels) + 1
+        self._numbers[topic] = number, count()
         self._channels.append(Channel(number, topic, "json", {}, schema))
         self._chunk += _written(self._channels[-1])
         return number
 
     def add_messages(self, time_ns: int, messages: Iterable[tuple[str, bytes]]) -> None:
         """Add messages of one time, each with its topic."""
-        chunk, counts, pack = self._chunk, self._counts, _MESSAGE.pack
+        chunk, pack = self._chunk, _MESSAGE.pack
         for topic, data in messages:
-            channel, length = self._numbers[topic], _MESSAGE_HEAD_BYTES + len(data)
-            self._index[channel].extend((time_ns, len(chunk)))
-            sequence = counts[channel]
-            counts[channel] = sequence + 1
-            chunk += pack(_MESSAGE_OPCODE, length, channel, sequence, time_ns, time_ns)
+            channel, sequence = self._numbers[topic]
+            self._index[channel] += time_ns, len(chunk)
+            length = _MESSAGE_HEAD_BYTES + len(data)
+            chunk += pack(_MESSAGE_OPCODE, length, channel, next(sequence), time_ns, time_ns)
             chunk += data
             if len(chunk) > CHUNK_BYTES:
                 self._end_chunk()
@@ -111,6 +113,7 @@ class MessageWriter:
         self._write(record)
         at, offsets = self._file.tell(), {}
         for channel, entries in self._index.items():
+            self._counts[channel] += len(entries) // 2
             offsets[channel] = self._file.tell()
             head = _INDEX.pack(
                 Opcode.MESSAGE_INDEX, 6 + 8 * len(entries), channel, 8 * len(entries)
