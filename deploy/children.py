@@ -18,6 +18,8 @@ from typing import IO, Any, NamedTuple, Self
 
 import psutil
 
+from protocol.process.stopping import undisturbed
+
 STOP_PATIENCE_S = 1.5
 """How long children may take to go by themselves before they are killed."""
 POLL_S = 0.02
@@ -156,7 +158,8 @@ class Children:
             output: ChildOutput = key.data
             if output.stream.closed:
                 continue  # What another one said has made us forget it.
-            output.read()
+            with undisturbed:  # What has been taken from a pipe is nowhere else.
+                output.read()
             if output.ended:
                 self._selector.unregister(output.stream)
 

@@ -8,6 +8,7 @@ import time
 import pytest
 
 from deploy.children import LINE_BYTES_MAX, Children
+from protocol.process.stopping import StoppedError, undisturbed
 from protocol.process.streams import child_environment
 
 pytestmark = pytest.mark.processes
@@ -32,6 +33,21 @@ class Told:
             on_line=self.lines.append,
             on_error=self.errors.append,
         )
+
+
+def test_a_stop_loses_no_line_that_is_just_being_told() -> None:
+    lines: list[str] = []
+
+    def tell(line: str) -> None:
+        undisturbed.stop()  # As Ctrl-C does.
+        lines.append(line)
+
+    with Children(lines.append) as children:
+        command = [sys.executable, "-uc", "print('knee died'); input()"]
+        children.start("plant", command, child_environment(), on_line=tell, on_error=tell)
+        with pytest.raises(StoppedError):
+            children.wait("plant", PATIENCE_S)
+    assert lines == ["knee died"]
 
 
 HELPER = """
