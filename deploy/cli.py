@@ -1,6 +1,8 @@
 """The command line: `decmesh --help` is its guide."""
 
 import sys
+from collections.abc import Sequence
+from copy import copy
 from typing import Annotated, Any, NoReturn
 
 import typer
@@ -73,11 +75,29 @@ def about(
     """Options of `decmesh` itself; its help is `GUIDE`."""
 
 
+def app_for(words: Sequence[str]) -> typer.Typer:
+    """The command line with nothing but the command that these words begin with, if they do.
+
+    To read the options of all commands takes longer than most of them do.
+    """
+    commands = [one for one in app.registered_commands if _name(one) in words[:1]]
+    groups = [one for one in app.registered_groups if one.name in words[:1]]
+    if not commands and not groups:
+        return app
+    narrow = copy(app)
+    narrow.registered_commands, narrow.registered_groups = commands, groups
+    return narrow
+
+
+def _name(command: Any) -> str:
+    return str(command.name or command.callback.__name__.replace("_", "-"))
+
+
 def main() -> NoReturn:
     """Run the command line; every way out is an exit code and at most one line per complaint."""
     try:
         stop_on_signals()
-        code: int = app(prog_name="decmesh", standalone_mode=False) or ExitCode.OK
+        code: int = app_for(sys.argv[1:])(prog_name="decmesh", standalone_mode=False) or ExitCode.OK
     except typer.TyperException as error:
         code = ExitCode.BAD_INPUT
         _explain(error)

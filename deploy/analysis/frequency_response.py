@@ -35,8 +35,15 @@ class Response(NamedTuple):
     """z^-delay W P, (a, n, n): what passes through each servo."""
     damping: Complexes
     """The part of it that passes through K_d."""
-    turn: Complexes
-    """Direction of det Q(z) det(zI - A), (a,)."""
+    own: Complexes
+    """zI - A, (a, N, N)."""
+
+    @property
+    def turn(self) -> Complexes:
+        """Direction of det Q(z) det(zI - A), (a,)."""
+        closed = closing(self.scale, self.through)
+        directions: Complexes = np.linalg.slogdet(self.own)[0] * np.linalg.slogdet(closed)[0]
+        return directions
 
 
 def response(loop: ClosedLoop, mode: LoopMode, tuning: Tuning, angles: Floats) -> Response:
@@ -50,8 +57,7 @@ def response(loop: ClosedLoop, mode: LoopMode, tuning: Tuning, angles: Floats) -
     damping = scale * tuning.dampings[:, None] * rows.damping
     whole = scale * rows.rest + damping + rows.integral_nm_rad_s[:, None] * rows.error
     through = (delayed * whole) @ answers
-    directions = np.linalg.slogdet(own)[0] * np.linalg.slogdet(closing(scale, through))[0]
-    return Response(scale, through, (delayed * damping) @ answers, directions)
+    return Response(scale, through, (delayed * damping) @ answers, own)
 
 
 def closing(scale: Complexes, through: Complexes) -> Complexes:

@@ -76,7 +76,7 @@ def _angles(loop: ClosedLoop, mode: LoopMode) -> Floats:
 
 
 def _real_edges(kappa: Kappa, angles: Floats) -> list[tuple[float, ...]]:
-    values = kappa(angles)
+    values = kappa(angles[[0, -1]])
     found: list[set[float]] = [set() for _ in values.T]
     for joint, at in _crossings(kappa, angles, np.imag):
         found[joint].add(_real_factor(kappa(np.array([at]))[0, joint]))

@@ -8,6 +8,7 @@ What happens to a link is drawn for (sender, receiver); what happens within a bo
 (board, board), which no link has.
 """
 
+from functools import lru_cache
 from math import cos, log, pi, sqrt
 
 MASK = (1 << 64) - 1
@@ -28,17 +29,21 @@ def mix(value: int) -> int:
 
 def draw(seed: int, sender: int, receiver: int, tick: int, purpose: int) -> int:
     """64 random bits for one purpose at one tick of one directed link."""
+    return mix(mix(_root(seed, sender, receiver) ^ (tick & MASK)) ^ (purpose & MASK))
+
+
+@lru_cache(maxsize=4096)
+def _root(seed: int, sender: int, receiver: int) -> int:
+    """What all draws of a link begin with."""
     value = mix(seed & MASK)  # So that no link of one seed shares its bits with one of another.
-    for part in (sender, receiver, tick, purpose):
-        value = mix(value ^ (part & MASK))
-    return value
+    return mix(mix(value ^ (sender & MASK)) ^ (receiver & MASK))
 
 
 class Chance:
     """What chance does to one board: `draw` with the board for both ends of the link."""
 
     def __init__(self, *, seed: int, board: int) -> None:
-        self._root = mix(mix(mix(seed & MASK) ^ board) ^ board)
+        self._root = _root(seed, board, board)
 
     def draw(self, tick: int, purpose: int) -> int:
         """64 random bits."""

@@ -18,7 +18,7 @@ system that is integrated exactly.
 from math import pi
 
 import numpy as np
-from scipy.signal import lsim
+import scipy  # Its parts are loaded when they are used.
 
 from deploy.recording.trajectory import Floats
 
@@ -48,7 +48,7 @@ def pendulum_sway_deg(tilt_deg: Floats, step_s: float) -> Floats:
     felt_deg_s = felt_rate_deg_s(np.diff(tilt_deg) / step_s)
     felt_deg = np.concatenate([[0.0], np.cumsum(felt_deg_s * step_s)])
     times_s = np.arange(len(tilt_deg)) * step_s
-    _, sway_deg, _ = lsim(_system(), np.column_stack([tilt_deg, felt_deg]), times_s)
+    _, sway_deg, _ = scipy.signal.lsim(_system(), np.column_stack([tilt_deg, felt_deg]), times_s)
     return np.asarray(sway_deg, dtype=np.float64)
 
 

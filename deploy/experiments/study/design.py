@@ -19,8 +19,6 @@ from itertools import chain, product
 from math import log, prod
 from typing import Literal, NamedTuple
 
-from scipy.stats import qmc
-
 RUNS_MAX = 1_000_000
 _APART = re.compile(r"\s+(?=[\w.*-]+=)(?![^\[{]*[\]}])")
 """Before a key, unless that is one of a table in a value."""
@@ -175,6 +173,8 @@ def _samples(
     ranges: dict[str, ValueRange], samples: int, sampling: Sampling, seed: int
 ) -> list[Point]:
     """Points in all ranges at once: each evenly filled, or each wherever it falls."""
+    from scipy.stats import qmc  # noqa: PLC0415 - a second that no worker need spend
+
     engine = qmc.LatinHypercube(len(ranges), rng=seed)
     shares = (
         engine.random(samples) if sampling == "latin" else engine.rng.random((samples, len(ranges)))

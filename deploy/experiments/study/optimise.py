@@ -12,8 +12,7 @@ from collections.abc import Callable, Iterable, Sequence
 from math import ceil
 from typing import Any
 
-from scipy.optimize import differential_evolution
-from scipy.stats import qmc
+import scipy  # Its parts are loaded when they are used: most studies optimise nothing.
 
 from deploy.experiments.study.design import Point, ValueRange
 from deploy.experiments.study.run import Row
@@ -52,11 +51,11 @@ def least(
             for i in range(0, len(rows), each)
         ]
 
-    search: Any = differential_evolution
+    search: Any = scipy.optimize.differential_evolution
     found = search(
         cost,  # It is never called: a whole generation is, by `workers`.
         [(0.0, 1.0)] * len(ranges),
-        init=qmc.LatinHypercube(len(ranges), rng=seed).random(size),
+        init=scipy.stats.qmc.LatinHypercube(len(ranges), rng=seed).random(size),
         maxiter=max(1, ceil(candidates / size) - 1),
         rng=seed,
         polish=False,

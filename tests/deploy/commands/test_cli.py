@@ -14,7 +14,7 @@ import typer
 from typer.testing import CliRunner
 
 import tests.commands
-from deploy.cli import app
+from deploy.cli import app, app_for
 from deploy.scenario_file.reading import available
 from protocol.process.exit_codes import ExitCode
 
@@ -48,7 +48,7 @@ WIDTH = 76
 
 def shown(*words: str) -> str:
     """The help of a command, as a program gets it."""
-    found = CliRunner().invoke(app, [*words, "--help"], prog_name="decmesh")
+    found = CliRunner().invoke(app_for(words), [*words, "--help"], prog_name="decmesh")
     assert found.exit_code == ExitCode.OK
     return found.output
 

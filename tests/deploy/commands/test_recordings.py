@@ -15,7 +15,7 @@ from msgpack import Unpacker, packb
 from pyarrow import parquet
 from typer.testing import CliRunner, Result
 
-from deploy.cli import app
+from deploy.cli import app_for
 from deploy.failure import FailedError
 from deploy.outcome import results
 from deploy.outcome.indices import all_indices
@@ -45,7 +45,7 @@ Change = Callable[[dict[str, Any]], dict[str, Any]]
 
 def typed(*words: str | Path) -> Result:
     """Run a command in this process; errors that are told as a line are raised."""
-    done = CliRunner().invoke(app, [str(word) for word in words])
+    done = CliRunner().invoke(app_for([str(words[0])]), [str(word) for word in words])
     if done.exception is not None and not isinstance(done.exception, SystemExit):
         raise done.exception
     return done

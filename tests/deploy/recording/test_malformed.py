@@ -28,7 +28,7 @@ GIB = 1 << 30
 OPENS = """
 import json, os, resource, sys, time
 from pathlib import Path
-from deploy.cli import app
+from deploy.cli import app_for
 import deploy.report.compose, deploy.recording.reading, deploy.recording.spools
 from deploy.failure import FailedError
 pages = int(Path("/proc/self/statm").read_text().split()[0]) if Path("/proc").exists() else 0
@@ -38,7 +38,7 @@ for file in sorted(Path(sys.argv[1]).iterdir()):
     for words in (["replay"], ["recover"], ["report"], ["export", "--to", "npz"]):
         started = time.process_time()
         try:
-            app([words[0], str(file), *words[1:]], standalone_mode=False)
+            app_for(words)([words[0], str(file), *words[1:]], standalone_mode=False)
             told = [0, "fine"]
         except FailedError as error:
             told = [error.code, str(error)]
