@@ -29,7 +29,7 @@ test: lint
 lint: .venv/dev
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
-	$(BIN)/mypy
+	$(BIN)/mypy --num-workers auto
 
 # Everything but hal_zenoh.c is pure C11: port hal.h to run it elsewhere.
 BOARD := $(filter-out %/hal_pipe.c %/python.c,$(wildcard module_agent/c/*.c))
@@ -56,8 +56,9 @@ docs: .venv/run
 	@$(BIN)/python -c "from module_agent.firmware import board_in_c as c; c.THERE or print('no C compiler: boards run in Python')"
 	touch $@
 
+# Of these large packages little is used: Python compiles that when it is.
 .venv/dev: .venv/run requirements-dev.lock
-	$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes -r requirements-dev.lock
+	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements-dev.lock
 	touch $@
 
 # What the bench compares with; what cannot be installed here is left out, and the bench says so.

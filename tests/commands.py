@@ -22,6 +22,7 @@ from tempfile import TemporaryFile
 LOADED = (
     "zenoh", "typer", "deploy.report.compose", "deploy.outcome.results", "deploy.recording.spools",
     "deploy.scenario_file.load", "deploy.analysis.stability", "deploy.launch.processes",
+    "rich.progress", "deploy.launch.run", "deploy.launch.terminal_session", "deploy.launch.cluster",
 )  # fmt: skip
 """What asks nobody how wide the terminal is."""
 REQUEST_BYTES_MAX = 1 << 17

@@ -46,7 +46,7 @@ export TMPDIR="$PWD"  # Robots that run on this machine meanwhile are not found.
 git() {
   test "$1 $2 $3" = "clone … decmesh"
   mkdir -p decmesh/.venv/bin
-  for part in {copied}; do cp -r "{root}/$part" decmesh; done
+  for part in {copied}; do cp -rp "{root}/$part" decmesh; done
   sed -i "s/{default}/ = {base_port}/" decmesh/{tables}
   export PYTHONPATH="$PWD/decmesh"
   printf '#!/bin/sh\\nexec "{python}" "$@"\\n' > decmesh/.venv/bin/python

@@ -19,8 +19,8 @@ from deploy.analysis.gains import load_stiffness_nm_rad
 from deploy.launch.twin import Twin, run_twin
 from deploy.recording.trajectory import trajectory
 from deploy.scenario_file.load import load
+from plant_server.body.articulated import ShortChain
 from plant_server.body.body import Body
-from plant_server.body.chain import Chain
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import Observation, decode, encode
 
@@ -149,7 +149,7 @@ def run_centrally(scenario: Scenario) -> Run:
     law, boards = CentralLaw(scenario), scenario.boards
     orientations = np.array([board.initial_rad for board in boards])
     body = Body(
-        Chain([board.link for board in boards]),
+        ShortChain([board.link for board in boards]),
         initial_angles_rad=np.diff(orientations, prepend=0.0).tolist(),
         tick_s=scenario.run.tick_s,
         substeps=scenario.run.substeps,

@@ -186,7 +186,7 @@ def test_a_storm_is_flagged_by_whoever_it_hits(make_rig: Callable[..., Rig]) -> 
     """Frames by the thousand on a board's link and on the plant's key: one line each, and the
     status shows both. The hip is stopped meanwhile, so the storm need not outrun any ticks."""
     rig = make_rig("run.duration_s=600")
-    plant = rig.plant("--progress")
+    plant = rig.plant("--progress", "--pace", "0.2")
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: moves(plant))
     address = rig.scenario.rig

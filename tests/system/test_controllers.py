@@ -171,7 +171,7 @@ def test_a_failed_board_is_shown_and_can_be_exchanged(
     body += "            raise ValueError('just once')\n        return -200.0 * seen.error_rad"
     upright = [f"board.{i}.initial_deg=0" for i in range(3)]  # It stands with a limp knee as well.
     rig = make_rig("run.duration_s=600", *upright, source=named(tmp_path, body))
-    plant = rig.plant()
+    plant = rig.plant("--pace", "0.2")
     eventually(lambda: "waiting for" in said(plant))
     assert [board["state"] for board in status(rig)["boards"]] == ["absent"] * 3
     knee = rig.board("knee")

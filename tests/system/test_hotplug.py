@@ -41,7 +41,7 @@ from tests.system.rig import (
     twin_digest,
 )
 
-WALL_CLOCK = "--pace", "1"
+SLOWLY = "--pace", "0.2"
 """Nobody waits for ticks here, so there need not be more of them on a machine that is busy."""
 SHORT = {
     "hotplug": ("event.0.at_s=0.2", "event.1.at_s=0.35", "run.duration_s=0.6"),
@@ -85,7 +85,7 @@ def launch(tmp_path: Path) -> Iterator[Callable[..., Launched]]:
     made: list[Launched] = []
 
     def make(*options: str) -> Launched:
-        made.append(Launched(tmp_path / "run", *WALL_CLOCK, *options))
+        made.append(Launched(tmp_path / "run", *SLOWLY, *options))
         return made[-1]
 
     yield make
@@ -169,9 +169,9 @@ def test_links_are_cut_and_healed_from_a_terminal(launch: Callable[..., Launched
 
 
 def test_a_frozen_board_is_waited_for_by_name(make_rig: Callable[..., Rig]) -> None:
-    rig = make_rig("run.duration_s=3")
+    rig = make_rig("run.duration_s=0.4")
     spool = rig.folder / "run.spool"
-    plant = rig.plant("--progress", "--spool", str(spool))
+    plant = rig.plant("--progress", *SLOWLY, "--spool", str(spool))
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: moves(plant))
     boards["knee"].send_signal(signal.SIGSTOP)
@@ -181,14 +181,14 @@ def test_a_frozen_board_is_waited_for_by_name(make_rig: Callable[..., Rig]) -> N
     assert [process.wait(PATIENCE_S) for process in processes] == [0, 0, 0, 0]
     run = read_run(rig.folder)
     assert run is not None
-    assert run.state_sha256 == twin_digest("run.duration_s=3"), "waiting changes nothing"
+    assert run.state_sha256 == twin_digest("run.duration_s=0.4"), "waiting changes nothing"
 
 
 def test_a_plant_that_is_paused_in_a_debugger_is_waited_for(make_rig: Callable[..., Rig]) -> None:
     """No clock on any wall ends a run in lockstep, nor changes it."""
-    rig = make_rig("run.duration_s=3")
+    rig = make_rig("run.duration_s=0.4")
     spool = rig.folder / "run.spool"
-    plant = rig.plant("--progress", "--spool", str(spool))
+    plant = rig.plant("--progress", *SLOWLY, "--spool", str(spool))
     boards = [rig.board(joint) for joint in rig.scenario.joints]
     eventually(lambda: moves(plant))
     plant.send_signal(signal.SIGSTOP)
@@ -198,7 +198,7 @@ def test_a_plant_that_is_paused_in_a_debugger_is_waited_for(make_rig: Callable[.
     assert [process.wait(PATIENCE_S) for process in (plant, *boards)] == [0, 0, 0, 0]
     run = read_run(rig.folder)
     assert run is not None
-    assert run.state_sha256 == twin_digest("run.duration_s=3")
+    assert run.state_sha256 == twin_digest("run.duration_s=0.4")
 
 
 def test_with_patience_a_frozen_board_is_left_behind_and_enrols_again(
@@ -266,7 +266,7 @@ def test_who_asks_for_the_status_all_the_time_excuses_nobody(make_rig: Callable[
 
 def test_a_board_that_cannot_be_plugged_in_is_told_and_the_run_goes_on(tmp_path: Path) -> None:
     """Its scenario is gone meanwhile: to whoever has plugged it in, and to whoever looks on."""
-    run = Launched(tmp_path / "run", *WALL_CLOCK)
+    run = Launched(tmp_path / "run", *SLOWLY)
     try:
         assert run.ask("unplug", "knee").returncode == ExitCode.OK
         file = run.folder / "scenario.json"
@@ -293,7 +293,7 @@ def test_a_frozen_board_can_be_pulled_and_what_a_tick_that_waits_keeps_from_comi
     tmp_path: Path,
 ) -> None:
     """Nothing is promised that never comes: `plug` while a process is frozen has a bound."""
-    run = Launched(tmp_path / "run", *WALL_CLOCK)
+    run = Launched(tmp_path / "run", *SLOWLY)
     try:
         assert run.ask("unplug", "hip").returncode == ExitCode.OK
         eventually(lambda: run.board("hip")["state"] == "absent")

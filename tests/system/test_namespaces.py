@@ -147,7 +147,7 @@ def test_with_patience_the_plant_goes_on_without_who_lost_its_cable(
     """For three seconds; then the board is let in again, and all of it is played again."""
     settings = "unattended.how=braked", "run.duration_s=600"
     options = ["--patience", "300ms", *(word for one in settings for word in ("--set", one))]
-    with running(tmp_path / "run", rig, "--pace", "1", *options) as launcher:
+    with running(tmp_path / "run", rig, "--pace", "0.1", *options) as launcher:
         ip("-n", f"{rig}-knee", "link", "set", "plant", "down")
         eventually(lambda: knee(tmp_path / "run")["state"] == "absent")
         before = tick(tmp_path / "run")

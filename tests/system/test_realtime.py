@@ -108,9 +108,9 @@ def test_boards_may_differ_and_the_option_is_the_mode(tmp_path: Path) -> None:
 
 
 def test_a_host_that_is_too_slow_says_by_how_much_and_finishes(tmp_path: Path) -> None:
-    """A body with a damper in 100 steps a tick: no Python integrates that in a millisecond."""
+    """A body with a damper in 1000 steps a tick: no Python integrates that in a millisecond."""
     damper = "board.0.passive.damping_nm_s_rad=0.1"
-    settings = [*SLOW, "run.duration_s=0.2", "run.substeps=100", damper]
+    settings = [*SLOW, "run.duration_s=0.2", "run.substeps=1000", damper]
     done = decmesh("run", "paper", *options(*settings), "--out", str(tmp_path / "run"))
     assert done.returncode == ExitCode.OK, done.stderr
     assert "plant: the host is too slow for realtime: " in done.stderr

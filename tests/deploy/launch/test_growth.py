@@ -33,7 +33,7 @@ def test_a_tick_is_linear_in_its_boards() -> None:
 @pytest.mark.parametrize("name", ["paper", "bursty"])
 def test_a_tick_makes_no_cycles(name: str) -> None:
     """So the twin may leave its memory to reference counts while it lives."""
-    twin = Twin(load(name))
+    twin = Twin(load(name, ["run.duration_s=1.2"]))
     for record in twin.run():
         while record.tick == 0 and gc.collect():
             pass  # What other tests have left may leave more as it goes.

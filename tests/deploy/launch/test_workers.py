@@ -14,6 +14,7 @@ from deploy.failure import FailedError
 from deploy.launch.machine import cores
 from deploy.launch.workers import LocalCrew, work_off
 from protocol.process.stopping import StoppedError
+from tests.deploy.launch.pieces import die, die_once, square
 from tests.system.rig import alive, children_of, eventually
 
 pytestmark = pytest.mark.processes
@@ -28,25 +29,6 @@ if __name__ == "__main__":
     stop_on_signals()
     print(work_off(time.sleep, [0.01, 60.0, 60.0], lambda _: print("one", flush=True)))
 """
-
-
-def square(number: int) -> int:
-    return number * number
-
-
-def die(number: int) -> int:
-    if number == 3:
-        os.kill(os.getpid(), signal.SIGKILL)
-    return number
-
-
-def die_once(piece: tuple[Path, int]) -> int:
-    """Of one piece the first worker dies, and the second does not."""
-    folder, number = piece
-    if number == 3 and not (folder / "died").exists():
-        (folder / "died").touch()
-        os.kill(os.getpid(), signal.SIGKILL)
-    return number
 
 
 def test_every_piece_is_done_once() -> None:

@@ -35,6 +35,7 @@ def chunk(packed: bytes, size: int) -> bytes:
 
 
 @cache
+@cache
 def bomb(size: int) -> bytes:
     """Zeros, packed without ever being all there."""
     packing = ZstdCompressor().compressobj(size=size)

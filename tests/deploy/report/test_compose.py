@@ -12,7 +12,6 @@ from deploy.failure import FailedError
 from deploy.launch import run as runs
 from deploy.launch.processes import SPOOL, LaunchWatch
 from deploy.outcome import results
-from deploy.recording.arrays import Recording
 from deploy.recording.frame_fate import FrameFate
 from deploy.recording.trajectory import Trajectory
 from deploy.report.compose import PICTURES, REPORT, compose, write
@@ -27,6 +26,7 @@ from plant_server.spool.spool import read_spool
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.deploy.recordings import chain, recording, run
+from tests.deploy.report.pages import page_of
 
 pytestmark = pytest.mark.slow
 
@@ -43,13 +43,6 @@ def cut(of: Trajectory, ticks: int) -> Trajectory:
         candidate=of.candidate[:ticks],
         **{name: getattr(of, name)[:ticks] for name in names},
     )
-
-
-def page_of(*recordings: Recording) -> Page:
-    several = enumerate(recordings, 1)
-    page, pictures = compose([look_at(of, f"run {number}", number) for number, of in several])
-    pictures.draw()
-    return page
 
 
 def titles(page: Page) -> list[str]:
@@ -153,7 +146,9 @@ def test_a_recording_without_an_end_is_marked_on_top(three: Page) -> None:
 
 
 def test_the_same_recording_gives_the_same_page() -> None:
-    pages = [page_of(recording(run("lossy", "run.duration_s=0.5"))).html() for _ in range(2)]
+    pages = [
+        page_of(recording(run("lossy", "run.duration_s=0.5")), drawn=True).html() for _ in range(2)
+    ]
     assert pages[0] == pages[1]
 
 
@@ -166,7 +161,6 @@ def test_the_papers_numbers_stand_beside_ours_in_the_papers_experiment_only(
     of = look_at(recording(run("paper", *settings)), "run")
     pictures = Pictures(several=False)
     page = Page("", "", [motion([of], pictures)])
-    pictures.draw()
     written = page.html()
     assert written.count(">published, distributed<") == published
     assert written.count(">2.1166°<") == published
@@ -187,7 +181,7 @@ def test_a_run_that_chatters_says_so_at_its_head() -> None:
 @pytest.mark.parametrize("ticks", [0, 1, 2, 3])
 def test_a_run_may_be_short(ticks: int) -> None:
     """Two ticks are too few for an epoch of two rounds; three are not."""
-    page = page_of(recording(cut(run("paper", "run.duration_s=0.5"), ticks)))
+    page = page_of(recording(cut(run("paper", "run.duration_s=0.5"), ticks)), drawn=True)
     assert ("One epoch, frame by frame" in titles(page)) == (ticks > 2)
     assert page.html()
 
@@ -200,13 +194,13 @@ def test_one_board_has_no_links(tmp_path: Path) -> None:
         '[board.link]\nname = "pole"\nmass_kg = 10.0\nlength_m = 1.0\ncom_m = 0.5\n',
         encoding="utf-8",
     )
-    page = page_of(recording(run(str(path))))
+    page = page_of(recording(run(str(path))), drawn=True)
     assert "One board has no links." in page.html()
     assert "For whom the plant waited" in titles(page)
 
 
 def test_ten_boards_and_a_hundred_seconds_fit(tmp_path: Path) -> None:
-    page = page_of(recording(chain(tmp_path, 10, 100.0)))
+    page = page_of(recording(chain(tmp_path, 10, 100.0)), drawn=True)
     assert len(page.html()) < BYTES_MAX
 
 

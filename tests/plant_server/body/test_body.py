@@ -8,13 +8,14 @@ import pytest
 from numpy.typing import NDArray
 from scipy.integrate import solve_ivp
 
+from plant_server.body.articulated import ShortChain
 from plant_server.body.body import Body
 from plant_server.body.chain import Chain
 from protocol.robot.hardware import Link
 
 SHANK = Link(10.0, 0.5, 0.25, 10.0 * 0.5**2 / 12.0)
 TRUNK = Link(30.0, 0.5, 0.25, 30.0 * 0.5**2 / 12.0)
-PAPER = Chain([SHANK, SHANK, TRUNK])
+PAPER = ShortChain([SHANK, SHANK, TRUNK])
 STILL = [0.0, 0.0, 0.0]
 WEIGHT_N = 50.0 * 9.81
 
@@ -145,7 +146,7 @@ def test_a_locked_body_does_not_move() -> None:
 def test_any_number_of_links_stands_upright(size: int) -> None:
     """Straight up nothing pulls: sin 0 is 0, so the equilibrium is exact, and the foot feels
     the weight, to the bit."""
-    chain = Chain([SHANK] * size)
+    chain = ShortChain([SHANK] * size)
     standing = body([0.0] * size, chain=chain)
     for _ in range(100):
         standing.step([0.0] * size)
@@ -187,7 +188,7 @@ def test_the_force_plate_integrated_twice_is_the_height() -> None:
 
 def test_fallen_is_half_the_upright_height() -> None:
     """S21. One link leans by 60 degrees when its centre of mass is at half its height."""
-    pendulum = Chain([TRUNK])
+    pendulum = ShortChain([TRUNK])
     assert not body([radians(59.999)], chain=pendulum).fallen
     assert body([radians(60.001)], chain=pendulum).fallen
     assert body([radians(-60.001)], chain=pendulum).fallen
@@ -226,7 +227,7 @@ def test_a_step_that_cannot_be_computed_has_diverged(
     links: tuple[Link, ...], torques: list[float]
 ) -> None:
     """S21: whatever body the scenario describes, it ends the run instead of raising in it."""
-    flung = body([0.1, 0.0], chain=Chain(links), tick_s=1e-2, substeps=10)
+    flung = body([0.1, 0.0], chain=ShortChain(links), tick_s=1e-2, substeps=10)
     for _ in range(20):
         flung.step(torques)
         if flung.ended:

@@ -11,6 +11,7 @@ import pytest
 from numpy.typing import NDArray
 from scipy.integrate import solve_ivp
 
+from plant_server.body.articulated import ShortChain
 from plant_server.body.chain import Chain
 from plant_server.body.disturbances import ExternalLoads
 from protocol.robot.hardware import Link
@@ -172,7 +173,7 @@ def test_a_braked_joint_makes_two_links_one(size: int, where: str) -> None:
         joint = dice.randrange(1, size) if straight else size - 1
         bend_rad = 0.0 if straight else dice.uniform(-pi, pi)
         one, lean_rad = joined(alike[joint - 1], alike[joint], bend_rad)
-        two, merged = Chain(alike), Chain([*alike[: joint - 1], one, *alike[joint + 1 :]])
+        two, merged = ShortChain(alike), ShortChain([*alike[: joint - 1], one, *alike[joint + 1 :]])
         angles, rates, torques = (numbers(dice, size, span) for span in (pi, 3.0, 50.0))
         angles[joint], rates[joint] = bend_rad, 0.0
         fewer = [[x for i, x in enumerate(xs) if i != joint] for xs in (angles, rates, torques)]
@@ -185,7 +186,7 @@ def test_a_braked_joint_makes_two_links_one(size: int, where: str) -> None:
 
 def test_a_braked_ankle_makes_the_knee_the_ground_joint() -> None:
     """What is above swings about a knee that stands: the chain of the upper links, turned."""
-    upper = Chain([SHANK, TRUNK])
+    upper = ShortChain([SHANK, TRUNK])
     there, here = body([0.4, 2.5, 0.3], braked=[0]), body([2.9, 0.3], chain=upper)
     for _ in range(1000):
         there.step([3.0, -2.0, 1.0])
@@ -263,7 +264,7 @@ def test_brakes_close_in_any_order(size: int) -> None:
 
 def test_a_single_pendulum_loses_all_it_has() -> None:
     """m l^2/3 q'^2/2 of a slender rod."""
-    rod = body([0.3], chain=Chain([TRUNK]), rates_rad_s=[2.0])
+    rod = body([0.3], chain=ShortChain([TRUNK]), rates_rad_s=[2.0])
     assert rod.brake(0) == pytest.approx(30.0 * 0.5**2 / 3.0 * 2.0**2 / 2.0, rel=1e-15)
 
 
@@ -493,7 +494,7 @@ def test_what_cannot_be_computed_has_diverged(number: float) -> None:
 def test_a_link_without_inertia_cannot_be_braked() -> None:
     """Nothing resists the lower joint, so its impact cannot be computed."""
     links = (Link(1e-170, 0.5, 0.25, 0.0), Link(1e-170, 0.5, 0.25, 0.0))
-    nothing = body([0.1, 0.2], chain=Chain(links), rates_rad_s=[1e-200, 1e-200])
+    nothing = body([0.1, 0.2], chain=ShortChain(links), rates_rad_s=[1e-200, 1e-200])
     nothing.brake(1)
     nothing.step([1.0, 1.0])
     assert nothing.diverged

@@ -5,8 +5,8 @@ from math import pi, sqrt
 
 import pytest
 
+from plant_server.body.articulated import ShortChain
 from plant_server.body.body import Body, Spring
-from plant_server.body.chain import Chain
 from protocol.robot.hardware import Link
 
 POLE = Link(10.0, 1.0, 0.5, 10.0 / 12.0)
@@ -18,7 +18,7 @@ def standing(
     springs: list[Spring | None], angles_rad: list[float], links: tuple[Link, ...] = (POLE,)
 ) -> Body:
     return Body(
-        Chain(links), initial_angles_rad=angles_rad, tick_s=1e-3, substeps=1, passive=springs
+        ShortChain(links), initial_angles_rad=angles_rad, tick_s=1e-3, substeps=1, passive=springs
     )
 
 

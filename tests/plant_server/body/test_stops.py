@@ -5,7 +5,7 @@ from math import pi
 
 import pytest
 
-from plant_server.body.articulated import chain_of
+from plant_server.body.articulated import ShortChain, chain_of
 from plant_server.body.body import Body
 from plant_server.body.chain import Chain
 from plant_server.body.disturbances import ExternalLoads
@@ -28,7 +28,7 @@ def stopped(chain: Chain, stops: list[Stops | None], angles_rad: list[float]) ->
 
 def test_a_rod_that_falls_on_its_stop_loses_what_it_has_gained_and_lies_there() -> None:
     """m g l/2 (cos 0.1 - cos 0.5), all of it; a torque that lifts it off finds it free."""
-    rod = stopped(Chain([TRUNK]), [Stops(high_rad=0.5)], [0.1])
+    rod = stopped(ShortChain([TRUNK]), [Stops(high_rad=0.5)], [0.1])
     blows: list[tuple[int, float]] = []
     for _ in range(900):
         rod.step([0.0])
@@ -86,7 +86,7 @@ def test_what_blows_take_is_all_that_is_lost(seed: int) -> None:
 
 def test_stops_out_of_reach_change_nothing() -> None:
     """To the bit."""
-    chain = Chain(random_links(3, seed=2))
+    chain = ShortChain(random_links(3, seed=2))
     free = Body(chain, initial_angles_rad=[0.1] * 3, tick_s=1e-3, substeps=1, fallen_below=-2.0)
     other = stopped(chain, [Stops(-50.0, 50.0), None, Stops()], [0.1] * 3)
     for _ in range(100):

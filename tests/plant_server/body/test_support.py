@@ -8,7 +8,7 @@ from math import cos, sin
 import numpy as np
 import pytest
 
-from plant_server.body.articulated import Tree
+from plant_server.body.articulated import ShortChain, Tree, chain_of
 from plant_server.body.body import Body, Spring
 from plant_server.body.chain import Chain
 from plant_server.body.disturbances import Contact, ExternalLoads
@@ -137,7 +137,7 @@ def test_a_braked_ankle_turns_with_its_support(kind: type[Chain], on: Support) -
 
 def test_the_foot_feels_the_force_across_its_sole() -> None:
     """Of what MuJoCo needs to carry the ankle, the part at right angles to the support."""
-    chain = Chain(random_links(3, seed=8))
+    chain = ShortChain(random_links(3, seed=8))
     angles, rates, torques = [0.1, 0.2, -0.1], [0.3, -0.5, 0.8], [4.0, -3.0, 2.0]
     body = standing(chain, angles, rates, MOVING)
     found = body.accelerations_rad_s2(torques)
@@ -170,7 +170,7 @@ def test_what_stands_on_a_braked_link_is_thrown_by_its_turning(kind: type[Chain]
 
 def test_a_steady_tilt_moves_nobody_whose_ankle_is_limp() -> None:
     """In space the body falls as it would on a level support; the ankle's angle makes it up."""
-    chain = Chain(random_links(3, seed=5))
+    chain = ShortChain(random_links(3, seed=5))
     angles, torques = [0.05, -0.1, 0.1], [0.0, 3.0, -2.0]
     level = Body(chain, initial_angles_rad=angles, tick_s=1e-3, substeps=2, fallen_below=-2.0)
     tilting = standing(
@@ -192,7 +192,7 @@ def test_a_steady_tilt_moves_nobody_whose_ankle_is_limp() -> None:
 
 def test_a_steady_translation_moves_nobody() -> None:
     """Who travels with it sees what stands still (Galileo)."""
-    chain = Chain(random_links(3, seed=6))
+    chain = ShortChain(random_links(3, seed=6))
     level, carried = (
         standing(chain, [0.05, -0.1, 0.1], [0.0] * 3, on, tick_s=1e-3)
         for on in (LEVEL, Support(translation_m_s=0.7))
@@ -208,7 +208,10 @@ def test_a_steady_translation_moves_nobody() -> None:
 def test_a_level_support_adds_nothing() -> None:
     """Not even a zero: the body reads the joints' own lists."""
     body = Body(
-        Chain(random_links(3, seed=1)), initial_angles_rad=[0.1, -0.0, 0.2], tick_s=1e-3, substeps=1
+        ShortChain(random_links(3, seed=1)),
+        initial_angles_rad=[0.1, -0.0, 0.2],
+        tick_s=1e-3,
+        substeps=1,
     )
     assert body.support is LEVEL
     assert body.orientations_rad() == list(accumulate(body.angles_rad))
@@ -233,7 +236,7 @@ def test_the_work_of_the_support_makes_up_the_energy(seed: int, how: str) -> Non
     """To 1e-9 of its range: ten steps a tick, so that the integration itself errs by less."""
     dice = random.Random(seed)
     size = dice.choice((1, 2, 3, 9))
-    chain = (Chain if seed % 2 else Tree)(random_links(size, seed=seed))
+    chain = (chain_of if seed % 2 else Tree)(random_links(size, seed=seed))
     own = [Spring(0.0, 40.0, 0.0)] * size if how == "springs" else []
     body = standing(
         chain,
@@ -271,7 +274,7 @@ def test_the_work_of_the_support_makes_up_the_energy(seed: int, how: str) -> Non
 def test_a_motion_on_a_moving_support_has_no_energy_from_nowhere(seed: int) -> None:
     """Brakes, dampers and releases on the way: what is right is never taken for diverged."""
     dice = random.Random(seed)
-    chain = Chain(random_links(3, seed=seed))
+    chain = ShortChain(random_links(3, seed=seed))
     own = [Spring(0.1, 50.0, 2.0), None, None]
     body = standing(chain, [0.02, -0.02, 0.05], [0.0] * 3, LEVEL, passive=own, tick_s=1e-3)
     platform = some_platform(dice)
@@ -291,7 +294,7 @@ def test_a_motion_on_a_moving_support_has_no_energy_from_nowhere(seed: int) -> N
 
 
 def test_energy_from_nowhere_is_found_out_on_a_moving_support() -> None:
-    chain = Chain(random_links(3, seed=2))
+    chain = ShortChain(random_links(3, seed=2))
     body = standing(chain, [0.02, 0.0, 0.0], [0.0] * 3, STEADY_TILT, tick_s=1e-3)
     for _ in range(40):
         body.step([3.0, 2.0, 1.0])
@@ -304,7 +307,7 @@ def test_energy_from_nowhere_is_found_out_on_a_moving_support() -> None:
 
 def test_a_brake_that_closes_on_a_tilting_support_takes_up_its_rate() -> None:
     """The impulse at the ankle does the work that the account says."""
-    chain = Chain(random_links(2, seed=9))
+    chain = ShortChain(random_links(2, seed=9))
     body = standing(chain, [0.05, 0.1], [0.8, -0.3], STEADY_TILT, tick_s=1e-3)
     before_j = body.energy_j() - body.work_j
     lost_j = body.brake(0)

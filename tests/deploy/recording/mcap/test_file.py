@@ -175,9 +175,12 @@ def problems(value: Any, schema: dict[str, Any], where: str) -> Iterator[str]:
 
 
 @pytest.mark.parametrize(
-    "of", [timed(spool("storm")), odd(spool()), by_the_wall()], ids=["storm", "odd", "realtime"]
+    "made",
+    [lambda: timed(spool("storm")), lambda: odd(spool()), by_the_wall],
+    ids=["storm", "odd", "realtime"],
 )
-def test_every_message_is_what_its_schema_says(tmp_path: Path, of: Spool) -> None:
+def test_every_message_is_what_its_schema_says(tmp_path: Path, made: Callable[[], Spool]) -> None:
+    of = made()
     path = written(of, tmp_path)
     with path.open("rb") as file:
         summary = make_reader(file).get_summary()

@@ -15,6 +15,7 @@ from deploy.report.sections.run_table import NO_BARRIER
 from deploy.scenario_file.load import load
 from plant_server.spool.spool import Spool
 from tests.deploy.recordings import read_back, recording, run
+from tests.deploy.report.pages import page_of
 from tests.realtime.robot import MS, Host, RealtimeRobot
 
 pytestmark = pytest.mark.slow
@@ -33,20 +34,13 @@ def by_the_wall(*settings: str) -> Recording:
     return read_back(spool(*settings))
 
 
-def page_of(*recordings: Recording) -> Page:
-    several = enumerate(recordings, 1)
-    page, pictures = compose([look_at(of, f"run {number}", number) for number, of in several])
-    pictures.draw()
-    return page
-
-
 def blocks(page: Page) -> dict[str, Figure | PageTable]:
     found = [block for section in page.sections for block in section.blocks]
     return {block.title: block for block in found if isinstance(block, Figure | PageTable)}
 
 
 def test_it_has_a_section_of_its_own_and_none_that_needs_a_barrier() -> None:
-    page = page_of(by_the_wall())
+    page = page_of(by_the_wall(), drawn=True)
     anchors = [section.anchor for section in page.sections]
     assert anchors == ["glance", "motion", "elections", "realtime", "happenings"]
     assert {
@@ -116,7 +110,7 @@ def test_a_recording_that_was_cut_off_is_told_as_far_as_it_goes(kept: float) -> 
     cut = whole._replace(
         ticks=ticks, walls=whole.walls[: len(ticks)], realtime=told, outcome=None, complete=False
     )
-    page = page_of(read_back(cut))
+    page = page_of(read_back(cut), drawn=True)
     assert "incomplete" in page.warnings[0]
     assert page.html()
 
