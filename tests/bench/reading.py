@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from deploy.cli import main
 from deploy.launch.processes import Processes
+from deploy.recording.files import MCAP
 from deploy.recording.reading import read_recording
 from tests.bench.registry import Contender, Figures, Group, Settings
 
@@ -44,7 +45,11 @@ def group(settings: Settings) -> Group:
         "after a run: seconds of the wall per second of the body",
         [
             contender(what, measure, twin=twin)
-            for what, measure in (("report of a run", _report_s), ("tail of a run", _tail_s))
+            for what, measure in (
+                ("report of a run", _report_s),
+                ("run.mcap of a run", _mcap_s),
+                ("tail of a run", _tail_s),
+            )
             for twin in (False, True)
         ],
     )
@@ -71,6 +76,12 @@ def _report_s(run: FinishedRun) -> float:
     command = [sys.executable, "-m", "deploy", "report", str(run.folder)]
     subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
     return time.perf_counter() - started_s
+
+
+def _mcap_s(run: FinishedRun) -> float:
+    """Until the file was whole, and was given its name."""
+    age_ns = time.time_ns() - (run.folder / MCAP).stat().st_ctime_ns
+    return (time.monotonic_ns() - age_ns - run.last_tick_ns) / 1e9
 
 
 def _tail_s(run: FinishedRun) -> float:
