@@ -30,7 +30,7 @@ from protocol.robot.scenario import Scenario, Security, canonical, run_id
 from protocol.wire import keys
 from protocol.wire.enrolment import decode_request
 from protocol.wire.frames import End, ProtocolError, encode
-from protocol.wire.wiring import RUNTIME_THREADS, plant_session, rig_of, set_runtime_threads
+from protocol.wire.wiring import RUNTIME_THREADS, plant_session, rig_of
 
 BEGIN_WITHIN_S = 20.0
 """How long a program may take from its start until all its links are up."""
@@ -47,7 +47,6 @@ def perform(script: Script, command: Sequence[str], folder: Path) -> Performance
     The robot is open: whom a network lets in is not what a board is tried for. Raises OSError,
     `NoPortsError` or `NoProgramError`.
     """
-    set_runtime_threads()
     rig = replace(
         script.scenario.rig, commands={script.joint: tuple(command)}, security=Security.OPEN
     )

@@ -36,7 +36,7 @@ from protocol.wire.terminals import (
     PaceOrder,
     encode_terminal_request,
 )
-from protocol.wire.wiring import Rig, set_runtime_threads, terminal_session
+from protocol.wire.wiring import Rig, terminal_session
 
 ANSWER_WITHIN_S = 5.0
 ASK_AGAIN_S = 1.0
@@ -123,7 +123,6 @@ class Terminal:
     def __init__(self, rig: Rig) -> None:
         self.rig = rig
         self.role = _role(rig)
-        set_runtime_threads()
         access = terminal_access(rig.name, self.role)
         config = json.dumps(with_terminal_credentials(terminal_session(rig), rig, access))
         self.session = zenoh.open(zenoh.Config.from_json5(config))

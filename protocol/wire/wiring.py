@@ -146,7 +146,11 @@ def terminal_session(rig: Rig) -> dict[str, Any]:
 
 
 def set_runtime_threads() -> None:
-    """Choose how many threads Zenoh starts; must come before its first session."""
+    """Choose how many threads Zenoh starts; must come before its first session.
+
+    Only for a process that is all ours: it holds for every session, and one without `lowlatency`,
+    such as a router's, can lock itself up with these.
+    """
     os.environ.setdefault("ZENOH_RUNTIME", RUNTIME_THREADS)
 
 

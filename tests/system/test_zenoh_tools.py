@@ -1,6 +1,7 @@
 """Programs that know Zenoh and nothing of us look on: directly, and through a router."""
 
 import json
+import os
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,6 +14,7 @@ import zenoh
 
 from deploy.launch.terminal_session import find_rig, tools_config
 from protocol.process.exit_codes import ExitCode
+from protocol.wire.wiring import RUNTIME_THREADS
 from tests.commands import decmesh
 from tests.docs.documents import CHAPTERS, blocks
 from tests.system.rig import Launched, eventually
@@ -38,6 +40,7 @@ def test_any_program_can_ask_how_the_robot_is(tmp_path: Path) -> None:
             (status,) = statuses(session)
             assert [board["joint"] for board in status["boards"]] == ["ankle", "knee", "hip"]
             eventually(lambda: any(now["tick"] > status["tick"] for now in statuses(session)))
+        assert os.environ.get("ZENOH_RUNTIME") != RUNTIME_THREADS, "its threads are its own"
     finally:
         run.kill()
 
