@@ -12,8 +12,8 @@ from importlib.util import find_spec
 from typing import Protocol
 
 from deploy.scenario_file.load import load
+from plant_server.body.articulated import chain_of
 from plant_server.body.body import Body
-from plant_server.body.chain import Chain
 from plant_server.session.config import PlantConfig, plant_config
 from tests.bench.children import UnavailableError
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
@@ -42,7 +42,7 @@ class Ours:
 
     def __init__(self, config: PlantConfig, substeps: int = 1) -> None:
         self._body = Body(
-            Chain(config.links),
+            chain_of(config.links),
             initial_angles_rad=config.initial_angles_rad,
             tick_s=TICK_S,
             substeps=substeps,
