@@ -26,8 +26,10 @@ and without rates and gravity, are those of an impact.
 """
 
 from collections.abc import Iterable, Sequence
+from functools import cached_property
 from math import cos, sin
 from operator import add
+from struct import pack
 
 from plant_server.body.chain import Chain
 from plant_server.body.unrolled import LINKS_MAX
@@ -37,6 +39,7 @@ from protocol.robot.structure import GROUND, Structure
 ShortChain: type[Chain]
 try:
     from plant_server.body.chain_in_c import ChainInC as ShortChain
+    from plant_server.body.tree_core import tree_accelerations_rad_s2
 except ImportError:  # There was no C compiler.
     ShortChain = Chain
 
@@ -220,6 +223,27 @@ class Tree(Chain):
         return moments[::-1]
 
 
+class TreeInC(Tree):
+    """The same to the bit, with accelerations by `tree_core.c`: all boards wait for those."""
+
+    def braked_accelerations_rad_s2(
+        self,
+        angles_rad: Sequence[float],
+        rates_rad_s: Sequence[float],
+        torques_nm: Sequence[float],
+        braked: Sequence[bool],
+    ) -> list[float]:
+        """Joint accelerations, as `Chain.braked_accelerations_rad_s2`."""
+        return tree_accelerations_rad_s2(
+            self._packed, self.gravity_m_s2, angles_rad, rates_rad_s, torques_nm, braked
+        )
+
+    @cached_property
+    def _packed(self) -> bytes:
+        links = zip(self._constants, self.structure.parents, strict=True)
+        return b"".join(pack("6d", *constants, parent) for constants, parent in links)
+
+
 def chain_of(
     links: Sequence[Link],
     gravity_m_s2: float = GRAVITY_M_S2,
@@ -227,7 +251,8 @@ def chain_of(
 ) -> Chain:
     """The equations of motion that are the faster ones for such a body."""
     short = len(links) <= LINKS_MAX and (structure is None or structure.is_line)
-    return ShortChain(links, gravity_m_s2) if short else Tree(links, gravity_m_s2, structure)
+    tree = Tree if ShortChain is Chain else TreeInC
+    return ShortChain(links, gravity_m_s2) if short else tree(links, gravity_m_s2, structure)
 
 
 def _taken_up(

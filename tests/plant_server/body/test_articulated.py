@@ -137,4 +137,4 @@ def test_the_work_grows_with_the_links() -> None:
 
 def test_a_chain_is_of_the_kind_that_is_faster() -> None:
     assert type(chain_of(random_links(LINKS_MAX, seed=1))) is ShortChain
-    assert type(chain_of(random_links(LINKS_MAX + 1, seed=1))) is Tree
+    assert isinstance(chain_of(random_links(LINKS_MAX + 1, seed=1)), Tree)

@@ -6,9 +6,10 @@ from typing import Any
 
 import pytest
 
-from plant_server.body.articulated import ShortChain
+from plant_server.body.articulated import ShortChain, Tree, TreeInC
 from plant_server.body.chain import Chain
 from plant_server.body.unrolled import LINKS_MAX
+from protocol.robot.structure import GROUND, Structure
 from tests.plant_server.body.oracle import random_links
 
 core = pytest.importorskip("plant_server.body.chain_core", reason="there was no C compiler")
@@ -53,6 +54,24 @@ def test_every_answer_has_the_same_bits(size: int, beside: float) -> None:
         for name, asked in questions(dice, size).items():
             expected = getattr(in_python, name)(*asked)
             assert repr(getattr(in_c, name)(*asked)) == repr(expected), (name, asked)
+
+
+@pytest.mark.parametrize("beside", [0.0, 0.2])
+@pytest.mark.parametrize("size", [1, 2, 5, 9, 40])
+def test_so_have_the_accelerations_of_any_tree(size: int, beside: float) -> None:
+    links, dice = random_links(size, seed=size, beside=beside), random.Random(size)
+    for reach in (1, 2, size) * 20:
+        structure = Structure((GROUND, *(dice.choice(range(i)[-reach:]) for i in range(1, size))))
+        in_python, in_c = Tree(links, 3.7, structure), TreeInC(links, 3.7, structure)
+        for name in ("accelerations_rad_s2", "braked_accelerations_rad_s2"):
+            asked = questions(dice, size)[name]
+            assert repr(getattr(in_c, name)(*asked)) == repr(getattr(in_python, name)(*asked))
+
+
+@pytest.mark.parametrize("angles", [[0.0], ["a", "b"], 1.0, [0.0, float("inf")]])
+def test_a_tree_refuses_what_are_not_its_angles(angles: Any) -> None:
+    with pytest.raises((TypeError, ValueError, IndexError)):
+        TreeInC(random_links(2, seed=1)).accelerations_rad_s2(angles, [0.0] * 2, [0.0] * 2)
 
 
 @pytest.mark.parametrize("asked", [(), ([0.0],), ([0.0] * 99,), (["a", "b"],), (1.0,), ([0, 0], 1)])

@@ -121,4 +121,4 @@ def test_all_that_acts_on_a_tree_is_in_its_balance_of_energy() -> None:
 
 
 def test_what_branches_is_a_tree_however_short() -> None:
-    assert type(chain_of(random_links(3, seed=1), structure=Structure((-1, 0, 0)))) is Tree
+    assert isinstance(chain_of(random_links(3, seed=1), structure=Structure((-1, 0, 0))), Tree)
