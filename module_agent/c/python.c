@@ -141,6 +141,7 @@ static PyObject *core_refuse(PyObject *self, PyObject *const *given, Py_ssize_t 
 static PyObject *state_of(PyObject *self, void *none) {
     core_t *core = (core_t *)self;
     (void)none;
+    if (core->board.next_slot == NO_TICK) return PyObject_GetAttrString(core->state, "ENROLLING");
     return PyObject_CallFunction(core->state, "i", (int)core->board.state);
 }
 

@@ -93,6 +93,7 @@ def test_it_refuses_and_counts_as_the_other() -> None:
     _, payload = list(twin.lockstep.open())[1]
     seen = decode(Observation, payload)._replace(run_id=GRANTED[0], incarnation=GRANTED[1])
     for board in boards:
+        assert (board.state, board.next_tick) == (State.ENROLLING, None)
         with pytest.raises(ReplacedError):
             board.observe(encode(seen._replace(incarnation=4)))
         assert board.observe(encode(seen)) == seen.tick
