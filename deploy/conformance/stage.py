@@ -13,7 +13,7 @@ import time
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
-from queue import Empty, SimpleQueue
+from queue import Empty, Queue
 from typing import Any
 
 import zenoh
@@ -73,7 +73,7 @@ class _Stage:
         self, session: zenoh.Session, scenario: Scenario, joint: str, children: Children
     ) -> None:
         self._session, self._children, self._joint = session, children, joint
-        self._arrived: SimpleQueue[tuple[int, Any]] = SimpleQueue()
+        self._arrived: Queue[tuple[int, Any]] = Queue()
         self._answer: bytes | None = None
         """To requests to be let in; None: there is no answer yet."""
         self._asked = b""
