@@ -49,7 +49,8 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Path:
     output(sys.executable, "-c", BUILD.format(what="sdist"), folder, folder=folder / "checkout")
     (archive,) = folder.glob("decmesh-*.tar.gz")
     with tarfile.open(archive) as source:
-        source.extractall(folder, filter="data")
+        source.extraction_filter = getattr(tarfile, "data_filter", None)  # Since Python 3.11.4.
+        source.extractall(folder)  # noqa: S202 - it is ours
     (unpacked,) = folder.glob("decmesh-*/")
     assert (unpacked / "CITATION.cff").is_file()
     assert (unpacked / "deploy" / "docs" / "python.md").is_file()
