@@ -80,7 +80,7 @@ def decode_trace(payload: bytes) -> Trace:
     links = {len(lived.taken) for lived in trace.lived}
     if len(links) != 1 or max(links) > NEIGHBOURS_MAX:
         raise ProtocolError(Reason.MALFORMED, f"turns with {sorted(links)} links")
-    return trace._replace(lived=tuple(_summed(trace.lived)))
+    return trace._replace(lived=tuple(summed(trace.lived)))
 
 
 def decode_account(payload: bytes) -> Trace | HeardFrame:
@@ -106,7 +106,8 @@ def _difference(now: TickTrace, before: TickTrace) -> TickTrace:
     )
 
 
-def _summed(differences: tuple[TickTrace, ...]) -> Iterator[TickTrace]:
+def summed(differences: tuple[TickTrace, ...]) -> Iterator[TickTrace]:
+    """Convert the delta-encoded entries of one frame to absolute values."""
     now = _start(len(differences[0].taken))
     for more in differences:
         taken = zip(now.taken, more.taken, strict=True)
