@@ -190,5 +190,5 @@ def test_boards_take_turns_from_the_top_down() -> None:
 class _Punctual(Random):
     """Always the first choice: in time, and done at once."""
 
-    def choice(self, seq):  # type: ignore[no-untyped-def]  # noqa: ANN001, ANN202
+    def choice(self, seq):  # type: ignore[no-untyped-def]
         return seq[0]

@@ -1,0 +1,1 @@
+"""Elementary functions of the simulation: the platform's libm, or portable ones."""
