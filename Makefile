@@ -26,9 +26,18 @@ check: lint
 test: lint
 	$(PYTEST) $(shell expr $(CORES) + 1)
 
+# These C files are formatted by hand or generated. Every other one follows .clang-format.
+C_EXEMPT := plant_server/body/chain_core.c plant_server/body/tree_core.c $(addprefix module_agent/c/, \
+  board.c board.h board_file.c body_view.c body_view.h frames.c frames.h hal.h hal_pipe.c \
+  hal_zenoh.c link.c link.h main.c msgpack.c msgpack.h own_time.c own_time.h plausibility.c \
+  plausibility.h python.c wire_tables.h)
+C_LINTED := $(filter-out $(C_EXEMPT),$(shell find protocol module_agent plant_server deploy tests -name '*.[ch]'))
+
 lint: .venv/dev
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
+	@if command -v clang-format >/dev/null; then clang-format --dry-run --Werror $(C_LINTED); \
+	  else echo "clang-format is not installed: skipping the C format check"; fi
 	$(BIN)/mypy --num-workers auto
 
 # Everything but hal_zenoh.c is pure C11: port hal.h to run it elsewhere.
@@ -50,7 +59,7 @@ docs: .venv/run
 .venv/bin/python:
 	$(PYTHON) -m venv .venv
 
-.venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] plant_server/body/*.c)
+.venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] plant_server/body/*.c protocol/arithmetic/*.[ch])
 	$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes -r requirements.lock
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
 	@$(BIN)/python -c "from module_agent.firmware import board_in_c as c; c.THERE or print('no C compiler: boards run in Python')"
