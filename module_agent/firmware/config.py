@@ -28,6 +28,11 @@ class ElectionConfig(NamedTuple):
     rounds: int
     keeps_last: bool
 
+    @property
+    def period_ticks(self) -> int:
+        """Alias of `period_rounds`."""
+        return self.period_rounds
+
 
 class Source(NamedTuple):
     """A class in somebody's own file."""
@@ -96,6 +101,11 @@ class BoardConfig:
     """How fast the motor's torque can change; None: at once."""
     file: bytes = b""
     """The same as a program gets it that is not ours (`protocol.wire.board_file`)."""
+
+    @property
+    def top(self) -> bool:
+        """Whether no other board is mounted above this one."""
+        return not self.above
 
     @property
     def standing(self) -> tuple[int, ...]:

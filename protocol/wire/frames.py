@@ -10,6 +10,7 @@ is for the recording alone also stands in `Report`: it is then recorded, and is 
 """
 
 from enum import StrEnum
+from operator import attrgetter
 from struct import Struct
 from typing import Annotated, Any, Final, Literal, NamedTuple, TypeVar
 from zlib import crc32
@@ -98,6 +99,15 @@ class Observation(NamedTuple):
     neighbours: Annotated[
         tuple[Neighbour, ...], field("the roster: each neighbour of the board, the lower one first")
     ]
+
+    # Controllers written for wire 1 read the sensors directly from the observation.
+    joint_rad = property(attrgetter("readings.joint_rad"))  # type: ignore[misc]
+    joint_rad_s = property(attrgetter("readings.joint_rad_s"))  # type: ignore[misc]
+    joint_torque_nm = property(attrgetter("readings.joint_torque_nm"))  # type: ignore[misc]
+    imu_rad = property(attrgetter("readings.imu_rad"))  # type: ignore[misc]
+    imu_rad_s = property(attrgetter("readings.imu_rad_s"))  # type: ignore[misc]
+    foot_force_n = property(attrgetter("readings.foot_force_n"))  # type: ignore[misc]
+    foot_cop_m = property(attrgetter("readings.foot_cop_m"))  # type: ignore[misc]
 
 
 class LinkFrame(NamedTuple):
