@@ -16,8 +16,8 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from cryptography.x509.oid import NameOID
 
 from deploy.launch import rigs
-from protocol.process.certificates import CA, pem_file
-from protocol.robot.scenario import Scenario
+from protocol.process.certificates import CA, certificate_name_conflicts, pem_file
+from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.access import ROLES
 
 CLOCKS_APART = timedelta(days=1)
@@ -25,7 +25,9 @@ CLOCKS_APART = timedelta(days=1)
 
 
 def holders(joints: Sequence[str]) -> list[str]:
-    """Who needs a certificate: the plant, both kinds of terminals, and every board."""
+    """Return the names that need a certificate. Raises `ScenarioError` if two would collide."""
+    for conflict in certificate_name_conflicts(joints):
+        raise ScenarioError(conflict)
     return [*ROLES, *joints]
 
 

@@ -6,12 +6,24 @@ made once more by Python's `ssl`, which does.
 
 import socket
 import ssl
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
+
+from protocol.wire.access import ONLOOKER, OPERATOR
 
 CA = "ca"
 REMEDY = "make new ones with decmesh keys"
 REPLY_WITHIN_S = 1.0
+
+
+def certificate_name_conflicts(joints: Iterable[str]) -> list[str]:
+    """Return an error for each joint whose certificate would replace a client's or the CA's."""
+    return [
+        f"board.{i}.joint: {joint!r} is reserved when certificates are used; rename the joint"
+        for i, joint in enumerate(joints)
+        if joint in (CA, OPERATOR, ONLOOKER)
+    ]
 
 
 def pem_file(folder: str, name: str) -> Path:

@@ -17,7 +17,7 @@ PLANT = "plant"
 OPERATOR, ONLOOKER = "operator", "onlooker"
 """Terminals: one that may command, and one that may ask how the robot is."""
 ROLES = (PLANT, OPERATOR, ONLOOKER)
-"""Names that no joint can have."""
+"""Certificate holders other than the boards."""
 PUT, SUBSCRIBE = "put", "declare_subscriber"
 
 Grants = Mapping[str, Sequence[str]]
