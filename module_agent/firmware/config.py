@@ -27,11 +27,12 @@ class ElectionConfig(NamedTuple):
     """From one opening of an epoch to the next; in lockstep there is a round in every tick."""
     rounds: int
     keeps_last: bool
+    ticks_per_round: int = 1
 
     @property
     def period_ticks(self) -> int:
-        """Alias of `period_rounds`."""
-        return self.period_rounds
+        """Length of an epoch in plant ticks."""
+        return self.period_rounds * self.ticks_per_round
 
 
 class Source(NamedTuple):

@@ -33,7 +33,9 @@ class OwnTime:
             estimators = estimators.in_periods(period)
         if election is not None:
             rounds = election.period_rounds // self.cadence.ticks_per_round
-            election = election._replace(period_rounds=rounds)
+            election = election._replace(
+                period_rounds=rounds, ticks_per_round=self.cadence.ticks_per_round
+            )
         return replace(
             config,
             tick_s=config.tick_s * period,
