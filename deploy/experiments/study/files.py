@@ -5,7 +5,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-from deploy.experiments.study.run import Study
+from deploy.experiments.study.run import SUMMARY, Study
 from deploy.recording.export import Column, sparse, write_tables
 from deploy.scenario_file.reading import tree_of, written
 from deploy.scenario_file.writing import scenario_text
@@ -21,7 +21,7 @@ def write_scenario(source: str, settings: Sequence[str], file: Path) -> None:
 
 def write_rows(study: Study) -> list[Path]:
     """Write all rows as CSV and, where there is pyarrow, as Parquet. Raises OSError."""
-    names = dict.fromkeys(name for row in study.rows for name in row)
+    names = dict.fromkeys(name for row in study.rows for name in row if name != SUMMARY)
     table = {name: _column([row.get(name) for row in study.rows]) for name in names}
     endings = ["csv", *(["parquet"] if find_spec("pyarrow") else [])]
     return [

@@ -23,6 +23,7 @@ from deploy.experiments.study.measures import (
 )
 from deploy.launch.twin import run_twin
 from deploy.launch.workers import Crew, LostWorkError
+from deploy.outcome.summary import summary
 from deploy.recording.trajectory import trajectory
 from deploy.scenario_file.load import load
 from deploy.scenario_file.settings import value_of
@@ -33,6 +34,8 @@ from protocol.robot.scenario import Scenario, ScenarioError
 SEED = "run.seed"
 FAILED = "failed"
 """The ending of a run that was none; `failure` says why."""
+SUMMARY = "summary"
+"""Key of the optional run summary in a row. It is nested, so tables omit it."""
 FURTHER = FurtherMeasures._fields
 Row = dict[str, Any]
 """A run: what was set for it, by key, and then what came of it, by the names in `measures`."""
@@ -143,13 +146,15 @@ class Study:
         return new
 
 
-def play(piece: StudyPiece) -> tuple[int, Row]:
+def play(piece: StudyPiece, *, summarise: bool = False) -> tuple[int, Row]:
     """Run a scenario in the twin, and measure it."""
     try:
         run = trajectory(piece.scenario, *run_twin(piece.scenario))
         result = measures(run)._asdict() | of_variables(run)
         if piece.further:
             result |= further_measures(run)._asdict()
+        if summarise:
+            result[SUMMARY] = summary(run, mode="twin")
     except Exception as error:  # noqa: BLE001 - one run is not worth all the others
         return piece.number, failure(f"{type(error).__name__}: {error}")
     numbers = {
