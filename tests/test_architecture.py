@@ -24,6 +24,7 @@ TALKS_TO_A_RIG = {
     "deploy/conformance/stage.py",
     "deploy/launch/terminal_session.py",
     "deploy/launch/zenoh_echo.py",
+    "deploy/upgrade/adapter/bridge.py",
 }
 """Modules of `deploy` that may open a Zenoh session."""
 IMPURE_FOLDERS = (*RUNTIME_FOLDERS, "protocol/process/", "plant_server/spool/")

@@ -1,0 +1,94 @@
+"""A board program written for wire 1 runs through the adapter."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from deploy.scenario_file.load import load
+from deploy.upgrade.adapter.scenario import check_supported
+from deploy.upgrade.adapter.translation import (
+    BoardTranslation,
+    downgrade_end,
+    downgrade_observation,
+)
+from protocol.robot.scenario import ScenarioError
+from protocol.wire.frames import ProtocolError, decode
+from protocol.wire.timing import Timing
+from tests.system.test_foreign import SMALLEST, replayed, run
+
+HERE = Path(__file__).parent
+ADAPTER = ["{python}", "-m", "deploy.upgrade.adapter", "{joint}", "{scenario}"]
+VECTORS = {
+    kind: [tuple(map(bytes.fromhex, pair)) for pair in pairs]
+    for kind, pairs in json.loads((HERE / "wire1_vectors.json").read_bytes()).items()
+}
+"""Corresponding test vectors from the specifications of wire 1 and wire 3."""
+
+
+@pytest.mark.parametrize(
+    ("kind", "convert"), [("Observation", downgrade_observation), ("End", downgrade_end)]
+)
+def test_plant_frames_match_the_old_specification(kind, convert):
+    for old, current in VECTORS[kind]:
+        assert convert(current) == old
+
+
+def test_a_reported_link_frame_regains_its_forces():
+    translation = BoardTranslation(2)
+    for old, current in VECTORS["LinkFrame"]:
+        assert translation.incoming_link(0, current) == old
+    for old, current in VECTORS["HeardFrame"] + VECTORS["Trace"]:
+        assert translation.trace(old) == [current]
+
+
+def test_split_timing_keeps_every_tick():
+    old, current = VECTORS["Timing"][0]
+    first, second = (decode(Timing, part) for part in BoardTranslation(2).timing(old))
+    assert (first.tick, second.tick) == (7, 8)
+    assert first.ticks + second.ticks == decode(Timing, current).ticks
+
+
+def test_a_fault_is_sent_once_with_the_next_valid_torque():
+    translation = BoardTranslation(2)
+    ((old, current),) = VECTORS["Fault"]
+    (torque, _), (one_receipt, _) = VECTORS["TorqueFrame"]
+    translation.add_fault(old)
+    for invalid in (b"", torque[:-1], one_receipt, old):
+        with pytest.raises(ProtocolError):
+            translation.complete_tick(invalid)
+    assert translation.complete_tick(torque).faults == (current,)
+    assert translation.complete_tick(torque).faults == ()
+
+
+@pytest.mark.parametrize("name", ["storm", "hardware", "bad-sensors", "short-foot", "push"])
+def test_a_released_scenario_is_supported_until_it_uses_a_later_feature(name):
+    check_supported(load(name))
+    with pytest.raises(ScenarioError, match=r"does not support board\.hip\.stops"):
+        check_supported(load(name, ["board.hip.stops.low_deg=-170"]))
+
+
+@pytest.mark.parametrize(
+    ("name", "settings", "message"),
+    [
+        ("wireless", [], "election.air"),
+        ("tilt", [], "the event tilt"),
+        ("paper", ["board.hip.servo.kp_nm_rad=90"], "format = 1"),
+    ],
+)
+def test_later_features_are_rejected_by_name(name, settings, message):
+    with pytest.raises(ScenarioError, match=message):
+        check_supported(load(name, settings))
+
+
+@pytest.mark.processes
+@pytest.mark.slow
+def test_a_wire_1_board_moves_the_body_like_its_current_equivalent(tmp_path):
+    adapted = [*ADAPTER, "{python}", str(HERE / "programs/wire1_board.py"), "{scenario}"]
+    hashes = []
+    for name, command in (("current", SMALLEST), ("adapted", adapted)):
+        run(tmp_path / name, "lossy", {1: command}, "run.duration_s=0.1")
+        hashes.append(json.loads((tmp_path / name / "summary.json").read_bytes())["state_sha256"])
+    assert hashes[0] == hashes[1]
+    _, facts = replayed(tmp_path / "adapted")
+    assert facts["identical"], facts
