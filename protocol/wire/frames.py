@@ -9,7 +9,6 @@ kind: its class, its number in `KINDS`, and its table and a vector in the specif
 is for the recording alone also stands in `Report`: it is then recorded, and is in `run.mcap`.
 """
 
-from enum import StrEnum
 from operator import attrgetter
 from struct import Struct
 from typing import Annotated, Any, Final, Literal, NamedTuple, TypeVar
@@ -19,6 +18,8 @@ import msgspec
 
 from protocol.robot.sensors import Readings
 from protocol.robot.states import COUNTERS, ON_WIRE, FaultCode
+from protocol.wire.errors import ProtocolError as ProtocolError  # noqa: PLC0414 - re-export
+from protocol.wire.errors import Reason as Reason  # noqa: PLC0414 - re-export
 from protocol.wire.fields import field, without_bounds
 from protocol.wire.timing import INT64_MAX, Timing
 from protocol.wire.trace import HeardFrame, Trace
@@ -41,28 +42,6 @@ UNHEARD_TICKS_MAX = 255
 TEXT_BYTES_MAX = 200
 FAULT_TEXT_BYTES_MAX = 160
 FAULT_PARTS_MAX = 10
-
-
-class Reason(StrEnum):
-    """Why a frame was refused, in the order in which a receiver checks."""
-
-    SIZE = "size"
-    CORRUPT = "corrupt"
-    VERSION = "version"
-    MALFORMED = "malformed"
-    RUN = "run"
-    INCARNATION = "incarnation"
-    EPOCH = "epoch"
-    TICK = "tick"
-    RANGE = "range"
-
-
-class ProtocolError(Exception):
-    """A peer sent something that cannot be used."""
-
-    def __init__(self, reason: Reason, detail: str) -> None:
-        super().__init__(f"{reason}: {detail}")
-        self.reason = reason
 
 
 RunId = Annotated[int, field("the run, as granted at enrolment; 2**31 to 2**32 - 1")]

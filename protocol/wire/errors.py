@@ -1,0 +1,25 @@
+"""The error for an invalid frame, and the reasons by which receivers count it."""
+
+from enum import StrEnum
+
+
+class Reason(StrEnum):
+    """Why a frame was refused, in the order in which a receiver checks."""
+
+    SIZE = "size"
+    CORRUPT = "corrupt"
+    VERSION = "version"
+    MALFORMED = "malformed"
+    RUN = "run"
+    INCARNATION = "incarnation"
+    EPOCH = "epoch"
+    TICK = "tick"
+    RANGE = "range"
+
+
+class ProtocolError(Exception):
+    """A peer sent something that cannot be used."""
+
+    def __init__(self, reason: Reason, detail: str) -> None:
+        super().__init__(f"{reason}: {detail}")
+        self.reason = reason
