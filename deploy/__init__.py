@@ -1,4 +1,4 @@
-"""decmesh on a desk: ways to bring a robot up, and to look at what it did."""
+"""The decmesh command line and Python API: launch robots, record runs and analyse results."""
 
 from deploy.decmesh.packages import insist_on_ours
 

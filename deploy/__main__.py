@@ -26,7 +26,10 @@ def _run() -> int:
 
         main()  # Some libraries are needed by one command alone, and loaded by it.
     except ModuleNotFoundError as error:
-        what = f"{error.name} is not installed; make run installs what decmesh needs"
+        what = (
+            f"the Python package {error.name} is not installed; reinstall decmesh, or use make run"
+            " in a clone"
+        )
         print(what, file=sys.stderr)
         return ExitCode.UNFIT
 

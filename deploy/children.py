@@ -175,8 +175,8 @@ class Children:
         child = self.named.pop(name)
         self._read_rest(child)
         if not all(output.ended for output in child.outputs):
-            who = ", ".join(child.helpers()) or "something"
-            self.tell(f"{name} has left {who} running, which was not waited for")
+            who = ", ".join(child.helpers()) or "a child process"
+            self.tell(f"{name} exited and left {who} running; stop it manually if it is not needed")
         for output in child.outputs:
             output.flush()
             with suppress(KeyError):

@@ -6,6 +6,7 @@ from copy import copy
 from typing import Annotated, Any, NoReturn
 
 import typer
+from typer.core import TyperGroup
 
 from deploy.commands import conform as conform_cli
 from deploy.commands import deploy as deploy_cli
@@ -33,25 +34,47 @@ from protocol.robot.scenario import ScenarioError
 
 RUN, SCENARIOS, MEASURE, LIVE = "Run", "Scenarios", "Measure", "On a running robot"
 GUIDE = """\
-Robot joints that decide for themselves. Each has a board, a process of its own. The boards elect,
-over Zenoh, which of them may move, while a plant process integrates the body. The same scenario and
-seed give the same motion, bit for bit.
+Emulate the distributed joint boards of a humanoid robot.
+
+Each board is a separate process. The boards elect, over Zenoh, the joint
+that may move, while a plant process simulates the body. In lockstep mode,
+the same scenario and seed give bit-identical motion.
 
 \b
-Three things to begin with:
-  [bold]decmesh doctor[/bold]        can this machine run it, and if not, what to do
-  [bold]decmesh paper[/bold]         the paper's experiment, its Table II beside ours
-  [bold]decmesh run blackout[/bold]  a cable is cut while the robot rises;
-                        look at it from another terminal: [bold]decmesh status[/bold]
+Getting started:
+  [bold]decmesh doctor[/bold]        check that this machine can run decmesh
+  [bold]decmesh paper[/bold]         run the paper's experiment and compare Table II
+  [bold]decmesh run blackout[/bold]  cut a link while the robot straightens up;
+                        inspect it from another terminal: [bold]decmesh status[/bold]
 """
 
+
+class RootCommand(TyperGroup):
+    """The `decmesh` command, with help in which flags show no value type."""
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Prepare the help of all subcommands, then parse the arguments."""
+        _hide_flag_types(self, ctx)
+        return super().parse_args(ctx, args)
+
+
+def _hide_flag_types(command: Any, ctx: Any) -> None:
+    """Stop Typer from printing `<bool>` after flags, which suggests that they take a value."""
+    for parameter in command.get_params(ctx):
+        if getattr(parameter, "is_flag", False):
+            parameter.metavar = ""
+    for subcommand in getattr(command, "commands", {}).values():
+        _hide_flag_types(subcommand, ctx)
+
+
 app = typer.Typer(
+    cls=RootCommand,
     name="decmesh",
     no_args_is_help=True,
     pretty_exceptions_enable=False,
     rich_markup_mode="rich",
     help=GUIDE,
-    epilog="Every command explains itself, with an example: decmesh run --help",
+    epilog="For the options of a command and an example: decmesh run --help",
 )
 app.add_typer(study_cli.app, name="study", rich_help_panel=MEASURE)
 app.add_typer(measure_cli.app, name="measure", rich_help_panel=MEASURE)
@@ -69,7 +92,9 @@ def _tell_version(wanted: bool) -> None:
 def about(
     _version: Annotated[
         bool,
-        typer.Option("--version", is_eager=True, callback=_tell_version, help="Say which this is."),
+        typer.Option(
+            "--version", is_eager=True, callback=_tell_version, help="Print the version and exit."
+        ),
     ] = False,
 ) -> None:
     """Options of `decmesh` itself; its help is `GUIDE`."""
@@ -116,10 +141,10 @@ def main() -> NoReturn:
 
 @app.command(rich_help_panel=RUN)
 def doctor(as_json: JsonOption = False) -> None:
-    """Check whether this machine can run decmesh; if not, say what to do.
+    """Check that this machine can run decmesh, and suggest fixes.
 
-    Looks at Python, packages, cores, memory, network, ports, folders, the
-    clock, and what other runs may have left over.
+    Checks Python, packages, cores, memory, network, ports, folders and the
+    clock, and looks for files and processes left over from earlier runs.
 
     Example: decmesh doctor
     """

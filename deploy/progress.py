@@ -38,7 +38,7 @@ err = PlainConsole(stderr=True)
 
 @contextmanager
 def progress(
-    label: str, total: float, note: str = "left, Ctrl-C keeps what is done"
+    label: str, total: float, note: str = "left; Ctrl-C keeps finished results"
 ) -> Iterator[Callable[[float], None]]:
     """Show a bar with the time left while work goes on; yields what to call with work done."""
     if _in_notebook():

@@ -1,1 +1,1 @@
-"""What can be said of a scenario before it is run: whether its closed loop is stable."""
+"""Linear stability analysis of a scenario's closed loop, with gain and delay margins."""

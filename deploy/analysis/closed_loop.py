@@ -47,16 +47,16 @@ class Tuning(NamedTuple):
 
 
 class Dominant(NamedTuple):
-    """The deviation that grows fastest, or dies out last."""
+    """The dominant mode: the one that grows fastest or decays slowest."""
 
     growth_per_s: float
-    """Positive: it grows."""
+    """Exponential growth rate; negative if the mode decays."""
     frequency_hz: float
-    """0.0: it does not oscillate."""
+    """Oscillation frequency; 0.0 if the mode does not oscillate."""
 
     @property
     def stable(self) -> bool:
-        """Whether it dies out."""
+        """Whether the mode decays."""
         return self.growth_per_s < 0.0
 
 

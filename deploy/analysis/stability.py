@@ -34,21 +34,21 @@ RATIOS_S = np.geomspace(0.005, 2.0, 40)
 
 
 class Bounds(NamedTuple):
-    """What something may be, the rest staying as it is: more than `low`, less than `high`."""
+    """The open interval in which one parameter keeps the loop stable, with all others fixed."""
 
     low: float
     high: float
 
 
 class JointStability(NamedTuple):
-    """One joint: within which bounds the whole is stable. None: whatever it is, it is not."""
+    """Stable ranges of one joint's parameters; None where no stabilising value was found."""
 
     joint: str
     gain: Bounds | None
-    """Factor of all gains of the servo."""
+    """Factor applied to all gains of the servo."""
     kd_nm_s_rad: Bounds | None
     delay_s_max: float | None
-    """The longest lumped delay, in whole ticks; infinite: any."""
+    """Longest stable lumped delay, rounded down to whole ticks; infinite if unlimited."""
 
     @property
     def bounded(self) -> bool:
@@ -57,47 +57,49 @@ class JointStability(NamedTuple):
 
 
 class DerivedGains(NamedTuple):
-    """K_p = m g h of all above the joint, and K_d a share of it that the delays allow."""
+    """Suggested gains per joint: K_p = m g h of the supported mass, and a stabilising K_d."""
 
     kp_nm_rad: tuple[float, ...]
     kd_nm_s_rad: tuple[float, ...]
 
 
 class Stability(NamedTuple):
-    """What is known of the closed loop of a scenario."""
+    """Result of the linear stability analysis of a scenario."""
 
     stable: bool | None
-    """Whether every deviation dies out; None: nothing can be said."""
+    """Whether all modes decay; None if the loop could not be analysed."""
     hindrance: str | None = None
-    """Why nothing can be said."""
+    """The reason why the loop could not be analysed."""
     dominant: Dominant | None = None
     joints: tuple[JointStability, ...] = ()
-    """From the ground up."""
+    """Stable ranges per joint, from the ground up."""
     culprit: str | None = None
-    """Of a loop that is not stable: the joint whose K_d needs the least change."""
+    """If unstable: the joint whose K_d needs the smallest change."""
     kd_factor: float | None = None
-    """Where no change of one joint is enough: the factor that would do for all K_d."""
+    """If no single joint can stabilise the loop: a stabilising factor for every K_d."""
     derived: DerivedGains | None = None
-    """Where that does not do either: gains that would."""
+    """If no such factor was found either: stabilising gains derived from the body."""
 
 
 def stability(scenario: Scenario) -> Stability:
     """Judge the loop of a scenario."""
     for board in scenario.boards:
         if board.controller is not None:
-            return Stability(None, f"the controller of {board.joint} is not ours")
+            return Stability(None, f"{board.joint} uses a custom controller")
     for board in scenario.boards:
         if board.estimators is not None:
-            return Stability(None, f"{board.joint} estimates disturbances, which is not linear")
+            return Stability(
+                None, f"{board.joint} uses disturbance estimators, which are nonlinear"
+            )
     loop = ClosedLoop(with_upright_gains(scenario))
     try:
         with np.errstate(all="ignore"):
             if loop.states > STATES_MAX:
-                why = f"its state has {loop.states:,} numbers, more than {STATES_MAX:,}"
+                why = f"the model has {loop.states:,} states; the limit is {STATES_MAX:,}"
                 return Stability(None, why)
             return _judged(loop)
     except (ArithmeticError, ValueError):  # numpy's LinAlgError is a ValueError.
-        return Stability(None, "its numbers are too far apart to compute with")
+        return Stability(None, "the model is numerically ill-conditioned")
 
 
 def _judged(loop: ClosedLoop) -> Stability:

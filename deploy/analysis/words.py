@@ -18,19 +18,19 @@ SWAYS_HZ = 0.1
 
 NEVER = "—"
 THOUSAND = 1000.0
-TITLES = ("Joint", "K_d", "stable with", "all gains times", "delay", "stable up to")
+TITLES = ("Joint", "K_d", "stable K_d", "stable gain factor", "delay", "max delay")
 
 
 def verdict(scenario: Scenario, found: Stability) -> str:
     """The loop in one line: whether it is stable, and the joint that is nearest to the edge."""
     if found.stable is None:
-        return f"loop not judged: {found.hindrance}"
+        return f"loop not analysed: {found.hindrance}"
     if not found.stable:
         return f"loop not stable: {_growth(found)}; {_remedy(scenario, found)}"
     joint = min(found.joints, key=_distance)
     return (
-        f"loop stable; nearest to the edge is {joint.joint}, stable with all its gains times "
-        f"{_range(joint.gain)} and a delay of up to {_time(joint.delay_s_max)}"
+        f"loop stable; {joint.joint} has the smallest margin: gain factor {_range(joint.gain)},"
+        f" maximum delay {_time(joint.delay_s_max)}"
     )
 
 
@@ -56,9 +56,13 @@ def margins_table(scenario: Scenario, found: Stability) -> Table:
 def _growth(found: Stability) -> str:
     assert found.dominant is not None
     growth_per_s, frequency_hz = found.dominant
-    doubled = f"twice as far every {_time(DOUBLED / growth_per_s)}" if growth_per_s else "for ever"
+    doubled = (
+        f"doubling in amplitude every {_time(DOUBLED / growth_per_s)}"
+        if growth_per_s
+        else "without decay"
+    )
     if frequency_hz < SWAYS_HZ:
-        return f"the body falls, {doubled}"
+        return f"the body leans over, {doubled}"
     return f"{found.culprit or 'the body'} oscillates at {frequency_hz:.3g} Hz, {doubled}"
 
 
@@ -71,13 +75,33 @@ def _remedy(scenario: Scenario, found: Stability) -> str:
             return f"stable with {', or '.join(ways)}"
     if found.kd_factor is not None:
         values = [found.kd_factor * own.kd_nm_s_rad for own in gains]
-        return f"no one joint is to blame; stable with kd_nm_s_rad = {_list(scenario, values)}"
+        return (
+            f"changing one joint is not enough; stable with kd_nm_s_rad = {_list(scenario, values)}"
+        )
     if found.derived is not None:
         kp, kd = (_list(scenario, values) for values in found.derived)
         known = any(board.servo.heard == "nothing" for board in scenario.boards)
         load = f", load_stiffness_nm_rad = {kp}" if known else ""
-        return f"no K_d will do; stable with kp_nm_rad = {kp}{load} and kd_nm_s_rad = {kd}"
-    return "with these delays no K_d will do, nor would K_p = m g h: shorten them"
+        return (
+            f"changing K_d is not enough; stable with kp_nm_rad = {kp}{load} and kd_nm_s_rad = {kd}"
+        )
+    return f"no stabilising K_d was found, even with K_p = m g h; {_delay_advice(scenario)}"
+
+
+def _delay_advice(scenario: Scenario) -> str:
+    """Suggest shorter delays, unless all are already at their minimum of one tick per hop."""
+    hops, tick_s = scenario.structure.heights, scenario.run.tick_s
+    minima = [
+        f"{board.joint} {_time(least * tick_s)}"
+        for board, least in zip(scenario.boards, hops, strict=True)
+        if board.lumped_delay_ticks > least
+    ]
+    if minima:
+        return f"try a shorter lumped_delay_ms (minimum: {', '.join(minima)})"
+    return (
+        f"the delay of {scenario.joints[0]} cannot go below {hops[0]} ticks (one per hop);"
+        " try fewer joints, or reduce run.tick_ms together with the delays"
+    )
 
 
 def _changes(
@@ -88,9 +112,9 @@ def _changes(
         heard = board.servo.heard == "gains"
         key, scale = ("kd_s", 1.0 / known.kp_nm_rad) if heard else ("kd_nm_s_rad", 1.0)
         bounds = Bounds(*(scale * bound for bound in joint.kd_nm_s_rad))
-        yield f"board.{i}.servo.{key} {_bounds(bounds)} (it is {board.servo.kd_nm_s_rad:g})"
+        yield f"board.{i}.servo.{key} {_bounds(bounds)} (currently {board.servo.kd_nm_s_rad:g})"
     elif joint.gain is not None:
-        yield f"all gains of {joint.joint} {_bounds(joint.gain)} times what they are"
+        yield f"all gains of {joint.joint} scaled by a factor {_bounds(joint.gain)}"
     if joint.delay_s_max is not None:
         yield f"board.{i}.lumped_delay_ms of at most {1e3 * joint.delay_s_max:g}"
 
@@ -121,7 +145,7 @@ def _range(bounds: Bounds | None) -> str:
     return (
         f"{_number(bounds.low)} to {_number(bounds.high)}"
         if bounds.high < inf
-        else f"{_number(bounds.low)} on"
+        else f"above {_number(bounds.low)}"
     )
 
 

@@ -1,1 +1,1 @@
-"""Bodies of people: segment tables, and the chain of links that one makes of them."""
+"""Anthropometric tables, and the human body models that `decmesh new` builds from them."""

@@ -53,7 +53,9 @@ def body(mass_kg: float, stature_m: float, joints: Sequence[str], source: Source
     if table.head is not None:
         segments.append(table.head)
     if "neck" in chosen and table.head is None:
-        raise BodyError(f"the table {source} has no head of its own; take de-leva for a neck")
+        raise BodyError(
+            f"the table {source} has no separate head segment; use --table de-leva for a neck"
+        )
     ends = [*(JOINTS.index(joint) for joint in chosen), len(segments)]
     links = []
     for joint, (first, last) in zip(chosen, pairwise(ends), strict=True):
@@ -75,8 +77,8 @@ def _joints(names: Sequence[str]) -> list[Joint]:
     chosen = [joint for joint in JOINTS if joint in names]
     if list(names) != chosen or not chosen or chosen[0] != "ankle":
         raise BodyError(
-            f"joints are some of {', '.join(JOINTS)}, in this order, with the ankle first; not"
-            f" {', '.join(names)}"
+            f"invalid joints {', '.join(names)!r}; expected a subset of {', '.join(JOINTS)}, in"
+            " this order and starting with ankle"
         )
     return chosen
 
@@ -105,8 +107,8 @@ def scenario(
     head = f"""\
 description = "A body of {mass_kg:g} kg and {stature_m:g} m, by segment tables, rises from a bow."
 
-# Links by the table "{source}" (decmesh new --help), feet on the ground. No board is given K_p: it
-# takes m g h of all that its joint carries, as it hears of it from the boards above.
+# Segments are from the table "{source}" (see decmesh new --help); the feet are fixed. K_p is not
+# set: each board uses m g h of the mass above its joint, as reported by its neighbours.
 
 [run]
 duration_s = 10.0

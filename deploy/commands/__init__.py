@@ -1,1 +1,1 @@
-"""What is typed: a module for each group of commands, and how they speak."""
+"""The `decmesh` subcommands, one module per group, and their terminal output."""

@@ -21,25 +21,33 @@ if TYPE_CHECKING:
     from deploy.conformance.script import Script
 
 
+RoleOption = Annotated[
+    str, typer.Option("--role", help="Conformance level: smallest, standing or whole (full).")
+]
+
+
 def conform(
     command: Annotated[
-        str, typer.Argument(help="The program with its arguments, as in `command` of a board.")
+        str,
+        typer.Argument(help="Program to test and its arguments, as in a board's `command` key."),
     ],
-    joint: Annotated[str, typer.Option("--joint", help="The joint that it is to drive.")],
+    joint: Annotated[str, typer.Option("--joint", help="Joint that the program drives.")],
     scenario: Annotated[
-        str, typer.Option("--scenario", help="The robot, by the name of a scenario or its file.")
+        str, typer.Option("--scenario", help="Scenario name or TOML file of the test robot.")
     ] = "paper",
-    role: Annotated[
-        str, typer.Option("--role", help="What it wants to be: smallest, standing or whole.")
-    ] = "whole",
+    role: RoleOption = "whole",
     tolerance: Annotated[
-        float, typer.Option("--tolerance", min=0.0, help="By how much numbers may differ.")
+        float,
+        typer.Option(
+            "--tolerance", min=0.0, help="Largest accepted difference from an expected value."
+        ),
     ] = 0.0,
     within: Annotated[
-        str | None, typer.Option("--within", help="How soon torques have to come, such as 2ms.")
+        str | None, typer.Option("--within", help="Deadline for each torque frame, e.g. 2ms.")
     ] = None,
     ticks: Annotated[
-        int, typer.Option("--ticks", min=0, help="So much of each scenario is played; 0: none.")
+        int,
+        typer.Option("--ticks", min=0, help="Ticks to run per scenario; 0 skips the scenarios."),
     ] = 1000,
     junit: Annotated[
         Path | None, typer.Option("--junit", help="Also write JUnit XML to this file.")
@@ -47,10 +55,10 @@ def conform(
     settings: SetOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Test whether a program is a board, clause by clause of the specification.
+    """Test a board program against the wire specification.
 
-    It meets a plant and neighbours that play to it what each clause needs.
-    What it has to say is what our board says.
+    A scripted plant and scripted neighbours exercise each clause. The program's
+    frames are compared with those of the built-in board.
 
     Example: decmesh conform "build/board {board}" --joint hip
     """
@@ -61,7 +69,9 @@ def conform(
 
     robot = _robot(scenario, settings or [], joint)
     if role not in list(Role):
-        raise typer.BadParameter(f"{role!r}: say {', '.join(Role)}", param_hint="--role")
+        raise typer.BadParameter(
+            f"unknown role {role!r}; choose from {', '.join(Role)}", param_hint="--role"
+        )
     within_s = None if within is None else quantity(within, "time")
     clauses = asked_for(Role(role))
     runs = run_clauses(robot, ticks) if role == Role.WHOLE and ticks else []
@@ -98,9 +108,14 @@ def _robot(scenario: str, settings: list[str], joint: str) -> "ScriptedRobot":
     whole = load(scenario, settings)
     if joint not in whole.joints:
         known = ", ".join(whole.joints)
-        raise typer.BadParameter(f"{joint!r}: the body has {known}", param_hint="--joint")
+        raise typer.BadParameter(
+            f"unknown joint {joint!r}; choose from {known}", param_hint="--joint"
+        )
     if whole.realtime is not None:
-        raise typer.BadParameter(f"{scenario}: in lockstep only", param_hint="--scenario")
+        raise typer.BadParameter(
+            f"{scenario} is a realtime scenario; conformance tests need lockstep",
+            param_hint="--scenario",
+        )
     return ScriptedRobot(scenario, settings, joint)
 
 

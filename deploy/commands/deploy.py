@@ -13,16 +13,16 @@ from deploy.commands.terminal import JsonOption, SetOption, out, print_files, pr
 
 def deploy(
     scenario: ScenarioArgument,
-    folder: Annotated[Path, typer.Option("--to", help="A new folder for them.")],
+    folder: Annotated[Path, typer.Option("--to", help="Output folder; must not exist yet.")],
     settings: SetOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Write what each host of a robot needs: a folder for each process.
+    """Write one deployment folder per process, to copy to its host.
 
-    Copied to its host, ./start in it installs what it needs and starts the
-    process; there are a systemd unit and a container file too. If the
-    scenario has no hosts, they are called plant, ankle, knee, as in the
-    compose.yaml that runs them all in containers, and have certificates.
+    In each folder, ./start installs the dependencies and starts the process. A
+    systemd unit and a Containerfile are included, and compose.yaml runs all
+    processes in containers. If the scenario specifies no hosts, they are named
+    after the processes (plant, ankle, knee, …) and use TLS certificates.
 
     Example: decmesh deploy paper --to robot
     """
@@ -31,7 +31,7 @@ def deploy(
 
     placed = parts.placed(load(scenario, settings or []))
     keys = parts.keys_of(placed, now=datetime.now(UTC), valid_days=VALID_DAYS)
-    with writing(folder):
+    with writing(folder, "--to"):
         files = folders.write(placed, parts.parts(placed, keys), folder)
     if as_json:
         print_json({"files": files})

@@ -17,10 +17,11 @@ from deploy.scenario_file.load import load
 
 SCENARIO = "paper"
 STYLES = {"ok": "green", "mind": "yellow", "wrong": "bold red"}
+LABELS = {"ok": "ok", "mind": "warning", "wrong": "error"}
 ENDS = {
-    "ok": "All is well. Go on with: decmesh paper",
-    "mind": "Fit, with what is marked to bear in mind. Go on with: decmesh paper",
-    "wrong": "Not fit. What to do is said above.",
+    "ok": "All checks passed. Next: decmesh paper",
+    "mind": "decmesh can run, but see the warnings above. Next: decmesh paper",
+    "wrong": "decmesh cannot run on this machine. Apply the fixes above.",
 }
 
 
@@ -36,7 +37,7 @@ def examine() -> list[Check]:
         look.memory(machine.free_memory_mb()),
         look.loopback(),
         look.clock(),
-        look.folder("run folder", RUNS, "go to a folder that is yours, or choose another: --out"),
+        look.folder("run folder", RUNS, "change to a writable folder, or use --out"),
         *_network(),
     ]
 
@@ -51,9 +52,9 @@ def report(checks: Sequence[Check]) -> Group:
     table = Table.grid(padding=(0, 2, 0, 0))
     for check in checks:
         style = STYLES[check.verdict]
-        table.add_row(Text(check.verdict, style), Text(check.about), Text(check.found))
+        table.add_row(Text(LABELS[check.verdict], style), Text(check.about), Text(check.found))
         if check.do:
-            table.add_row("", "", Text(f"do: {check.do}", style))
+            table.add_row("", "", Text(f"fix: {check.do}", style))
     verdicts = {check.verdict for check in checks}
     worst = next(verdict for verdict in ("wrong", "mind", "ok") if verdict in verdicts)
     return Group(table, Text(), Text(ENDS[worst], STYLES[worst]))
@@ -62,7 +63,9 @@ def report(checks: Sequence[Check]) -> Group:
 def _network() -> Iterator[Check]:
     """What a robot would be placed with: its folder, ports and a connection."""
     try:
-        yield look.folder("rig folder", rigs.folder(), "set XDG_RUNTIME_DIR to a folder of yours")
+        yield look.folder(
+            "rig folder", rigs.folder(), "set XDG_RUNTIME_DIR to a folder that you own"
+        )
         yield look.rig_files()
         yield look.processes()
         scenario = load(SCENARIO)
@@ -72,7 +75,7 @@ def _network() -> Iterator[Check]:
             yield look.ports(rig.base_port, free, len(scenario.joints) + 1)
             yield look.zenoh(rig.host, free)
     except rigs.NoPortsError as error:
-        yield Check("ports", "wrong", str(error), "end other programs that listen there")
+        yield Check("ports", "wrong", str(error), "stop the programs that use these ports")
     except FailedError as error:
         found, _, do = str(error).partition("; ")
         yield Check("rig folder", "wrong", found, do)

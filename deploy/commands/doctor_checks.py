@@ -99,7 +99,7 @@ def boards_in_c(*, there: bool = THERE) -> Check:
     """Whether our own boards run in C. They do the same either way."""
     if there:
         return Check("boards in C", "ok", "compiled")
-    how = "install a C compiler, and decmesh again, for a twin twice as fast"
+    how = "for faster runs, install a C compiler and reinstall decmesh"
     return Check("boards in C", "mind", "not compiled; boards run in Python", how)
 
 
@@ -107,17 +107,19 @@ def cores(count: int) -> Check:
     """Whether processes can run at the same time."""
     if count > 1:
         return Check("cores", "ok", str(count))
-    return Check("cores", "mind", "1", "runs are right but slow: all processes share one core")
+    return Check("cores", "mind", "1", "use more cores for faster runs; results are not affected")
 
 
 def memory(free_mb: int | None) -> Check:
     """Whether a robot fits into memory."""
     if free_mb is None:
-        return Check("memory", "mind", "not known", "mount /proc")
+        return Check("memory", "mind", "unknown", "mount /proc")
     if free_mb >= MEMORY_MB:
         return Check("memory", "ok", f"{free_mb:,} MB free")
-    found = f"{free_mb:,} MB free, a robot takes {MEMORY_MB}"
-    return Check("memory", "mind", found, "end other programs, or use --twin: one process")
+    found = f"{free_mb:,} MB free; a run needs about {MEMORY_MB} MB"
+    return Check(
+        "memory", "mind", found, "close other programs, or use --twin to run in one process"
+    )
 
 
 def loopback() -> Check:
@@ -134,10 +136,10 @@ def loopback() -> Check:
                 one.sendall(b"?")
                 heard = other.recv(1)
     except OSError as error:
-        do = "look at the firewall, and whether the loopback interface is up"
+        do = "check the firewall and that the loopback interface is up"
         return Check("loopback", "wrong", f"127.0.0.1: {error}", do)
     assert heard == b"?"
-    return Check("loopback", "ok", "127.0.0.1 connects")
+    return Check("loopback", "ok", "127.0.0.1 is reachable")
 
 
 def ports(wanted: int, free: int, count: int) -> Check:
@@ -145,8 +147,13 @@ def ports(wanted: int, free: int, count: int) -> Check:
     last = count - 1
     if free == wanted:
         return Check("ports", "ok", f"{wanted} to {wanted + last} are free")
-    found = f"{wanted} to {wanted + last} are taken; decmesh run takes {free} to {free + last}"
-    return Check("ports", "mind", found, f"by hand: --set rig.base_port={free} for every process")
+    found = f"{wanted} to {wanted + last} are in use; decmesh run will use {free} to {free + last}"
+    return Check(
+        "ports",
+        "mind",
+        found,
+        f"pass --set rig.base_port={free} to every process that you start manually",
+    )
 
 
 def zenoh(host: str, port: int) -> Check:
@@ -163,12 +170,12 @@ def zenoh(host: str, port: int) -> Check:
             timeout=ECHO_WITHIN_S,
         )
     except subprocess.TimeoutExpired:
-        return Check("Zenoh", "wrong", f"no message within {ECHO_WITHIN_S:g} s", do)
+        return Check("Zenoh", "wrong", f"no message received within {ECHO_WITHIN_S:g} s", do)
     if echo.returncode == 0:
-        return Check(
-            "Zenoh", "ok", f"a message from session to session took {echo.stdout.strip()} ms"
-        )
-    said = (echo.stdout + echo.stderr).strip().splitlines() or [f"ended with {echo.returncode}"]
+        return Check("Zenoh", "ok", f"a message between two sessions took {echo.stdout.strip()} ms")
+    said = (echo.stdout + echo.stderr).strip().splitlines() or [
+        f"the test exited with code {echo.returncode}"
+    ]
     return Check("Zenoh", "wrong", re.sub(r" at /\S+$", "", said[-1]), do)
 
 
@@ -177,7 +184,7 @@ def folder(about: str, path: Path, do: str) -> Check:
     there = next(place for place in (path, *path.absolute().parents) if place.exists())
     try:
         with tempfile.TemporaryFile(dir=there):
-            return Check(about, "ok", f"{path} can be written")
+            return Check(about, "ok", f"{path} is writable")
     except OSError as error:
         return Check(about, "wrong", f"{path}: {error.strerror}", do)
 
@@ -192,12 +199,17 @@ def clock() -> Check:
         naps_s.append(time.monotonic() - before_s)
     late_s = statistics.median(naps_s) - NAP_S
     if resolution_s > RESOLUTION_S:
-        do = "waits cannot be timed; use another system"
-        return Check("clock", "wrong", f"steps of {resolution_s * 1e3:g} ms", do)
-    found = f"wakes {late_s * 1e3:.2f} ms late"
+        do = "use a system whose monotonic clock resolves 1 ms or less"
+        return Check("clock", "wrong", f"resolution is only {resolution_s * 1e3:g} ms", do)
+    found = f"wake-up latency {late_s * 1e3:.2f} ms"
     if late_s < LATE_S:
         return Check("clock", "ok", found)
-    return Check("clock", "mind", found, "runs are right but slow; nothing else should run beside")
+    return Check(
+        "clock",
+        "mind",
+        found,
+        "close other programs for faster runs; lockstep results are not affected",
+    )
 
 
 def rig_files() -> Check:
@@ -207,9 +219,14 @@ def rig_files() -> Check:
         path for path in sorted(rigs.folder().glob("*.json")) if path.stem not in map(str, held)
     ]
     if not left:
-        return Check("rig files", "ok", f"none is left over; robots running: {len(held)}")
-    found = f"left over by launchers that were killed: {len(left)}"
-    return Check("rig files", "mind", found, f"they are ignored; rm {' '.join(map(str, left))}")
+        return Check("rig files", "ok", f"no stale files; robots running: {len(held)}")
+    found = f"stale files from killed runs: {len(left)}"
+    return Check(
+        "rig files",
+        "mind",
+        found,
+        f"they are harmless; to remove them: rm {' '.join(map(str, left))}",
+    )
 
 
 def processes() -> Check:
@@ -217,10 +234,10 @@ def processes() -> Check:
     try:
         left = list(_orphans({rig["pid"] for rig in rigs.running()}))
     except (OSError, IndexError):  # The library counts on there being at least one.
-        return Check("processes", "mind", "not known", "mount /proc")
+        return Check("processes", "mind", "unknown", "mount /proc")
     if not left:
-        return Check("processes", "ok", "none is left over")
-    found = f"boards or plants that run on with nobody to watch them: {len(left)}"
+        return Check("processes", "ok", "no orphaned processes")
+    found = f"orphaned board or plant processes: {len(left)}"
     do = f"if you do not need them: kill {' '.join(map(str, left))}"
     return Check("processes", "mind", found, do)
 

@@ -8,40 +8,42 @@ from rich import box
 from rich.table import Table
 
 from deploy.commands.terminal import JsonOption, out, print_json, print_table, writing
+from deploy.extras import missing_extra
 from deploy.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
     from deploy.robot_import.scenario import StandingRobot
 
-COLUMNS = ("Joint", "moves by", "Link", "mass", "length", "K_d/K_p", "torque up to")
+COLUMNS = ("Joint", "source joints", "Segment", "mass", "length", "K_d/K_p", "torque limit")
 
 
 def import_robot(
-    robot: Annotated[Path, typer.Argument(help="A URDF file, or one of MuJoCo's XML.")],
+    robot: Annotated[Path, typer.Argument(help="URDF or MuJoCo XML file.")],
     joints: Annotated[
         str | None,
-        typer.Option(help="Its joints, from the ground up, with commas; default: guessed."),
+        typer.Option(help="Comma-separated joints, from the ground up. Default: detected."),
     ] = None,
     forward: Annotated[
-        Literal["x", "-x", "y", "-y"], typer.Option(help="Which way it looks; z is up.")
+        Literal["x", "-x", "y", "-y"], typer.Option(help="Axis that the robot faces; z is up.")
     ] = "x",
-    file: Annotated[Path, typer.Option("--out", help="Where to write it.")] = Path("robot.toml"),
+    file: Annotated[Path, typer.Option("--out", help="Scenario file to create.")] = Path(
+        "robot.toml"
+    ),
     as_json: JsonOption = False,
 ) -> None:
-    """Write a scenario of a robot from its URDF or MuJoCo file.
+    """Create a scenario from a URDF or MuJoCo file.
 
-    Takes the joints that lean it forward and backward, one leg for both, and
-    says by name what of the robot is left out. The feet stand on the ground.
-    Only this file is read: neither meshes nor what it includes.
+    Imports the joints that rotate in the sagittal plane, merges both legs into
+    one and fixes the feet to the ground. Omitted parts are listed by name.
+    Meshes and included files are not read.
 
     Example: decmesh import my_robot.urdf --out my_robot.toml
     """
     try:
         from deploy.robot_import import choice, model, scenario  # noqa: PLC0415 - an extra, and slow
     except ImportError as error:
-        line = "decmesh import needs mujoco: pip install 'decmesh[import]'"
-        raise FailedError(ExitCode.BAD_INPUT, line) from error
+        raise missing_extra("import", "decmesh import") from error
     try:
         read = model.read(robot.read_text(encoding="utf-8", errors="replace"), forward)
         if joints is None:
@@ -65,7 +67,7 @@ def import_robot(
     print_table(_table(found))
     for remark in remarks:
         out.print(remark, markup=False, highlight=False, soft_wrap=True)
-    line = f"{file}; go on with: decmesh run {file}"
+    line = f"Wrote {file}. Next: decmesh run {file}"
     out.print(line, markup=False, highlight=False, soft_wrap=True)
 
 

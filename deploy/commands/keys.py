@@ -15,19 +15,20 @@ VALID_DAYS = 365
 def keys(
     scenario: ScenarioArgument,
     folder: Annotated[
-        Path, typer.Option("--to", help="A new folder for them; [rig] keys names it.")
+        Path, typer.Option("--to", help="Folder to create; set rig.keys to this path.")
     ] = Path("keys"),
     valid_days: Annotated[
-        int, typer.Option("--days", min=1, max=36_500, help="How long they are valid.")
+        int, typer.Option("--days", min=1, max=36_500, help="Validity period in days.")
     ] = VALID_DAYS,
     settings: SetOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Make the certificates of a robot, for `security = "mtls"` in [rig].
+    """Create TLS certificates for `rig.security = "mtls"`.
 
-    One file for each process, for who may command, and for who may look. A
-    machine needs ca.pem and the files of its own processes; a terminal
-    elsewhere ca.pem, rig.json, and operator.pem or onlooker.pem.
+    Writes one file per process, operator.pem for control clients and
+    onlooker.pem for read-only clients. Each host needs ca.pem and the files of
+    its own processes. A remote client needs ca.pem, rig.json and either
+    operator.pem or onlooker.pem.
 
     Example: decmesh keys far.toml --to keys
     """
@@ -36,7 +37,7 @@ def keys(
     from deploy.scenario_file.load import load
 
     made = key_files(load(scenario, settings or []), now=datetime.now(UTC), valid_days=valid_days)
-    with writing(folder):
+    with writing(folder, "--to"):
         folder.mkdir(mode=0o700, parents=True)
         for name, content in made.items():
             (folder / name).touch(mode=0o600)
@@ -46,4 +47,8 @@ def keys(
         print_json({"files": files, "valid_days": valid_days})
         return
     print_files(files)
-    out.print(f'say in [rig]: security = "mtls", keys = "{folder}"', markup=False, highlight=False)
+    out.print(
+        f'Add to [rig] in the scenario: security = "mtls", keys = "{folder}"',
+        markup=False,
+        highlight=False,
+    )

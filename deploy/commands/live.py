@@ -19,18 +19,19 @@ from protocol.robot.sensors import FAULTS, Faultable, FaultKind
 if TYPE_CHECKING:
     from deploy.scenario_file.sensor_faults import FaultAmounts
 
-SEGMENT_HELP = "Link; default: the top, or where the body branches."
+SEGMENT_HELP = "Body segment. Default: the top segment, or the one where the body branches."
 RigOption = Annotated[
     str | None,
     typer.Option(
         "--rig",
-        help="Which robot: its base port, scenario or run folder, HOST:PORT, or a folder of keys.",
+        help="Select a robot by base port, scenario, run folder, HOST:PORT or keys folder.",
     ),
 ]
-LinkArgument = Annotated[str, typer.Argument(help="A link, such as ankle-knee, or all.")]
-JointArgument = Annotated[str, typer.Argument(help="A joint, such as knee.")]
+LinkArgument = Annotated[str, typer.Argument(help="Network link, e.g. ankle-knee, or all.")]
+JointArgument = Annotated[str, typer.Argument(help="Joint name, e.g. knee.")]
 OneWayOption = Annotated[
-    bool, typer.Option("--one-way", help="Only from the first joint's board to the second's.")
+    bool,
+    typer.Option("--one-way", help="Affect only frames sent from the first joint to the second."),
 ]
 
 QUANTITIES: dict[str, dict[str, float]] = {
@@ -52,12 +53,14 @@ def quantity(text: str, kind: str) -> float:
     match = re.fullmatch(rf"([-+]?[0-9]*\.?[0-9]+)({'|'.join(units)})", text.strip())
     if match is None:
         example = f"5{next(iter(units))}"
-        raise typer.BadParameter(f"{text!r} is no {kind}; write it like {example}")
+        raise typer.BadParameter(
+            f"{text!r} is not a valid {kind}; expected a number with a unit, e.g. {example}"
+        )
     return float(match[1]) * units[match[2]]
 
 
-AMOUNT_HELP = "How large the fault is: " + ", ".join(
-    f"{taken.key.removesuffix('_ms')} of {fault}, such as {taken.default:g}{'ms' * taken.in_ms}"
+AMOUNT_HELP = "Fault parameter: " + ", ".join(
+    f"{taken.key.removesuffix('_ms')} for {fault} (default {taken.default:g}{'ms' * taken.in_ms})"
     for fault in FAULTS
     if (taken := amount_of(fault)) is not None
 )
@@ -69,7 +72,7 @@ def cut(
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Cut a link: no frame passes it any more.
+    """Cut a link, so that it drops every frame.
 
     Example: decmesh cut ankle-knee
     """
@@ -82,7 +85,7 @@ def heal(
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Make a link perfect again, or all of them.
+    """Remove all faults from one link or from all links.
 
     Example: decmesh heal
     """
@@ -94,13 +97,15 @@ def heal(
 
 
 def loss(
-    probability: Annotated[float, typer.Argument(min=0.0, max=1.0, help="0 to 1.")],
+    probability: Annotated[
+        float, typer.Argument(min=0.0, max=1.0, help="Loss probability per frame, 0 to 1.")
+    ],
     link: LinkArgument = "all",
     one_way: OneWayOption = False,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Lose frames at random, each with a probability.
+    """Drop frames at random on one link or on all links.
 
     Example: decmesh loss 0.2 knee-hip
     """
@@ -108,13 +113,13 @@ def loss(
 
 
 def delay(
-    time: Annotated[str, typer.Argument(help="How late frames come, such as 5ms.")],
+    time: Annotated[str, typer.Argument(help="Delay per frame, e.g. 5ms.")],
     link: LinkArgument = "all",
     one_way: OneWayOption = False,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Delay all frames of a link, or of all links.
+    """Delay every frame on one link or on all links.
 
     Example: decmesh delay 5ms ankle-knee
     """
@@ -125,22 +130,22 @@ def delay(
         ticks = whole_ticks(1e3 * late_s, tick_ms)
         if ticks is None or not 0 <= ticks <= DELAY_TICKS_MAX:
             most = f"{DELAY_TICKS_MAX * tick_ms:g} ms, in whole ticks of {tick_ms:g} ms"
-            raise typer.BadParameter(f"{time!r} cannot be; a delay is from 0 to {most}")
+            raise typer.BadParameter(f"delay {time!r} must be 0 to {most}")
         return events.LinkChange(pairs, {"delay_ticks": float(ticks)})
 
     do(command, rig, as_json=as_json)
 
 
 def push(
-    force: Annotated[str, typer.Argument(help="Such as 40N; forward positive.")],
-    duration: Annotated[str, typer.Option("--for", help="How long, such as 100ms.")] = "100ms",
+    force: Annotated[str, typer.Argument(help="Force, e.g. 40N; positive is forward.")],
+    duration: Annotated[str, typer.Option("--for", help="Duration, e.g. 100ms.")] = "100ms",
     segment: Annotated[str | None, typer.Option("--at", help=SEGMENT_HELP)] = None,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Push the body: a horizontal force at a link's centre of mass.
+    """Apply a horizontal force at a segment's centre of mass.
 
-    Forward is positive; backward: decmesh push -- -40N
+    Positive is forward. To push backward: decmesh push -- -40N
 
     Example: decmesh push 40N --for 100ms --at trunk
     """
@@ -155,11 +160,11 @@ def push(
 
 def reference(
     joint: JointArgument,
-    angle: Annotated[str, typer.Argument(help="Such as 5deg.")],
+    angle: Annotated[str, typer.Argument(help="New reference angle, e.g. 5deg.")],
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Give a board another reference.
+    """Change a board's reference angle.
 
     Example: decmesh reference hip 5deg
     """
@@ -169,14 +174,16 @@ def reference(
 
 def sensor(
     joint: JointArgument,
-    fault: Annotated[FaultKind, typer.Argument(help="What is wrong with it.")],
-    which: Annotated[Faultable, typer.Option("--of", help="Which of its sensors.")] = "encoder",
-    duration: Annotated[str | None, typer.Option("--for", help="Such as 500ms.")] = None,
+    fault: Annotated[FaultKind, typer.Argument(help="Fault to inject; ok clears the fault.")],
+    which: Annotated[Faultable, typer.Option("--of", help="Affected sensor.")] = "encoder",
+    duration: Annotated[
+        str | None, typer.Option("--for", help="Duration, e.g. 500ms. Default: until cleared.")
+    ] = None,
     amount: Annotated[str | None, typer.Option(help=AMOUNT_HELP)] = None,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Let a sensor of a board fail, or repair it (ok).
+    """Inject or clear a sensor fault.
 
     Example: decmesh sensor knee stuck --for 500ms
     """
@@ -200,7 +207,7 @@ def sensor(
 
 
 def unplug(joint: JointArgument, rig: RigOption = None, as_json: JsonOption = False) -> None:
-    """Pull a board: its process is killed.
+    """Unplug a board by killing its process.
 
     Example: decmesh unplug knee
     """
@@ -208,9 +215,9 @@ def unplug(joint: JointArgument, rig: RigOption = None, as_json: JsonOption = Fa
 
 
 def plug(joint: JointArgument, rig: RigOption = None, as_json: JsonOption = False) -> None:
-    """Put in a new board where one was pulled.
+    """Plug a new board into a joint that has none.
 
-    Of a robot whose boards are started by hand: says what to start.
+    If the boards were started manually, prints the command to start one.
 
     Example: decmesh plug knee
     """
@@ -223,11 +230,11 @@ def status(
     zenoh_config: Annotated[
         bool,
         typer.Option(
-            "--zenoh-config", help="Print the configuration that Zenoh's own tools reach it with."
+            "--zenoh-config", help="Print a configuration for connecting other Zenoh tools."
         ),
     ] = False,
 ) -> None:
-    """Show tick, boards, links, and who is waited for.
+    """Show the current tick, the boards, the links and any late boards.
 
     Example: decmesh status
     """
@@ -279,12 +286,15 @@ def _amount_given(fault: FaultKind, text: str | None) -> "FaultAmounts":
         return FaultAmounts()
     taken = amount_of(fault)
     if taken is None:
-        raise typer.BadParameter(f"a sensor that is {fault} has no --amount")
+        raise typer.BadParameter(f"the fault {fault!r} takes no --amount; omit it")
     try:
         value = quantity(text, "time") * 1e3 if taken.in_ms else float(text)
         return FaultAmounts.model_validate({taken.key: value})
     except ValueError as error:
-        raise typer.BadParameter(f"{text!r} is no {taken.key} of a sensor") from error
+        raise typer.BadParameter(
+            f"--amount {text!r} is not a valid {taken.key}; expected e.g."
+            f" {taken.default:g}{'ms' * taken.in_ms}"
+        ) from error
 
 
 def do(command: Any, rig: str | None, *, as_json: bool) -> None:

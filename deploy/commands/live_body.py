@@ -10,11 +10,13 @@ from deploy.commands.terminal import JsonOption
 from protocol.robot.body_changes import Load, Swap
 from protocol.robot.events import Command
 
-MassArgument = Annotated[str, typer.Argument(help="Such as 15kg.")]
+MassArgument = Annotated[str, typer.Argument(help="Mass of the load, e.g. 15kg.")]
 SegmentOption = Annotated[str | None, typer.Option("--on", help=SEGMENT_HELP)]
 PointOption = Annotated[
     str | None,
-    typer.Option("--at", help="From the link's joint, such as 35cm; default: its centre of mass."),
+    typer.Option(
+        "--at", help="Distance from the segment's joint, e.g. 35cm. Default: its centre of mass."
+    ),
 ]
 
 
@@ -25,7 +27,10 @@ def load(
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Put a load on a link. Its board is told, its neighbours hear of it.
+    """Attach a load to a segment.
+
+    The segment's board receives the new mass properties and passes them on to
+    its neighbours.
 
     Example: decmesh load 15kg --on trunk --at 35cm
     """
@@ -39,7 +44,7 @@ def unload(
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Take a load off a link.
+    """Remove a load from a segment.
 
     Example: decmesh unload 15kg --on trunk --at 35cm
     """
@@ -47,20 +52,24 @@ def unload(
 
 
 def swap(
-    segment: Annotated[str, typer.Argument(help="A link, such as trunk.")],
-    mass: Annotated[str, typer.Option(help="Such as 40kg.")],
-    length: Annotated[str, typer.Option(help="From joint to joint, such as 50cm.")],
-    com: Annotated[str, typer.Option(help="Centre of mass from its joint, such as 25cm.")],
+    segment: Annotated[str, typer.Argument(help="Segment to replace, e.g. trunk.")],
+    mass: Annotated[str, typer.Option(help="New mass, e.g. 40kg.")],
+    length: Annotated[str, typer.Option(help="Length from joint to joint, e.g. 50cm.")],
+    com: Annotated[
+        str, typer.Option(help="Distance from the joint to the centre of mass, e.g. 25cm.")
+    ],
     inertia: Annotated[
         str | None,
-        typer.Option(help="About it, such as 0.8kgm2; default: that of a slender rod."),
+        typer.Option(
+            help="Inertia about the centre of mass, e.g. 0.8kgm2. Default: a slender rod."
+        ),
     ] = None,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Exchange a link for another, with all that it carries.
+    """Replace a segment, including any loads attached to it.
 
-    Its joint has no board then; `decmesh plug` puts a new one in.
+    This unplugs the joint's board; use `decmesh plug` to add a new one.
 
     Example: decmesh swap trunk --mass 40kg --length 50cm --com 25cm
     """

@@ -10,9 +10,9 @@ from protocol.wire.terminals import GO_ON, PACE_MAX, PACE_MIN, PaceOrder
 
 
 def pause(rig: RigOption = None, as_json: JsonOption = False) -> None:
-    """Hold a running robot between two ticks, for as long as you like.
+    """Pause a running robot between two ticks.
 
-    Nothing in the run depends on it.
+    Pausing does not affect the result of the run.
 
     Example: decmesh pause
     """
@@ -20,7 +20,7 @@ def pause(rig: RigOption = None, as_json: JsonOption = False) -> None:
 
 
 def resume(rig: RigOption = None, as_json: JsonOption = False) -> None:
-    """Let a robot go on that is held.
+    """Resume a paused robot.
 
     Example: decmesh resume
     """
@@ -28,11 +28,11 @@ def resume(rig: RigOption = None, as_json: JsonOption = False) -> None:
 
 
 def step(
-    ticks: Annotated[int, typer.Argument(min=1, help="How many ticks.")] = 1,
+    ticks: Annotated[int, typer.Argument(min=1, help="Number of ticks.")] = 1,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Play some ticks, and hold the robot again.
+    """Advance by a number of ticks, then pause.
 
     Example: decmesh step 10
     """
@@ -42,12 +42,14 @@ def step(
 def pace(
     factor: Annotated[
         float,
-        typer.Argument(min=PACE_MIN, max=PACE_MAX, help="Simulated seconds per second, at most."),
+        typer.Argument(
+            min=PACE_MIN, max=PACE_MAX, help="Maximum simulated seconds per wall-clock second."
+        ),
     ],
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Make a running robot slower or faster.
+    """Change the simulation speed of a running robot.
 
     Example: decmesh pace 0.25
     """
@@ -66,6 +68,6 @@ def _order(order: PaceOrder, rig: str | None, *, as_json: bool) -> None:
     if as_json:
         print_json(found)
     elif held_at_tick is None:
-        answer(f"goes on from tick {found['tick']}")
+        answer(f"running from tick {found['tick']}")
     else:
-        answer(f"is held before tick {held_at_tick}")
+        answer(f"paused before tick {held_at_tick}")

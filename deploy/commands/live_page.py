@@ -28,18 +28,18 @@ YIELDING = 10
 def live(
     runs: Annotated[
         list[Path] | None,
-        typer.Argument(metavar="RUN", help="Recordings, to be played beside each other."),
+        typer.Argument(metavar="RUN", help="Recordings to play back side by side."),
     ] = None,
-    port: Annotated[int, typer.Option(help="Of the page; 0: any that is free.")] = 0,
+    port: Annotated[int, typer.Option(help="Port to listen on; 0 selects a free port.")] = 0,
     foxglove: Annotated[
-        bool, typer.Option("--foxglove", help="In place of the page, serve Foxglove's WebSocket.")
+        bool, typer.Option("--foxglove", help="Serve a Foxglove WebSocket instead of the page.")
     ] = False,
     rig: RigOption = None,
 ) -> None:
-    """Watch a robot in a browser; push it, cut its cables, unplug its boards.
+    """Watch a robot in a browser; push it, cut links and unplug boards.
 
-    Of a run that is over, or of several side by side: play, step, jump. The
-    page is for this machine alone. Ctrl-C ends it.
+    Given one or more recordings, plays them back side by side. The page is
+    reachable only from this machine. Press Ctrl-C to stop.
 
     Example: decmesh live runs/storm-20260101-120000
     """
@@ -47,7 +47,10 @@ def live(
 
     if foxglove:
         if runs:
-            line = f"Foxglove opens a recording by itself: {runs[0] / 'run.mcap'}"
+            line = (
+                f"--foxglove needs a running robot; open {runs[0] / 'run.mcap'} directly in"
+                " Foxglove"
+            )
             raise FailedError(ExitCode.BAD_INPUT, line)
         serve_foxglove(rig, port)
         return
@@ -130,12 +133,12 @@ def _is_written(server: "PageServer", folder: Path) -> bool:
     from deploy.live.exhibits import NothingYet  # noqa: PLC0415 - as above
     from deploy.recording.files import MCAP  # noqa: PLC0415 - as above
 
-    server.exhibit = NothingYet("The run is over, and its recording is being written.")
+    server.exhibit = NothingYet("The run is over. Writing the recording…")
     while (folder / CLAIM).exists() and not (folder / MCAP).exists():
         time.sleep(LOOK_EVERY_S)
     written = (folder / MCAP).exists()
     if not written:
-        server.exhibit = NothingYet("The run is over, and has left no recording.")
+        server.exhibit = NothingYet("The run is over. No recording was written.")
     return written
 
 

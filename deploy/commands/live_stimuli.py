@@ -20,15 +20,15 @@ KindArgument = Annotated[
 ]
 KeysArgument = Annotated[
     list[str] | None,
-    typer.Argument(help="Its keys as in a scenario's stimulus, such as cycles=3."),
+    typer.Argument(help="Stimulus keys as in a scenario file, e.g. cycles=3."),
 ]
 
 
 def tilt(
     kind: KindArgument,
     keys: KeysArgument = None,
-    by: Annotated[str | None, typer.Option(help="Peak to peak, such as 1deg.")] = None,
-    velocity: Annotated[str | None, typer.Option(help="Such as 0.44deg/s.")] = None,
+    by: Annotated[str | None, typer.Option(help="Peak-to-peak amplitude, e.g. 1deg.")] = None,
+    velocity: Annotated[str | None, typer.Option(help="Peak velocity, e.g. 0.44deg/s.")] = None,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -44,8 +44,8 @@ def tilt(
 def translate(
     kind: KindArgument,
     keys: KeysArgument = None,
-    by: Annotated[str | None, typer.Option(help="Peak to peak, such as 2cm.")] = None,
-    velocity: Annotated[str | None, typer.Option(help="Such as 5cm/s.")] = None,
+    by: Annotated[str | None, typer.Option(help="Peak-to-peak amplitude, e.g. 2cm.")] = None,
+    velocity: Annotated[str | None, typer.Option(help="Peak velocity, e.g. 5cm/s.")] = None,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -62,18 +62,20 @@ def translate(
 def wrench(
     kind: KindArgument,
     keys: KeysArgument = None,
-    forward: Annotated[str, typer.Option(help="Force, such as 20N.")] = "0N",
-    up: Annotated[str, typer.Option(help="Force, such as 20N.")] = "0N",
-    moment: Annotated[str, typer.Option(help="Such as 5Nm; forward positive.")] = "0Nm",
+    forward: Annotated[str, typer.Option(help="Forward force, e.g. 20N.")] = "0N",
+    up: Annotated[str, typer.Option(help="Upward force, e.g. 20N.")] = "0N",
+    moment: Annotated[str, typer.Option(help="Moment, e.g. 5Nm; positive is forward.")] = "0Nm",
     segment: Annotated[str | None, typer.Option("--at", help=SEGMENT_HELP)] = None,
     point: Annotated[
         str | None,
-        typer.Option(help="From the link's joint, such as 40cm; default: its centre of mass."),
+        typer.Option(
+            help="Distance from the segment's joint, e.g. 35cm. Default: its centre of mass."
+        ),
     ] = None,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Let a force and a moment act on a point of a link, for as long as a stimulus says.
+    """Apply a force and a moment to a segment, scaled by a stimulus.
 
     Example: decmesh wrench raised-cosine out_s=0.5 hold_s=0 --forward 20N
     """

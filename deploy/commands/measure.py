@@ -12,7 +12,7 @@ from deploy.commands.terminal import JsonOption, OutOption, SetOption, tell
 
 app = typer.Typer(
     no_args_is_help=True,
-    help="One thing on purpose: the consensus, what T_e decides, or posture.",
+    help="Measure consensus rounds and latency, the effect of the election period, or posture.",
 )
 
 
@@ -22,17 +22,20 @@ app.command()(consensus)
 @app.command()
 def te(
     values: Annotated[
-        str, typer.Option(metavar="S:S or S,S,…", help="T_e in seconds: a range, or one by one.")
+        str,
+        typer.Option(
+            metavar="S:S or S,S,…", help="Election periods T_e in seconds: a range or a list."
+        ),
     ] = "0.02:1",
     scheduler: SchedulerOption = None,
     settings: SetOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Measure what the election period T_e does to the paper's Table II.
+    """Measure how the election period T_e affects the paper's Table II.
 
-    The paper does not print its T_e. Here each value is a run of its
-    experiment in the twin; one run without elections is put beside them.
+    The paper does not state its T_e. This command runs the paper's experiment
+    in-process once per value, and once without elections for comparison.
 
     Example: decmesh measure te --values 0.05,0.1,0.2
     """

@@ -24,38 +24,47 @@ if TYPE_CHECKING:
 NAME = "measure-consensus"
 FAMILIES = "line,ring,tree,random"
 BoardsOption = Annotated[
-    str, typer.Option(metavar="N,N,…", help="How many boards; a file of arcs has its own.")
+    str, typer.Option(metavar="N,N,…", help="Numbers of boards; ignored for an edge-list file.")
 ]
 GraphOption = Annotated[
     str,
     typer.Option(
         metavar="NAME,FILE,…",
-        help="Who hears whom: line, ring, tree, random, small-world, or a file of arcs.",
+        help="Topologies: line, ring, tree, random, small-world or an edge-list file.",
     ),
 ]
 LossOption = Annotated[
-    str, typer.Option(metavar="P,P,…", help="Share of all frames that is lost, 0 to 0.9.")
+    str, typer.Option(metavar="P,P,…", help="Frame loss probabilities, 0 to 0.9.")
 ]
 RoundsOption = Annotated[
     int | None,
-    typer.Option(min=1, max=100_000, help="R: rounds until they latch; default: the diameter."),
+    typer.Option(min=1, max=100_000, help="Rounds per election, R. Default: the graph diameter."),
 ]
 ProcessesOption = Annotated[
-    bool, typer.Option("--processes", help="A process per board over Zenoh: wall time too.")
+    bool,
+    typer.Option(
+        "--processes",
+        help="Run one process per board over Zenoh, and also measure wall-clock latency.",
+    ),
 ]
 ChannelOption = Annotated[
     Literal["wires", "superposition"],
-    typer.Option(help="superposition: a line by wire, and over the air, where all speak at once."),
+    typer.Option(
+        help="superposition compares a wired line with a radio channel on which all boards"
+        " transmit at once."
+    ),
 ]
 RangeOption = Annotated[
     str,
-    typer.Option("--range", metavar="N,all,…", help="How many joints away the air carries."),
+    typer.Option("--range", metavar="N,all,…", help="Wireless: radio ranges, in joints."),
 ]
 WeakestOption = Annotated[
-    float, typer.Option(help="Of the air: the least coefficient, as a share of the largest.")
+    float,
+    typer.Option(help="Wireless: smallest channel coefficient, as a fraction of the largest."),
 ]
 NoiseOption = Annotated[
-    float, typer.Option(help="Of the air: noise on each sum, as a share of full strength.")
+    float,
+    typer.Option(help="Wireless: noise on each received sum, as a fraction of full strength."),
 ]
 
 
@@ -63,9 +72,11 @@ def consensus(
     boards: BoardsOption = "3,5,10,20,50",
     graph: GraphOption = FAMILIES,
     loss: LossOption = "0,0.1,0.3",
-    epochs: Annotated[int, typer.Option(min=1, help="Elections of each case.")] = 1000,
+    epochs: Annotated[int, typer.Option(min=1, help="Elections per case.")] = 1000,
     rounds: RoundsOption = None,
-    seed: Annotated[int, typer.Option(min=0, help="Of urgencies, losses and random graphs.")] = 1,
+    seed: Annotated[
+        int, typer.Option(min=0, help="Seed for urgencies, frame loss and random graphs.")
+    ] = 1,
     processes: ProcessesOption = False,
     channel: ChannelOption = "wires",
     range_: RangeOption = "1,all",
@@ -75,11 +86,12 @@ def consensus(
     out_folder: OutOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Measure the consensus by itself: rounds, agreement, latency.
+    """Measure consensus rounds, agreement and latency.
 
-    Boards without a body elect; their urgencies are drawn from the seed. In
-    the twin there can be thousands; as processes, as many as there is room for.
-    After a stop, the same command with the same --out goes on in the twin.
+    Runs elections with random urgencies and no body. An in-process run can have
+    thousands of boards; --processes is limited by cores and memory. To resume
+    an interrupted in-process measurement, repeat the command with the same
+    --out.
 
     Example: decmesh measure consensus --boards 3,10,100 --loss 0,0.2
     """
@@ -112,16 +124,19 @@ def consensus(
     except ValueError as error:
         raise typer.BadParameter(str(error)) from error
     if processes and scheduler:
-        raise typer.BadParameter("--processes are on this machine; leave --scheduler away")
+        raise typer.BadParameter("--processes cannot be combined with --scheduler")
     _measure(cases, out_folder, scheduler, processes=processes, as_json=as_json)
 
 
 def _check_line(graph: str, *, processes: bool) -> None:
     """See that nothing is asked of the air that it does not do. Raises ValueError."""
     if graph not in (FAMILIES, "line"):
-        raise ValueError(f"--graph {graph}: the air is measured along a line; --range says how far")
+        raise ValueError(
+            f"--graph {graph}: --channel superposition supports only line; use --range to vary"
+            " connectivity"
+        )
     if processes:
-        raise ValueError("--processes: over the air there is the twin alone; leave it away")
+        raise ValueError("--processes cannot be combined with --channel superposition")
 
 
 def _measure(
@@ -135,7 +150,10 @@ def _measure(
     """Play all cases, and tell what came out."""
     if narrow := [case for case in cases if case.air is None and case.rounds < case.diameter]:
         most, rounds = max(case.diameter for case in narrow), narrow[0].rounds
-        say(f"--rounds {rounds}: too few for all to agree, several may be enabled; {most} would do")
+        say(
+            f"--rounds {rounds} is less than the graph diameter, so an election may have several"
+            f" winners; use at least {most}"
+        )
     if processes:
         cases = _that_fit(cases)
         folder = new_folder(out_folder, NAME)
@@ -147,7 +165,7 @@ def _measure(
         _tell_consensus(cases, played, folder, complete=complete, as_json=as_json)
     if not complete:
         done = sum(len(epochs) for _, epochs in played)
-        err.print(f"{done} of {sum(case.epochs for case in cases)} epochs were played")
+        err.print(f"{done} of {sum(case.epochs for case in cases)} epochs completed")
         raise StoppedError
 
 
@@ -159,12 +177,12 @@ def _that_fit(cases: "Sequence[ConsensusCase]") -> "list[ConsensusCase]":
     large = dict.fromkeys(str(case.boards) for case in cases if case.boards > most)
     if large:
         line = (
-            f"{', '.join(large)} boards are too many processes for this machine, which takes {most}"
-            f" ({machine.cores()} cores, {machine.free_memory_mb() or '?'} MB free)"
+            f"{', '.join(large)} boards are too many processes for this machine; the limit is"
+            f" {most} ({machine.cores()} cores, {machine.free_memory_mb() or '?'} MB free)"
         )
         if len(large) == len({case.boards for case in cases}):
-            raise FailedError(ExitCode.BAD_INPUT, f"{line}; leave --processes away")
-        err.print(f"{line}; left out", highlight=False, soft_wrap=True)
+            raise FailedError(ExitCode.BAD_INPUT, f"{line}; use fewer boards or omit --processes")
+        err.print(f"{line}; skipping these cases", highlight=False, soft_wrap=True)
     return [case for case in cases if case.boards <= most]
 
 

@@ -24,39 +24,48 @@ def posture(
         list[str] | None,
         typer.Argument(
             metavar="SCENARIO…",
-            help="Whose support moves, by name or TOML file; default: tilt.",
+            help="Scenario names or TOML files with a moving support. Default: tilt.",
         ),
     ] = None,
     amplitude: Annotated[
         float | None,
-        typer.Option(help="Peak to peak, in degrees of tilt or cm; default: the scenario's."),
+        typer.Option(help="Override the peak-to-peak amplitude (degrees or cm)."),
     ] = None,
     cycles: Annotated[
         int,
-        typer.Option(min=2, max=1000, help="Periods of the stimulus; the first does not count."),
+        typer.Option(min=2, max=1000, help="Stimulus periods; the first is discarded."),
     ] = 3,
     sines: Annotated[
         str | None,
-        typer.Option(metavar="HZ,HZ,…", help="Sines in place of the scenario's stimulus."),
+        typer.Option(
+            metavar="HZ,HZ,…", help="Replace the stimulus with sines of these frequencies."
+        ),
     ] = None,
     raised_cosine: Annotated[
         float | None,
-        typer.Option(min=0.01, max=1000, metavar="S", help="One move that takes so long instead."),
+        typer.Option(
+            min=0.01,
+            max=1000,
+            metavar="S",
+            help="Use one movement of this duration.",
+        ),
     ] = None,
-    seeds: Annotated[int, typer.Option(min=1, help="Runs of each body.")] = 1,
+    seeds: Annotated[
+        int, typer.Option(min=1, help="Runs per body, each with a different seed.")
+    ] = 1,
     humans: Annotated[
         Path | None,
-        typer.Option(help="Other human responses to score by: a CSV or MATLAB file."),
+        typer.Option(help="CSV or MATLAB file of human responses to score against."),
     ] = None,
     settings: SetOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Measure how a body answers a support that moves, beside humans.
+    """Measure the response to a moving support and compare it with humans.
 
-    The frequency response of body sway and trunk: of all boards at once, of
-    elected ones, and of a passive body on springs, each in the twin. With
-    --raised-cosine it is how they get over one move: overshoot, settling.
+    Computes the frequency response of body sway and trunk, in-process, for
+    three cases: all boards enabled, elections, and a passive body on springs.
+    With --raised-cosine, measures overshoot and settling after one movement.
 
     Example: decmesh measure posture tilt --amplitude 4
     """
@@ -68,7 +77,7 @@ def posture(
     elif sines is None:
         _raised_cosine(scenarios, raised_cosine, amplitude, settings, out_folder, as_json=as_json)
     else:
-        raise typer.BadParameter("either --sines or --raised-cosine moves the support")
+        raise typer.BadParameter("--sines cannot be combined with --raised-cosine")
 
 
 def _periodic(
@@ -133,7 +142,7 @@ def _raised_cosine(
 
 def _end(done: int, of: int, *, complete: bool) -> None:
     if not complete:
-        err.print(f"{done} of {of} runs were done")
+        err.print(f"{done} of {of} runs completed")
         raise StoppedError
 
 
@@ -169,5 +178,8 @@ def _human_likeness(path: Path | None) -> "HumanLikeness":
         return humans.human_likeness(humans.read_responses(path))
     except (OSError, ValueError) as error:
         why = error.strerror if isinstance(error, OSError) else error
-        line = f"--humans {path}: {why}; it takes lines of 22 numbers, or one matrix of MATLAB"
+        line = (
+            f"--humans {path}: {why}; expected CSV rows of 22 numbers or a MATLAB file with one"
+            " matrix"
+        )
         raise FailedError(ExitCode.BAD_INPUT, line) from error

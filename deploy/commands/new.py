@@ -24,31 +24,38 @@ DAMPING = "board.{joint}.servo.kd_s=0.01:0.5:x1.05"
 
 def new(
     mass_kg: Annotated[
-        float, typer.Option("--mass", min=1.0, max=MASS_KG_MAX, help="Of the body, in kg.")
+        float, typer.Option("--mass", min=1.0, max=MASS_KG_MAX, help="Body mass in kg.")
     ] = 80.0,
     stature_m: Annotated[
-        float, typer.Option("--height", min=0.1, max=STATURE_M_MAX, help="Stature, in m.")
+        float, typer.Option("--height", min=0.1, max=STATURE_M_MAX, help="Body height in m.")
     ] = 1.80,
     joints: Annotated[
-        str, typer.Option(help="Of ankle, knee, hip, neck, with commas; others are stiff.")
+        str,
+        typer.Option(
+            help="Comma-separated subset of ankle, knee, hip, neck. Omitted joints are rigid."
+        ),
     ] = "ankle,knee,hip",
     table: Annotated[
         Source | None,
-        typer.Option(help="Whose segments; default: winter, with a neck de-leva."),
+        typer.Option(
+            help="Anthropometric table. Default: winter, or de-leva if the body has a neck."
+        ),
     ] = None,
     tune: Annotated[
-        bool, typer.Option("--tune", help="Search for the damping that brings it to rest soonest.")
+        bool, typer.Option("--tune", help="Search for the damping with the shortest settling time.")
     ] = False,
-    file: Annotated[Path, typer.Option("--out", help="Where to write it.")] = Path("body.toml"),
+    file: Annotated[Path, typer.Option("--out", help="Scenario file to create.")] = Path(
+        "body.toml"
+    ),
     as_json: JsonOption = False,
 ) -> None:
-    """Write a scenario of a body of some mass and height, by segment tables.
+    """Create a scenario for a human body of a given mass and height.
 
-    Its boards are given no gains: each takes them from what it hears of the
-    body that its joint carries.
+    The scenario sets no K_p: each board derives its gains from the mass above
+    its joint, as reported by its neighbours.
 
-    Tables: winter is Winter (2009), table 4.1; de-leva is de Leva (1996),
-    table 4, males.
+    Tables: winter is Winter (2009), table 4.1; de-leva is de Leva (1996), table
+    4, males.
 
     Example: decmesh new --mass 80 --height 1.80 --joints ankle,knee,hip,neck
     """
@@ -67,7 +74,7 @@ def new(
     if as_json:
         print_json({"scenario": file, "table": source, "links": [link._asdict() for link in links]})
     else:
-        out.print(f"{file}; go on with: decmesh run {file}", highlight=False)
+        out.print(f"Wrote {file}. Next: decmesh run {file}", highlight=False)
 
 
 def _damping_s(text: str, joints: Sequence[str]) -> dict[str, float]:
@@ -90,5 +97,9 @@ def _damping_s(text: str, joints: Sequence[str]) -> dict[str, float]:
     if not running.complete:
         raise StoppedError
     if rest_s >= NEVER:
-        raise FailedError(ExitCode.FELL, "this body comes to rest with no damping")
+        raise FailedError(
+            ExitCode.FELL,
+            "tuning failed: none of the damping values tried made the body settle, so no file was"
+            " written; try fewer --joints or omit --tune",
+        )
     return {joint: float(value) for joint, value in zip(joints, best.values(), strict=True)}

@@ -32,7 +32,7 @@ class RunPage:
         assert self._process.stdout is not None
         address = self._process.stdout.readline().decode().strip()
         if address:
-            say(f"{address}\nThe body is let go when the page is open.")
+            say(f"{address}\nThe run starts when the page is open.")
             open_browser(address)
         return self
 
@@ -46,7 +46,7 @@ class RunPage:
 
     def stay(self) -> None:
         """Let people look at the recording until they have seen enough."""
-        say("The page shows the recording now; Ctrl-C ends it.")
+        say("The page now shows the recording. Press Ctrl-C to stop.")
         stop_on_signals()
         with suppress(StoppedError):
             self._process.wait()

@@ -29,13 +29,13 @@ def _names(begun: str) -> list[str]:
 ScenarioArgument = Annotated[
     str,
     typer.Argument(
-        help="A scenario by name (see `decmesh scenarios`), or a TOML file.", autocompletion=_names
+        help="Scenario name (see `decmesh scenarios`) or TOML file.", autocompletion=_names
     ),
 ]
 
 
 def scenarios(as_json: JsonOption = False) -> None:
-    """List the scenarios, and what each shows.
+    """List the built-in scenarios.
 
     Example: decmesh scenarios
     """
@@ -58,20 +58,23 @@ def scenarios(as_json: JsonOption = False) -> None:
 def check(
     scenario: ScenarioArgument,
     settings: SetOption = None,
-    resolved: Annotated[bool, typer.Option("--resolved", help="Print every value.")] = False,
+    resolved: Annotated[
+        bool,
+        typer.Option("--resolved", help="Print the scenario as JSON with all defaults filled in."),
+    ] = False,
     no_import: Annotated[
-        bool, typer.Option("--no-import", help="Do not execute controller files; say less of them.")
+        bool,
+        typer.Option("--no-import", help="Do not execute or validate custom controller files."),
     ] = False,
     as_json: JsonOption = False,
 ) -> None:
-    """Name every mistake of a scenario, and say whether its loop is stable.
+    """Validate a scenario and analyse its closed-loop stability.
 
-    Each mistake with its key; of the loop, how much gains and delay of each
-    joint may change before the body chatters or falls. A host that is none of
-    this machine is no mistake, and is mentioned.
+    Reports every error with its key, then the gain and delay margins of each
+    joint. A host address that is not local to this machine is a warning.
 
-    Imports the controllers that the scenario names, which executes their
-    files; with --no-import it does not.
+    Custom controllers are imported, which executes their files. Use --no-import
+    for a scenario that you do not trust.
 
     Example: decmesh check my_robot.toml
     """
@@ -83,7 +86,7 @@ def check(
         if not no_import and source.path not in imported:
             imported.append(source.path)
             if not (resolved or as_json):
-                say(f"imports {source.path}, which executes it; --no-import does not")
+                say(f"importing {source.path}, which executes it; use --no-import to skip this")
         return not no_import
 
     try:
@@ -107,16 +110,16 @@ def _tell_loop(name: str, found: Scenario, imported: list[str], *, as_json: bool
 
     loop = stability(found)
     trouble = address_trouble(rig_of(found).address(0).listens_on)
-    warnings = [] if trouble is None else [f"rig.host, as this machine knows it: {trouble}"]
+    warnings = [] if trouble is None else [f"rig.host is not usable on this machine: {trouble}"]
     for joint, host in boards_elsewhere(found):
-        trouble = name_trouble(host) or "another machine's address; see decmesh run --by-hand"
-        warnings.append(f"{joint} lives at {host}: {trouble}")
+        trouble = name_trouble(host) or "not an address of this machine; use decmesh run --by-hand"
+        warnings.append(f"{joint} has host {host}: {trouble}")
     if as_json:
         about: dict[str, Any] = {"boards": found.joints, "digest": found.digest.hex()}
         about |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}
         print_json({"scenario": name, "fine": True, **about})
         return
-    fine = "can be run" if loop.stable is False or warnings else "fine"
+    fine = "valid, with warnings" if loop.stable is False or warnings else "valid"
     joints = ", ".join(found.joints)
     out.print(f"{name}: {fine}; boards {joints}; digest {found.digest.hex()[:12]}", markup=False)
     for warning in warnings:

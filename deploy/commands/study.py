@@ -33,22 +33,23 @@ class StudyCommands(TyperGroup):
 app = typer.Typer(
     cls=StudyCommands,
     no_args_is_help=True,
-    help="Many runs of the twin, summed up: of any scenario, and some by name.",
+    help="Run a parameter sweep, or a built-in study.",
 )
 app.command(OWN)(study_scenario.study)
 
 
 @app.command()
 def loss(
-    seeds: Annotated[int, typer.Option(min=1, help="Runs of each loss and R.")] = 5,
-    duration: Annotated[str, typer.Option(help="Of each run, such as 10s.")] = "10s",
+    seeds: Annotated[int, typer.Option(min=1, help="Runs per combination of loss and rounds.")] = 5,
+    duration: Annotated[str, typer.Option(help="Duration of each run, e.g. 10s.")] = "10s",
     scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Run the twin with 0 to 50 % of all frames lost: agreement, balance.
+    """Measure agreement and balance at 0 to 50 % frame loss.
 
-    Each loss is run with 2 to 8 consensus rounds, and with several seeds.
+    Each loss rate is run in-process with 2 to 8 consensus rounds and several
+    seeds.
 
     Example: decmesh study loss --seeds 2
     """
@@ -83,21 +84,23 @@ def loss(
 @app.command()
 def readings(
     only: Annotated[
-        str, typer.Option(metavar="NAME,…", help="Some readings only, by their names.")
+        str, typer.Option(metavar="NAME,…", help="Fit only the named interpretations.")
     ] = "",
     thorough: Annotated[
         bool,
-        typer.Option("--thorough", help="Their combinations too, and a longer search: minutes."),
+        typer.Option(
+            "--thorough", help="Also fit combinations, and search longer (takes minutes)."
+        ),
     ] = False,
-    seed: Annotated[int, typer.Option(min=0, help="Of the searches.")] = 1,
+    seed: Annotated[int, typer.Option(min=0, help="Seed for the search.")] = 1,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Fit what the paper does not print, for readings of its text.
+    """Fit the parameters that the paper omits, per interpretation of its text.
 
-    Starting posture, T_e, gravity weight and K_i are chosen so that its Table
-    II, the path of the centre of mass and the energies come out as well as
-    they can. It says which do, and with which values.
+    Fits the initial posture, T_e, gravity weight and K_i to the paper's Table
+    II, centre-of-mass path and energies. Reports the fitted values and the
+    published results that they reproduce.
 
     Example: decmesh study readings --only equation,empty
     """
@@ -128,33 +131,33 @@ def readings(
         words = [tables.LEGEND, tables.in_words(best), ""]
         tell(facts, [tables.readings_table(results), *words], write, as_json=as_json)
     if not complete:
-        err.print(f"{len(results)} of {len(cases)} readings were done")
+        err.print(f"{len(results)} of {len(cases)} interpretations completed")
         raise StoppedError
 
 
 @app.command()
 def posture(
     scenario: Annotated[
-        str, typer.Argument(help="Whose support moves in a PRTS, by name or TOML file.")
+        str, typer.Argument(help="Scenario name or TOML file with a PRTS support motion.")
     ] = "translation",
     periods: Annotated[
-        str, typer.Option("--te", metavar="S,S,…", help="T_e in seconds, one by one.")
+        str, typer.Option("--te", metavar="S,S,…", help="Election periods T_e in seconds.")
     ] = "0.02,0.05,0.1,0.2,0.5,1",
     loss: Annotated[
-        str, typer.Option(metavar="P,P,…", help="Share of all frames that is lost, 0 to 0.9.")
+        str, typer.Option(metavar="P,P,…", help="Frame loss probabilities, 0 to 0.9.")
     ] = "0,0.1,0.3",
-    seeds: Annotated[int, typer.Option(min=1, help="Runs of each T_e and each loss above 0.")] = 3,
+    seeds: Annotated[int, typer.Option(min=1, help="Runs per T_e and non-zero loss.")] = 3,
     cycles: Annotated[
-        int, typer.Option(min=2, help="Periods of the stimulus; the first does not count.")
+        int, typer.Option(min=2, help="Stimulus periods; the first is discarded.")
     ] = 3,
     settings: SetOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Compare elections on a moving support with all boards moving at once.
+    """Compare control with and without elections on a moving support.
 
-    Every T_e is run with every loss: sway, distance of the frequency response
-    from the original controller's, and coherence.
+    Runs every combination of T_e and loss. Reports sway, coherence and the
+    distance of the frequency response from that of the original controller.
 
     Example: decmesh study posture translation --te 0.05,0.1,0.5 --seeds 2
     """
@@ -184,7 +187,11 @@ def posture(
         facts = {"complete": complete, "elections": rows}
         tell(facts, [elections_table(rows), LEGEND], write, as_json=as_json)
     elif complete:
-        raise FailedError(ExitCode.FELL, f"{scenario}: the original controller falls")
+        raise FailedError(
+            ExitCode.FELL,
+            f"{scenario}: the body falls with the original controller, so there is no baseline;"
+            " reduce the stimulus or change the gains",
+        )
     if not complete:
-        err.print(f"{len(results)} of {len(cases)} runs were done")
+        err.print(f"{len(results)} of {len(cases)} runs completed")
         raise StoppedError

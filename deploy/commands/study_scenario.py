@@ -24,22 +24,28 @@ SHOWN = 10
 BEST = "best.toml"
 VaryOption = Annotated[
     list[str],
-    typer.Option(metavar="KEY=VALUES", help="A,B,… or LOW:HIGH:STEP; keys in one go in step."),
+    typer.Option(
+        metavar="KEY=VALUES",
+        help="Values to sweep: A,B,… or LOW:HIGH:STEP. Keys within one --vary change together.",
+    ),
 ]
 SamplesOption = Annotated[
     int | None,
-    typer.Option(min=1, help="Draw so many points from the ranges, instead of all steps."),
+    typer.Option(min=1, help="Sample this many points instead of running the full grid."),
 ]
 SamplingOption = Annotated[
     Literal["latin", "random"],
-    typer.Option(help="latin: each range is evenly filled (a Latin hypercube)."),
+    typer.Option(help="Sampling method: Latin hypercube or independent random points."),
 ]
 MeasureOption = Annotated[
-    str, typer.Option(metavar="NAME,…", help="What table and figure show; the file has all.")
+    str,
+    typer.Option(
+        metavar="NAME,…", help="Measures for the table and the figure; runs.csv has all of them."
+    ),
 ]
 OptimiseOption = Annotated[
     str | None,
-    typer.Option(metavar="NAME", help="Find where this measure is least, within the ranges."),
+    typer.Option(metavar="NAME", help="Minimise this measure within the --vary ranges."),
 ]
 
 
@@ -63,7 +69,9 @@ class AskedStudy(NamedTuple):
 def study(
     scenario: ScenarioArgument,
     vary: VaryOption,
-    seeds: Annotated[int, typer.Option(min=1, help="Runs of each, with other seeds.")] = 1,
+    seeds: Annotated[
+        int, typer.Option(min=1, help="Runs per point, each with a different seed.")
+    ] = 1,
     samples: SamplesOption = None,
     sampling: SamplingOption = "latin",
     measure: MeasureOption = MEASURED,
@@ -73,10 +81,10 @@ def study(
     out_folder: OutOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Run a scenario again and again, each time with other values.
+    """Run a parameter sweep of a scenario.
 
-    In the twin, on all cores. Every run is a row of runs.csv. After a stop the
-    same command with the same --out goes on, and so does one with more values.
+    Runs in-process on all cores and writes one row per run to runs.csv. To
+    resume a study or add values to it, repeat the command with the same --out.
 
     Example: decmesh study paper --vary link.loss=0:0.4:0.2 --seeds 3
     """
@@ -87,7 +95,7 @@ def study(
     drawing = samples or (CANDIDATES if optimise else None)
     asked = _asked(scenario, settings or [], vary, names, drawing, sampling, search=bool(optimise))
     if seeds > 1 and SEED in asked.keys:
-        raise typer.BadParameter(f"{SEED} varies by itself; leave --seeds away")
+        raise typer.BadParameter(f"--seeds cannot be combined with --vary {SEED}")
     runs, best = len(asked.points) or drawing or 0, None
     with studying(
         scenario,
@@ -147,11 +155,13 @@ def _needs_further_runs(asked: AskedStudy) -> bool:
 
     found = load(asked.scenario, list(asked.settings))
     if found.realtime is not None:
-        raise typer.BadParameter("studies run the twin, which has no wall clock: no realtime")
+        raise typer.BadParameter(
+            "studies run in-process and do not support realtime; add --set run.mode=lockstep"
+        )
     known = names_for(found)
     for name in asked.measured:
         if name not in known:
-            line = f"there is no measure {name!r}; {hint(name, known)}"
+            line = f"unknown measure {name!r}; {hint(name, known)}"
             raise typer.BadParameter(line, param_hint="--measure")
     return not set(asked.measured).isdisjoint(FurtherMeasures._fields)
 
@@ -171,7 +181,9 @@ def _tell(
     if not rows:
         return
     if all(row["ending"] == FAILED for row in rows):
-        raise FailedError(ExitCode.BAD_INPUT, f"there was no run: {rows[0]['failure']}")
+        raise FailedError(
+            ExitCode.BAD_INPUT, f"every run failed; first error: {rows[0]['failure']}"
+        )
     facts: dict[str, Any] = {"complete": study.complete, "runs": len(rows)}
     if best is not None:
         point, least = best

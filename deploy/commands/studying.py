@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 SchedulerOption = Annotated[
     str | None,
-    typer.Option(metavar="ADDRESS", help="Of a Dask cluster to run on, as tcp://10.0.0.1:8786."),
+    typer.Option(
+        metavar="ADDRESS",
+        help="Run on the Dask cluster with this scheduler, e.g. tcp://10.0.0.1:8786.",
+    ),
 ]
 
 
@@ -50,7 +53,7 @@ def studying(
         progress(name, runs * seeds) as advance,
     ):
         if len(journal):
-            say(f"{journal.folder} has {len(journal)} runs; what is known is not done again")
+            say(f"{journal.folder} has {len(journal)} runs already; matching runs are reused")
         study = Study(
             source,
             settings,
@@ -67,7 +70,10 @@ def studying(
 def insist_on_end(study: "Study") -> None:
     """End a command that was stopped as such. Raises `StoppedError`."""
     if not study.complete:
-        say(f"{len(study.rows)} runs were done; with --out {study.folder} the same command goes on")
+        say(
+            f"{len(study.rows)} runs completed; to resume, repeat the command with --out"
+            f" {study.folder}"
+        )
         raise StoppedError
 
 

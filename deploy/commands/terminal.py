@@ -29,14 +29,14 @@ out = PlainConsole()
 
 SetOption = Annotated[
     list[str] | None,
-    typer.Option("--set", metavar="KEY=VALUE", help="Change one value, e.g. run.duration_s=2."),
+    typer.Option(
+        "--set", metavar="KEY=VALUE", help="Override a scenario key, e.g. run.duration_s=2."
+    ),
 ]
 OutOption = Annotated[
-    Path | None, typer.Option("--out", help="Folder for the results; default: a new one in runs/.")
+    Path | None, typer.Option("--out", help="Output folder. Default: a new folder in runs/.")
 ]
-JsonOption = Annotated[
-    bool, typer.Option("--json", help="Print the result as JSON, and nothing else.")
-]
+JsonOption = Annotated[bool, typer.Option("--json", help="Print only the result, as JSON.")]
 
 
 def numbers(text: str, read: Callable[[str], Value], option: str, example: str) -> list[Value]:
@@ -44,7 +44,7 @@ def numbers(text: str, read: Callable[[str], Value], option: str, example: str) 
     try:
         return list(dict.fromkeys(map(read, text.split(","))))
     except ValueError as error:
-        line = f"{text!r}: write numbers with commas between them, like {example}"
+        line = f"{text!r}: expected comma-separated numbers, e.g. {example}"
         raise typer.BadParameter(line, param_hint=option) from error
 
 
@@ -91,12 +91,12 @@ def say(line: str) -> None:
 
 
 @contextmanager
-def writing(place: Path) -> Iterator[None]:
-    """Make one line of it when what a user named cannot be written."""
+def writing(place: Path, option: str = "--out") -> Iterator[None]:
+    """Turn an OSError into a one-line `FailedError` that names the path and its option."""
     try:
         yield
     except OSError as error:
-        line = f"cannot write to {place}: {error.strerror}; choose another --out"
+        line = f"cannot write to {place}: {error.strerror}; choose another {option}"
         raise FailedError(ExitCode.NO_OUTPUT, line) from error
 
 

@@ -24,9 +24,9 @@ QUIT = (b"q", b"Q", b"\x1b")
 
 
 def top(rig: RigOption = None) -> None:
-    """Show a running robot, refreshed: boards, links, rates; q ends it.
+    """Monitor boards, links and rates in the terminal; press q to quit.
 
-    For a terminal without a browser; see also `decmesh live`.
+    For a graphical view, use `decmesh live`.
 
     Example: decmesh top
     """
@@ -37,7 +37,7 @@ def top(rig: RigOption = None) -> None:
     )
 
     if not (sys.stdin.isatty() and out.is_terminal):
-        line = "top needs a terminal; decmesh status says the same once"
+        line = "top needs an interactive terminal; use decmesh status in scripts"
         raise FailedError(ExitCode.BAD_INPUT, line)
     with Terminal(find_rig(rig)) as terminal:
         before, before_s = terminal.status(), time.monotonic()
@@ -57,8 +57,8 @@ def top(rig: RigOption = None) -> None:
 
 def shown(now: dict[str, Any], ticks_per_s: float) -> Group:
     """A robot, and how fast it goes."""
-    speed = "held" if now["held"] else f"{ticks_per_s:,.0f} ticks a second"
-    return Group(f"{speed}; q ends this", *status_shown(now))
+    speed = "paused" if now["held"] else f"{ticks_per_s:,.0f} ticks/s"
+    return Group(f"{speed}; press q to quit", *status_shown(now))
 
 
 @contextmanager

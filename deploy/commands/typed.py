@@ -36,7 +36,7 @@ class TypedCommands:
         typed = shlex.split(words)
         typed = typed[1:] if typed[:1] == [PROGRAM] else typed
         if not typed:
-            raise ValueError("nothing was typed")
+            raise ValueError("empty command; enter e.g. push 40N")
         lines: list[str] = []
         shared, answers = SHARED.set(self.terminal), PAGE_ANSWER.set(lines)
         try:

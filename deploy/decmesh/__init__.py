@@ -1,18 +1,21 @@
-"""decmesh under its own name: what an installation offers as `decmesh`, and `import decmesh`.
+"""decmesh emulates the distributed joint boards of a humanoid robot.
 
     import decmesh
 
     result = decmesh.run("paper", set={"election.period_s": 0.2}, seed=3)
     result.ticks.angles_rad, result.indices["TS"].overshoot_deg
 
-    run, load     run a scenario; read a recording back
-    Scenario      build, change, check and save one
-    Robot         play one tick by tick, and disturb it
-    Result        what came of a run, as arrays
+    run, load     run a scenario; read a recording
+    Scenario      build, edit, validate and save a scenario
+    Robot         step a simulation tick by tick and inject events
+    Result        the data of a run, as arrays
 
-The four packages behind it have names that other projects use too, `protocol` and `deploy` on PyPI
-among them. So they are looked at before they are imported, and imported only when they are needed:
-this package is also what the command `decmesh` begins with.
+An invalid scenario raises `ScenarioError`, an invalid event `EventError`, and a failed launch or
+unreadable recording `FailedError`.
+
+The implementation is imported on first use, which keeps the command's start-up short. Other
+projects also use the package names `protocol` and `deploy`; if another module shadows one of
+decmesh's four packages, that first use raises `ImportError`.
 """
 
 from typing import TYPE_CHECKING, Any

@@ -21,12 +21,14 @@ def strangers() -> dict[str, str]:
 
 
 def complaint(name: str, place: str) -> str:
-    """One line for a user whose Python finds a stranger under one of our names."""
+    """Describe a package that is missing, or is shadowed by the module at `place`."""
     if not place:
-        return f"the package {name} of decmesh is missing; install decmesh again"
+        return f"decmesh's package {name} is missing; reinstall decmesh"
+    if Path(place).stem != "__init__":
+        return f"the file {place} hides decmesh's package {name}; rename it"
     return (
-        f"{Path(place).parent} is another project's package {name}, in the place of decmesh's; "
-        "install decmesh in an environment of its own, or leave the folder that holds it"
+        f"{Path(place).parent} hides decmesh's package {name}; rename that folder, run from"
+        " another directory, or install decmesh in its own virtual environment"
     )
 
 

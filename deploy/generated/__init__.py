@@ -1,1 +1,1 @@
-"""Tables that documents take from the code, between marks: `python -m deploy.generated`."""
+"""Generate documentation tables, test vectors and C tables: `python -m deploy.generated`."""

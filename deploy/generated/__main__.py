@@ -1,4 +1,4 @@
-"""Name documents and files that are out of date; with `--write`, make them anew."""
+"""List generated documents and files that are out of date, or regenerate them."""
 
 import argparse
 import sys
@@ -13,7 +13,7 @@ from deploy.generated.regions import ROOT, documents, renewed
 def main() -> int:
     """Check or rewrite every document; exit code 1: some are out of date."""
     parser = argparse.ArgumentParser(prog="python -m deploy.generated", description=__doc__)
-    parser.add_argument("--write", action="store_true", help="Rewrite them.")
+    parser.add_argument("--write", action="store_true", help="Regenerate outdated files.")
     write: bool = parser.parse_args().write
     stale = 0
     made: dict[Path, Callable[[], str]] = {

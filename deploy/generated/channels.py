@@ -20,4 +20,4 @@ def channels() -> str:
         for topic, mode, kind in found
         if not topic.startswith(f"/{JOINTS[1]}/")
     ]
-    return table(("channel", "mode", "what its messages say", "fields"), rows)
+    return table(("channel", "mode", "content", "fields"), rows)

@@ -27,7 +27,7 @@ class _Command(NamedTuple):
 def commands() -> str:
     """Give every command with what it does."""
     rows = [(f"`{command.typed}`", command.sentence) for command in _commands()]
-    return table(("command", "what it does"), rows)
+    return table(("command", "description"), rows)
 
 
 def options(group: str) -> str:

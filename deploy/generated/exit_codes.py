@@ -11,7 +11,7 @@ def exit_codes() -> str:
     docs = attribute_docs(ExitCode)
     rows = [(int(code), docs[code.name]) for code in ExitCode]
     refusals = [
-        (refused(verdict), f"A board that the plant refuses: {_in_words(verdict)}.")
+        (refused(verdict), f"The plant rejected the board: {_in_words(verdict)}.")
         for verdict in EnrolmentVerdict
         if verdict is not EnrolmentVerdict.ACCEPTED
     ]
@@ -20,7 +20,7 @@ def exit_codes() -> str:
 
 def run_ends() -> str:
     """Give every way for a run to end; the first row that fits counts."""
-    header = ("`ending` in summary.json", "its boards", "code", "meaning")
+    header = ("`ending` in summary.json", "boards", "code", "meaning")
     return table(
         header, [(f"`{row.ending}`", row.boards, int(row.code), row.meaning) for row in RUN_ENDS]
     )

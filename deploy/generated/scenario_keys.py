@@ -18,6 +18,12 @@ UNITS = {
     "nm_s_rad": "N m s/rad",
     "deg_s_per_sqrt_hz": "°/s/√Hz",
     "deg_per_sqrt_hz": "°/√Hz",
+    "m_s2_per_sqrt_hz": "m/s²/√Hz",
+    "nm_per_sqrt_hz": "N m/√Hz",
+    "n_per_sqrt_hz": "N/√Hz",
+    "m_per_sqrt_hz": "m/√Hz",
+    "m_s2": "m/s²",
+    "m_s": "m/s",
     "nm_rad": "N m/rad",
     "deg_nm": "°/(N m)",
     "nm_s": "N m/s",
@@ -60,9 +66,7 @@ def scenario_keys() -> str:
 
 def command_places() -> str:
     """Give what can stand in braces in the command of a board."""
-    return table(
-        ("in a command", "stands for"), [(f"`{{{one}}}`", of) for one, of in PLACES.items()]
-    )
+    return table(("placeholder", "value"), [(f"`{{{one}}}`", of) for one, of in PLACES.items()])
 
 
 def unit(key: str) -> str:

@@ -8,4 +8,4 @@ from deploy.scenario_file.reading import available
 def scenarios() -> str:
     """Give every scenario with its own description."""
     rows = [(f"`{name}`", load(name).description) for name in available()]
-    return table(("scenario", "what it shows"), rows)
+    return table(("scenario", "description"), rows)

@@ -9,5 +9,5 @@ def study_measures() -> str:
     """Give a line for each measure."""
     docs = attribute_docs(RunMeasures) | attribute_docs(FurtherMeasures)
     names = (*RunMeasures._fields, *FurtherMeasures._fields)
-    assert docs.keys() == set(names), "a measure is not explained"
+    assert docs.keys() == set(names), "a measure has no docstring"
     return table(("measure", "unit", "meaning"), [(f"`{n}`", unit(n), docs[n]) for n in names])

@@ -30,7 +30,7 @@ def summary_keys() -> str:
 
 def _section(path: str, kind: type) -> str:
     docs = attribute_docs(kind)
-    assert docs.keys() == kind.__annotations__.keys(), f"a key of {kind} is not explained"
+    assert docs.keys() == kind.__annotations__.keys(), f"a key of {kind} has no docstring"
     # What is None in the code is null in the file.
     rows = [(f"`{key}`", unit(key), docs[key].replace("None", "null")) for key in docs]
     heading = f"### `{path}`\n\n" if path else ""

@@ -1,1 +1,1 @@
-"""Robots whose processes live on hosts of their own."""
+"""Build the deployment folders for a robot whose processes run on separate hosts."""

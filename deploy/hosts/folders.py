@@ -14,7 +14,7 @@ from deploy.hosts.parts import PLANT, HostPart
 from protocol.robot.scenario import Scenario
 
 START = """#!/bin/sh
-# Starts {about}. The first time, it installs what that needs.
+# Starts {about}. The first start installs the dependencies.
 set -e
 cd "$(dirname "$0")"
 if ! [ -e .venv/ready ]; then
@@ -24,7 +24,7 @@ if ! [ -e .venv/ready ]; then
 fi
 exec .venv/bin/python {command} "$@"
 """
-SERVICE = """# With this folder in /opt: systemctl enable --now /opt/{name}/decmesh-{name}.service
+SERVICE = """# Copy to /opt, then run: systemctl enable --now /opt/{name}/decmesh-{name}.service
 [Unit]
 Description={about}
 Wants=network-online.target

@@ -79,7 +79,7 @@ def keys_of(scenario: Scenario, *, now: datetime, valid_days: int) -> dict[str, 
     try:
         return {name: (Path(rig.keys) / name).read_bytes() for name in [*names, rigs.PLACE_FILE]}
     except OSError as error:
-        line = f"{error.filename}: {error.strerror}; make the keys of this robot with decmesh keys"
+        line = f"{error.filename}: {error.strerror}; create the certificates with decmesh keys"
         raise FailedError(ExitCode.BAD_INPUT, line) from error
 
 
@@ -89,7 +89,10 @@ def parts(scenario: Scenario, keys: Mapping[str, bytes]) -> list[HostPart]:
     Raises `FailedError` for a board that is not ours, OSError for the file of a controller.
     """
     if scenario.rig.commands:
-        line = f"{min(scenario.rig.commands)} is a program of yours; only you know its files"
+        line = (
+            f"cannot package the external board program of {min(scenario.rig.commands)}; remove"
+            " its command key and deploy that program yourself"
+        )
         raise FailedError(ExitCode.BAD_INPUT, line)
     rig = structs.replace(scenario.rig, keys=KEYS if keys else None)
     scenario = structs.replace(scenario, rig=rig)

@@ -1,1 +1,1 @@
-"""Robots brought up: as processes, in the twin, and who may use which ports and cores."""
+"""Launch a robot as separate processes or in-process, and allocate its ports and cores."""

@@ -9,6 +9,7 @@ from concurrent.futures import CancelledError
 from itertools import islice
 from typing import Any, Generic, Self
 
+from deploy.extras import missing_extra
 from deploy.failure import FailedError
 from deploy.launch.workers import LostWorkError, Result, Work, insist
 from protocol.process.exit_codes import ExitCode
@@ -26,12 +27,11 @@ class ClusterCrew(Generic[Work, Result]):
         try:
             from distributed import Client  # noqa: PLC0415 - an extra: few have a cluster
         except ImportError as error:
-            line = "a cluster needs Dask: pip install 'decmesh[sweep]'"
-            raise FailedError(ExitCode.BAD_INPUT, line) from error
+            raise missing_extra("sweep", "--scheduler") from error
         try:
             self._client: Any = Client(scheduler, set_as_default=False)
         except (OSError, ValueError) as error:
-            line = f"no scheduler answers at {scheduler}: {error}"
+            line = f"cannot connect to the Dask scheduler at {scheduler}: {error}"
             raise FailedError(ExitCode.NO_NETWORK, line) from error
         self._work = work
         self._waited: dict[Any, Work] = {}
@@ -88,8 +88,15 @@ class ClusterCrew(Generic[Work, Result]):
         except KilledWorker:
             return given_up(piece, LostWorkError())
         except CancelledError as error:
-            raise FailedError(ExitCode.PEER_LOST, "the cluster has gone away") from error
+            raise FailedError(
+                ExitCode.PEER_LOST,
+                "lost the connection to the Dask cluster; repeat the command with the same --out"
+                " to resume",
+            ) from error
         except ImportError as error:
-            line = f"all workers of a cluster need this version of decmesh: {error}"
+            line = (
+                f"import failed on a Dask worker: {error}; install this version of decmesh on all"
+                " workers"
+            )
             raise FailedError(ExitCode.BAD_INPUT, line) from error
         return result

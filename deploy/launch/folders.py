@@ -66,4 +66,4 @@ def _folder_of_its_own(name: str) -> Path:
         with suppress(FileExistsError):
             folder.mkdir()
             return folder
-    raise AssertionError("numbers have no end")
+    raise AssertionError("unreachable: count() is infinite")

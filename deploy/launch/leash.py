@@ -20,7 +20,7 @@ def main() -> None:
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
     if os.getppid() != parent:
-        sys.exit("whoever started this is gone")
+        sys.exit("the launcher exited before the board program started")
     program = sys.argv[1]
     try:
         os.execv(program, sys.argv[1:])  # noqa: S606 - the arguments are a list

@@ -109,7 +109,10 @@ class Hosts:
             if subprocess.run(route, stderr=subprocess.DEVNULL, check=False).returncode == 0:
                 _ip("address", "add", f"{net}.254/32", "dev", cable)
                 return net
-        raise FailedError(ExitCode.NO_NETWORK, f"no net in {NET}.0.0/16 is free on this machine")
+        raise FailedError(
+            ExitCode.NO_NETWORK,
+            f"no free subnet in {NET}.0.0/16; stop other runs that use network namespaces",
+        )
 
 
 @contextmanager
@@ -140,16 +143,25 @@ def hosts_of(scenario: Scenario) -> Iterator[tuple[Scenario, Hosts]]:
 def _check(hosts: Hosts) -> None:
     """See whether this machine can have them. Raises `FailedError`."""
     if shutil.which("ip") is None:
-        raise FailedError(ExitCode.UNFIT, "network namespaces need ip, of the package iproute2")
+        raise FailedError(
+            ExitCode.UNFIT, "network namespaces need the ip command; install iproute2"
+        )
     if os.geteuid() != 0:
-        raise FailedError(ExitCode.UNFIT, "network namespaces need root: try it with sudo")
+        raise FailedError(ExitCode.UNFIT, "network namespaces need root; run the command with sudo")
     if len(hosts.processes) > BOARDS_MAX:
-        raise FailedError(ExitCode.BAD_INPUT, f"{BOARDS_MAX - 1} boards can have a host each")
+        raise FailedError(
+            ExitCode.BAD_INPUT,
+            f"{len(hosts.processes) - 1} boards are too many for network namespaces; the limit is"
+            f" {BOARDS_MAX - 1}",
+        )
     there = subprocess.run(["ip", "netns", "list"], capture_output=True, text=True, check=False)
     taken = {line.split()[0] for line in there.stdout.splitlines() if line}
     for process in hosts.processes:
         if hosts.host(process) in taken:
-            line = f"there is a host {hosts.host(process)} already; end that robot, or set rig.name"
+            line = (
+                f"network namespace {hosts.host(process)} already exists; stop that robot or"
+                " change rig.name"
+            )
             raise FailedError(ExitCode.NO_NETWORK, line)
 
 
@@ -159,4 +171,4 @@ def _ip(*words: str, lines: Sequence[str] = ()) -> None:
     )
     if done.returncode != 0:
         line = f"ip {' '.join(words)}: {one_line(done.stderr.strip())}"
-        raise FailedError(ExitCode.UNFIT, f"this machine makes no network namespaces: {line}")
+        raise FailedError(ExitCode.UNFIT, f"cannot create network namespaces: {line}")

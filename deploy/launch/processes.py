@@ -222,5 +222,9 @@ class Processes:
             self._start(joint, self._command(joint))
         except (OSError, subprocess.TimeoutExpired) as error:
             self._reported.add(joint)
-            why = error.strerror if isinstance(error, OSError) else "the one before does not end"
-            self._report_end(joint, f"no process can be started: {why}")
+            why = (
+                error.strerror
+                if isinstance(error, OSError)
+                else "the previous process did not exit"
+            )
+            self._report_end(joint, f"cannot start a process: {why}")

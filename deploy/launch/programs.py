@@ -56,8 +56,8 @@ def board_command(scenario: Scenario, joint: str, *, file: Path) -> list[str]:
     program, *arguments = filled(named, values)
     found = shutil.which(program)
     if found is None:
-        line = f"the board of {joint} is {program!r}, and there is no such program"
-        raise NoProgramError(f"{line}; see command of its [[board]]")
+        line = f"cannot start the board of {joint}: program {program!r} not found or not executable"
+        raise NoProgramError(f"{line}; check board.{joint}.command")
     return [sys.executable, "-I", "-S", leash.__file__, found, *arguments]
 
 

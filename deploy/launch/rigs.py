@@ -33,7 +33,7 @@ RIGS_MAX = 200
 PORT_MAX = 65_535
 PLACE_FILE = "rig.json"
 """In a folder of keys: where their robot is."""
-REMEDY = "set XDG_RUNTIME_DIR to a folder of yours"
+REMEDY = "set XDG_RUNTIME_DIR to a folder that you own"
 
 _OPEN = os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 
@@ -154,8 +154,8 @@ def _free_base_port(rig: Rig, here: Sequence[int], *, fixed: bool) -> int:
         if taken.isdisjoint(ports) and all(free):
             return base_port
     raise NoPortsError(
-        f"no {count} free ports in a row on {rig.host} from {first} on;"
-        f" end other runs, or set rig.base_port"
+        f"cannot find {count} consecutive free ports on {rig.host} starting at {first}; stop other"
+        " runs or change rig.base_port"
     )
 
 
@@ -187,7 +187,7 @@ def _held(path: Path, about: dict[str, Any]) -> IO[str]:
     unfinished.unlink(missing_ok=True)
     file = os.fdopen(os.open(unfinished, _OPEN | os.O_CREAT | os.O_EXCL, 0o600), "r+")
     try:
-        assert _lock(file.fileno()), "nobody knows of it yet"
+        assert _lock(file.fileno()), "no other process can have locked a new file"
         json.dump(about, file)
         file.flush()
         unfinished.replace(path)
@@ -204,7 +204,7 @@ def _opened(path: Path) -> IO[str]:
     about = os.fstat(file.fileno())
     if not stat.S_ISREG(about.st_mode) or about.st_uid != os.geteuid():
         file.close()
-        raise OSError(errno.EPERM, "not a rig file of ours", str(path))
+        raise OSError(errno.EPERM, "not a regular file owned by this user", str(path))
     return file
 
 

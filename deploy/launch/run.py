@@ -45,9 +45,9 @@ def run(
         joint, host = away[0]
         raise RunFailedError(
             ExitCode.BAD_INPUT,
-            f"{joint} lives at {host}, another machine's address: start the plant here with"
-            " --by-hand, and on each machine its board:"
-            f" python -m module_agent {joint} --scenario FILE",
+            f"{joint} has host {host}, which is not an address of this machine; start the plant"
+            f" with --by-hand, then start each board on its host: python -m module_agent {joint}"
+            " --scenario FILE",
         )
     try:
         with (
@@ -65,7 +65,7 @@ def how_to_begin(processes: Processes) -> str:
     """Tell people how to start the boards of a plant that has been started without them."""
     joint, *others = processes.scenario.joints
     scenario = processes.folder / SCENARIO
-    also = f", and so {', '.join(others)}" if others else ""
+    also = f", and likewise {', '.join(others)}" if others else ""
     away = [f"{joint} at {host}" for joint, host in boards_elsewhere(processes.scenario)]
-    copies = f"; with a copy of that file {', '.join(away)}" if away else ""
+    copies = f"; copy that file for {', '.join(away)}" if away else ""
     return f"start the boards: python -m module_agent {joint} --scenario {scenario}{also}{copies}"

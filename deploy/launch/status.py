@@ -17,7 +17,7 @@ def status_shown(now: dict[str, Any]) -> Iterator[Table | str]:
     yield f"tick {now['tick']} ({seconds:.3f} s){waits}"
     yield from now["to_do"]
     if len(now["sides"]) > 1:
-        yield f"cut apart: {' | '.join(', '.join(side) for side in now['sides'])}"
+        yield f"partitioned: {' | '.join(', '.join(side) for side in now['sides'])}"
     yield _boards(now["boards"])
     for board in now["boards"]:
         for line in _troubles(board):
@@ -30,7 +30,7 @@ def status_shown(now: dict[str, Any]) -> Iterator[Table | str]:
             "cut" if name == "cut" else f"{name} {value:g}"
             for name, value in link["faults"].items()
         )
-        one_way = "not heard" if link["one_way"] else ""
+        one_way = "not received" if link["one_way"] else ""
         links.add_row(f"{link['from']} to {link['to']}", faults or "none", one_way)
     yield links
     if "support" in now:
@@ -63,7 +63,7 @@ def _troubles(board: dict[str, Any]) -> Iterator[str]:
     if counted:
         yield ", ".join(counted)
     if board["stuck"]:
-        yield f"was stuck {board['stuck']} times"
+        yield f"stalled {board['stuck']} times"
     if board["plug_failure"]:
         yield f"could not be plugged in: {board['plug_failure']}"
     if board["unplug_failure"]:
@@ -75,7 +75,7 @@ def _troubles(board: dict[str, Any]) -> Iterator[str]:
 
 def _deadlines(boards: list[dict[str, Any]], tick_s: float) -> Table:
     """How boards in realtime keep their time."""
-    table = Table("board", "rate", "missed", "woke late at worst (ms)", "torque age (ms)", box=None)
+    table = Table("board", "rate", "missed", "max wake-up delay (ms)", "torque age (ms)", box=None)
     for board in boards:
         age_ticks = board["torque_age_ticks"]
         age = "-" if age_ticks is None else f"{age_ticks * tick_s * 1e3:g}"

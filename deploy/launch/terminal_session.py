@@ -74,12 +74,16 @@ def find_rig(wanted: str | None) -> Rig:
         rig = fitting[0]
         return _as_secured(Rig(rig["name"], rig["host"], rig["base_port"], 0))
     if not found:
-        line = "no robot is running; start one with decmesh run, or say --rig HOST:PORT"
+        address = f"127.0.0.1:{wanted}" if wanted and wanted.isdigit() else "HOST:PORT"
+        line = (
+            "found no robot started by decmesh run; for a plant started manually, use --rig"
+            f" {address}"
+        )
         raise LiveError(ExitCode.BAD_INPUT, line)
     known = ", ".join(f"{rig['base_port']} ({rig['scenario']}, {rig['run']})" for rig in found)
     which = "several robots are running"
     if wanted is not None:
-        which = f"{'several robots are' if fitting else 'no running robot is'} called {wanted!r}"
+        which = f"{'several robots match' if fitting else 'no running robot matches'} {wanted!r}"
     raise LiveError(ExitCode.BAD_INPUT, f"{which}; choose with --rig: {known}")
 
 
@@ -103,7 +107,10 @@ def _rig_of_keys(folder: Path) -> Rig:
         about = json.loads((folder / rigs.PLACE_FILE).read_text())
         place = about["name"], about["host"], about["base_port"], 0
     except (OSError, ValueError, KeyError, TypeError) as error:
-        line = f"{folder / rigs.PLACE_FILE}: not as decmesh keys wrote it; make new keys"
+        line = (
+            f"{folder / rigs.PLACE_FILE} is unreadable or invalid; create new keys with decmesh"
+            " keys"
+        )
         raise LiveError(ExitCode.BAD_INPUT, line) from error
     return Rig(*place, security=Security.MTLS, keys=str(folder.resolve()))
 
@@ -158,7 +165,10 @@ class Terminal:
         """
         request = json.dumps(values_of(command), separators=(",", ":"))
         if len(encode_terminal_request(request, NUMBER_MAX)) > FRAME_BYTES_MAX:
-            line = "so many numbers do not fit into a command: put it into a scenario"
+            line = (
+                f"the command exceeds the frame limit of {FRAME_BYTES_MAX} bytes; put it into a"
+                " scenario as an event"
+            )
             raise LiveError(ExitCode.BAD_INPUT, line)
         answer = self._ask(request)
         if isinstance(command, Plug) and "to_do" not in answer:
@@ -183,7 +193,7 @@ class Terminal:
             late_since_s = late_since_s or now_s if status["late"] else None
             if late_since_s is not None and now_s - late_since_s > LATE_S_MAX:
                 waits = f"tick {status['tick']} waits for {', '.join(status['late'])}"
-                line = f"{about['joint']} is plugged in when the robot goes on: {waits}"
+                line = f"{about['joint']} will be plugged in when the run continues: {waits}"
                 raise LiveError(ExitCode.REFUSED, line)
             time.sleep(FOLLOW_EVERY_S)
 
@@ -191,7 +201,10 @@ class Terminal:
         """Ask until there is an answer: the same each time, so that it is carried out once."""
         looks = request in (STATUS, EVENTS)
         if self.role == ONLOOKER and not looks:
-            line = f"only who has {OPERATOR_FILE} may command; {self.rig.keys} has none"
+            line = (
+                f"commands require {OPERATOR_FILE}, which is missing from {self.rig.keys}; access"
+                " is read-only"
+            )
             raise LiveError(ExitCode.REFUSED, line)
         key = keys.status(self.rig.name) if looks else keys.control(self.rig.name)
         payload = encode_terminal_request(request, secrets.randbelow(NUMBER_MAX + 1))
@@ -206,9 +219,9 @@ class Terminal:
                 return answer
             time.sleep(FOLLOW_EVERY_S)  # Where nobody is there, that is known at once.
         where = self.rig.endpoint(0)
-        line = refusal(self.rig, self.role) or f"the plant at {where} does not answer"
+        line = refusal(self.rig, self.role) or f"the plant at {where} does not respond"
         if not looks:
-            line += ", and may yet carry out what it was asked"
+            line += "; the command may still take effect"
         raise LiveError(ExitCode.PEER_LOST, line)
 
 
@@ -262,6 +275,6 @@ def index_of(name: str, names: list[str], what: str) -> int:
     """Which one a name stands for, with - or _ in it. Raises `LiveError`."""
     found = name.replace("-", "_")
     if found not in names:
-        line = f"there is no {what} {name!r}; there are {', '.join(names)}"
+        line = f"unknown {what} {name!r}; choose from {', '.join(names)}"
         raise LiveError(ExitCode.BAD_INPUT, line)
     return names.index(found)

@@ -60,7 +60,7 @@ def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> 
     Raises `ScenarioError` when a controller's file is not the one that the scenario means.
     """
     for joint in scenario.rig.commands:
-        tell(f"{joint}: its own program takes part in processes only; here our board stands in")
+        tell(f"{joint}: an in-process run uses the built-in board instead of the external program")
     twin = QuickTwin(scenario, empty=True)
     plant = twin.lockstep.plant
     released_s: float | None = None
@@ -114,17 +114,17 @@ def _tell(line: str) -> None:
 def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="python -m deploy.launch.twin_process",
-        description="A whole robot in one process.",
+        description="Run the plant and all boards in one process.",
         epilog="Example: python -m deploy.launch.twin_process --scenario paper --spool run.spool",
     )
     parser.add_argument(
-        "--scenario", required=True, help="a scenario by name, or a .toml or resolved .json file"
+        "--scenario", required=True, help="scenario name, .toml file or resolved .json file"
     )
     parser.add_argument("--spool", type=Path, required=True, help="record every tick in this file")
     parser.add_argument(
-        "--progress", action="store_true", help="print tick and wall time, now and then"
+        "--progress", action="store_true", help="periodically print the tick and wall time"
     )
-    parser.add_argument("--lifeline", action="store_true", help="end when standard input ends")
+    parser.add_argument("--lifeline", action="store_true", help="exit when standard input closes")
     return parser.parse_args()
 
 

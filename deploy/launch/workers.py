@@ -35,7 +35,7 @@ class LostWorkError(FailedError):
     def __init__(self, code: int | None = None) -> None:
         """`code`: the exit code of the last who died of it, if that is known."""
         ended = "ended" if code is None else f"ended with code {code}"
-        line = f"a worker {ended}; if there is no traceback above, memory may be short"
+        line = f"a worker {ended}; if there is no traceback above, it may have run out of memory"
         super().__init__(ExitCode.FAILED, line)
 
 

@@ -35,7 +35,7 @@ def main(host: str, port: int) -> int:
         sender = publisher(plant, key)
         while not is_up(sender):
             if time.monotonic() > deadline:
-                print(f"two sessions did not find each other within {WITHIN_S:g} s")
+                print(f"two local sessions did not connect within {WITHIN_S:g} s")
                 return ExitCode.NO_NETWORK
             time.sleep(0.001)
         sent_ns = time.monotonic_ns()

@@ -1,1 +1,1 @@
-"""Robots of others: from a URDF or MuJoCo file to the chain of links that stands here."""
+"""Convert a URDF or MuJoCo model into a sagittal-plane chain of segments and a scenario."""

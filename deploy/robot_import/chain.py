@@ -152,16 +152,16 @@ def _lines(joints: Sequence[ModelJoint], parts: Sequence[Sequence[ModelBody]]) -
     below: _Line | None = None
     for joint, above, part in zip(joints, [*joints[1:], None], parts, strict=True):
         if not any(body.mass_kg for body in part):
-            raise MisfitError(
-                above or joint, "has nothing with a mass below it, or carries nothing"
-            )
+            raise MisfitError(above or joint, "adjoins a segment that has no mass")
         towards = _line(joint.place, _lump(part).com)
         if above is None:
             line = towards._replace(length_m=2.0 * towards.length_m)
             if line.length_m < SAME_PLACE_M:
-                raise MisfitError(joint, "carries a link with its centre of mass in the joint")
+                raise MisfitError(
+                    joint, "carries a segment whose centre of mass lies on the joint axis"
+                )
             if cos(line.leans_rad - (below.leans_rad if below else 0.0)) <= 0.0:
-                raise MisfitError(joint, "carries what hangs below it")
+                raise MisfitError(joint, "carries a segment that hangs below it")
         else:
             line = _line(joint.place, above.place)
             along_m = towards.length_m * cos(towards.leans_rad - line.leans_rad)
@@ -198,7 +198,7 @@ def _levels(
     for order, joint in enumerate(joints):
         if {levels[part] for part in ends[joint.body]} != {order, order + 1}:
             raise RobotError(
-                f"{joint.name} is not next in the chain; name joints from the ground up"
+                f"{joint.name} is not next in the chain; list --joints from the ground up"
             )
     return {body: levels[part] for body, part in parts.items()}
 

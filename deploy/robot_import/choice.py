@@ -20,9 +20,11 @@ def named(model: RobotModel, names: Sequence[str]) -> SagittalChain:
         if name not in by_name or not is_sagittal(by_name[name]):
             there = ", ".join(joint.name for joint in model.joints if is_sagittal(joint)) or "none"
             wrong = (
-                "does not turn in the sagittal plane" if name in by_name else "is no joint of it"
+                "does not rotate in the sagittal plane"
+                if name in by_name
+                else "is not a joint of this robot"
             )
-            raise RobotError(f"{name} {wrong}; in that plane turn {there}")
+            raise RobotError(f"{name} {wrong}; sagittal joints: {there}")
     return chain_of(model, [by_name[name] for name in dict.fromkeys(names)])
 
 
@@ -47,7 +49,10 @@ def _likely(model: RobotModel) -> list[ModelJoint]:
     carriers = _carriers(model)
     turning = [one for one in model.joints if is_sagittal(one) and one.body not in carriers]
     if not turning:
-        raise RobotError("no joint leans forward or backward; --forward says which way it looks")
+        raise RobotError(
+            "no joint rotates in the sagittal plane; set the axis that the robot faces with"
+            " --forward"
+        )
     lowest = min(turning, key=lambda joint: round(joint.place.up_m, 3))
     leg = line_to_world(model, lowest.body)
     found = sorted((one for one in turning if one.body in leg), key=lambda one: leg.index(one.body))
@@ -80,10 +85,10 @@ def remarks(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
         if joint not in moving and body in there:
             facts.setdefault(_why_still(joint, carriers), []).append(joint.name)
         if not body.mass_kg and body in there:
-            facts.setdefault("without a mass", []).append(body.name)
-    own = "without the springs, dampers and rotors of their own"
+            facts.setdefault("massless bodies", []).append(body.name)
+    own = "joint springs, dampers and rotor inertias ignored"
     facts[own] = [joint.name for joint in moving if joint.has_own]
-    facts["not of this robot"] = [
+    facts["bodies ignored (not attached to the robot)"] = [
         body.name for body in model.bodies if body not in there and body.mass_kg
     ]
     yield from model.left_out
@@ -95,9 +100,9 @@ def remarks(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
 def _why_still(joint: ModelJoint, carriers: set[int]) -> str:
     """Why a joint is not in the chain."""
     if joint.body in carriers:
-        return "not needed, as the feet stand on the ground"
+        return "floating-base joints removed (the feet are fixed)"
     if joint.kind == "slide":
-        return "held still, as they slide"
+        return "joints locked (prismatic)"
     if not is_sagittal(joint):
-        return "held still, as they do not turn in the sagittal plane"
-    return "held still, as they are not in the chain"
+        return "joints locked (outside the sagittal plane)"
+    return "joints locked (not in the chain)"

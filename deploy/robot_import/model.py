@@ -117,9 +117,9 @@ def read(text: str, forward: Forward = "x") -> RobotModel:
     data = mujoco.MjData(model)
     mujoco.mj_kinematics(model, data)
     left_out = {
-        "not read, as only the file itself is": list(others),
-        "without the mass of meshes, which are not read": shapeless,
-        "not tied to each other": ties,
+        "included files not read": list(others),
+        "mesh mass omitted (meshes are not read)": shapeless,
+        "equality constraints ignored": ties,
     }
     ahead = np.array(FORWARD[forward])
     across = np.cross(UP, ahead)

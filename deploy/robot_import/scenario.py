@@ -62,11 +62,11 @@ def standing(chain: SagittalChain) -> StandingRobot:
 def scenario(robot: StandingRobot, source: str, remarks: Iterable[str]) -> str:
     """The scenario file of a robot that came from a file of this name."""
     about = (
-        f"{source}, by decmesh import. No board is given K_p: it takes m g h of all that its joint"
-        " carries, as it hears of it from the boards above."
+        f"Created from {source} by decmesh import. K_p is not set: each board uses m g h of the"
+        " mass above its joint, as reported by its neighbours."
     )
     said = [f"- {remark}" for remark in remarks]
-    head = [about, *(["Of the robot are", *said] if said else [])]
+    head = [about, *(["Import notes:", *said] if said else [])]
     lines = "".join(f"{_comment(one_line(line))}\n" for line in head)
     description = f"The robot of {one_line(source)} stands up from a lean of {LEAN_DEG:g}°."
     return f"{lines}\n{toml({'description': description, **_tables(robot)})}"
@@ -88,7 +88,7 @@ def simplifications(chain: SagittalChain) -> Iterator[str]:
     moved = [link for link in chain.links if _stops_deg(link) != _own_stops_deg(link)]
     if moved:
         names = ", ".join(link.joints[0].name for link in moved)
-        yield f"bent up to {STRAIGHT_DEG:g}° beyond their stops, to stand: {names}"
+        yield f"end stops widened to allow {STRAIGHT_DEG:g}° either side of straight: {names}"
 
 
 def _tables(robot: StandingRobot) -> dict[str, Any]:
@@ -160,7 +160,9 @@ def _stable_factors(loop: ClosedLoop) -> Floats:
         least_per_s, best = min(tried, key=lambda one: one[0], default=(inf, factors))
         if least_per_s >= growth_per_s:
             joints = ", ".join(loop.scenario.joints)
-            raise RobotError(f"with no damping does it stand by {joints}; name fewer by --joints")
+            raise RobotError(
+                f"no K_d was found that stabilises joints {joints}; select fewer with --joints"
+            )
         growth_per_s, factors = least_per_s, best
     return factors
 

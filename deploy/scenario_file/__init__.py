@@ -1,1 +1,1 @@
-"""A scenario as a user writes it: read, checked whole, and resolved."""
+"""Read and validate TOML scenario files, and resolve them to SI units and ticks."""

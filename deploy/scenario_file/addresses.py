@@ -26,9 +26,9 @@ _PLACE = re.compile(r"\{([^{}]*)\}")
 def _checked(pattern: str) -> str:
     for name in _PLACE.findall(pattern):
         if name not in PLACES:
-            raise ValueError(f"{{{name}}} stands for nothing; there are {{n}} and {{joint}}")
+            raise ValueError(f"unknown placeholder {{{name}}}; use {{n}} or {{joint}}")
     if set(_PLACE.sub("", pattern)) & set("{}"):
-        raise ValueError("a brace has no other half")
+        raise ValueError(f"unmatched brace in {pattern!r}; use {{n}} or {{joint}}")
     return pattern
 
 
@@ -79,11 +79,17 @@ def address_misfits(
         address = own.get(board.joint, BoardAddress())
         port = address.port or base_port + 1 + i
         if port > PORT_MAX:
-            yield f"rig.base_port: {port}, for {board.joint}, is beyond {PORT_MAX}, the last port"
+            yield (
+                f"rig.base_port: {board.joint} would get port {port}, above the maximum of"
+                f" {PORT_MAX}; use a lower base port"
+            )
             return
         other = taken.setdefault((address.host or host, port), board.joint)
         if other != board.joint:
-            yield f"board.{i}.port: {address.host or host}:{port} is where {other} lives already"
+            yield (
+                f"board.{i}.port: {address.host or host}:{port} is already used by {other}; choose"
+                " another port"
+            )
 
 
 def exposure_misfits(
@@ -96,7 +102,7 @@ def exposure_misfits(
     for path, own in named.items():
         if own is not None and not is_loopback(own):
             yield (
-                f"{path}: whoever reaches {own} could take part and command; say security"
-                ' in [rig]: "mtls", and decmesh keys, or "open" if that is meant'
+                f"{path}: anyone who can reach {own} could join or control the robot; set"
+                ' rig.security to "mtls" (see decmesh keys), or to "open" to allow this'
             )
             return

@@ -43,139 +43,139 @@ class HardwareTable(BaseModel):
 
 
 class ClockTable(HardwareTable):
-    """A board's clock and loop, which are not the plant's."""
+    """Timing errors of a board's clock and control loop."""
 
     skew_ppm: Annotated[float, Field(ge=-10_000, le=10_000)] = 0.0
-    """How much faster than the plant's clock it runs."""
+    """Clock rate error relative to the plant; positive is faster."""
     jitter_ms: Milliseconds = 0.0
-    """The loop starts up to so much early, uniformly distributed; less than a tick."""
+    """Maximum time by which the loop starts early (uniform); less than one tick."""
     start_up_ms: Milliseconds = 0.0
-    """From plugged in to ready; whole ticks."""
+    """Boot time after the board is plugged in; whole ticks."""
     start_up_jitter_ms: Milliseconds = 0.0
-    """Up to so much more, uniformly distributed; whole ticks."""
+    """Maximum additional boot time (uniform); whole ticks."""
     overrun_at_s: Annotated[list[Time], Field(max_length=OVERRUNS_MAX)] = []
-    """Times of ticks that the loop does not finish in time."""
+    """Times at which the loop misses its deadline."""
 
 
 class SensorTable(HardwareTable):
     """Errors of a board's sensors."""
 
     encoder_bits: Annotated[int, Field(ge=0, le=32)] = 0
-    """Steps per turn, as a power of two; 0: exact."""
+    """Encoder resolution in bits per revolution; 0 disables quantisation."""
     encoder_offset_deg: Degrees = 0.0
-    """The encoder reads so much too high."""
+    """Constant offset added to the encoder reading."""
     joint_rate: Literal["gyroscope", "encoder"] = "gyroscope"
-    """Measured by a sensor of its own, or the difference of two encoder readings."""
+    """Source of the joint velocity: a gyroscope, or the difference of two encoder readings."""
     joint_rate_filter_ms: Milliseconds = 0.0
-    """Time constant of a first-order low-pass behind that difference."""
+    """Time constant of the first-order low-pass filter on the encoder-derived velocity."""
     joint_rate_noise_deg_s_per_sqrt_hz: NotNegative = 0.0
-    """Noise density of the gyroscope."""
+    """Noise density of the joint gyroscope."""
     imu_noise_deg_per_sqrt_hz: NotNegative = 0.0
-    """Noise density of the orientation."""
+    """Noise density of the IMU orientation."""
     imu_rate_noise_deg_s_per_sqrt_hz: NotNegative = 0.0
-    """Noise density of its rate."""
+    """Noise density of the IMU angular velocity."""
     imu_bias_deg: Degrees = 0.0
-    """Constant error of the orientation."""
+    """Bias of the IMU orientation."""
     imu_rate_bias_deg_s: DegreesPerSecond = 0.0
-    """Constant error of its rate."""
+    """Bias of the IMU angular velocity."""
     imu_height_m: NotNegative = 0.0
-    """Where the IMU sits on its link, from the joint."""
+    """Distance from the joint to the IMU, along the segment."""
     imu_force_noise_m_s2_per_sqrt_hz: NotNegative = 0.0
     """Noise density of the accelerometer, on both axes."""
     imu_force_bias_m_s2: Annotated[float, Field(ge=-100, le=100)] = 0.0
-    """Constant error of the accelerometer, across the link."""
+    """Accelerometer bias, perpendicular to the segment."""
     torque_noise_nm_per_sqrt_hz: NotNegative = 0.0
     """Noise density of the torque sensor."""
     foot_force_noise_n_per_sqrt_hz: NotNegative = 0.0
     """Noise density of the force plate's force."""
     foot_cop_noise_m_per_sqrt_hz: NotNegative = 0.0
-    """Noise density of its centre of pressure."""
+    """Noise density of the force plate's centre of pressure."""
 
 
 class ActuatorTable(HardwareTable):
     """Limits of a board's motor, besides the torque limit of its servo."""
 
     torque_rate_nm_s: Positive | None = None
-    """How fast the torque can change; the servo knows it. None: at once."""
+    """Torque slew-rate limit, which the servo takes into account. Default: unlimited."""
     torque_step_nm: NotNegative = 0.0
-    """The command is rounded to a whole number of such steps; 0: it is not."""
+    """Quantisation step of the torque command; 0 disables quantisation."""
     lag_ms: Milliseconds = 0.0
     """Time constant of a first-order lag from command to torque."""
     hold_ticks: Annotated[int, Field(ge=0, le=1000)] = 10
-    """How long the last valid command replaces one that is not finite; then 0 N m."""
+    """Time for which the last valid command replaces a non-finite one; then 0 N m is applied."""
 
 
 class PassiveTable(HardwareTable):
-    """The joint's own spring and damper, beside the motor (the paper's table I: 0)."""
+    """A passive spring and damper in parallel with the motor (0 in the paper's Table I)."""
 
     stiffness_nm_rad: NotNegative = 0.0
-    """Of the spring."""
+    """Spring stiffness."""
     damping_nm_s_rad: NotNegative = 0.0
-    """Of the damper."""
+    """Damping coefficient."""
     rest_deg: Degrees = 0.0
     """Joint angle at which the spring is at rest."""
 
 
 class StopTable(HardwareTable):
-    """How far the joint turns. At a stop it comes to rest at once, and nothing bounces."""
+    """End stops of the joint. Impacts are inelastic."""
 
     low_deg: Turn | None = None
-    """Least angle of the joint: of its link from the one below, forward positive. None: no stop."""
+    """Minimum joint angle, relative to the segment below; positive is forward. Default: no stop."""
     high_deg: Turn | None = None
-    """Largest angle. None: no stop."""
+    """Maximum joint angle. Default: no stop."""
 
 
 class EstimatorTable(HardwareTable):
-    """Disturbance estimators of a board's DEC module. What they find goes through its servo."""
+    """Disturbance estimators of a board's DEC module. The estimates are inputs to its servo."""
 
     servo_gain: NotNegative = 1.0
-    """Of the servo's error, beside the estimates."""
+    """Weight of the servo error, which is summed with the estimates."""
     gravity_gain: NotNegative = 0.0
-    """Of the sway of all that the joint carries; 0: off."""
+    """Gain on the sway of the mass above the joint; 0 disables it."""
     gravity_threshold_deg: NotNegative = 0.0
-    """A sway that is not felt."""
+    """Dead band of the sway estimate."""
     tilt_gain: NotNegative = 0.0
-    """Of the orientation of what the joint stands on: the support, or the link below; 0: off."""
+    """Gain on the tilt of the joint's base (the support or the segment below); 0 disables it."""
     tilt_threshold_deg_s: NotNegative = 0.0
-    """A velocity of what it stands on that is not felt."""
+    """Dead band of the base's tilt velocity."""
     translation_gain: NotNegative = 0.0
-    """Of the acceleration of what the joint stands on; 0: off."""
+    """Gain on the linear acceleration of the joint's base; 0 disables it."""
     translation_threshold_m_s2: NotNegative = 0.0
-    """An acceleration that is not felt."""
+    """Dead band of the acceleration estimate."""
     contact_gain: Annotated[float, Field(ge=0, lt=1)] = 0.0
-    """Of the torque with which something pushes from outside; 0: off."""
+    """Gain on the estimated external contact torque; 0 disables it."""
     contact_threshold_nm: NotNegative = 0.0
-    """A torque from outside that is not felt."""
+    """Dead band of the contact torque estimate."""
     force_filter_ms: Milliseconds = 50.0
-    """Time constant of a first-order low-pass of both."""
+    """Time constant of the first-order low-pass filter on the translation and contact estimates."""
     smoothness: NotNegative = 0.05
-    """How smoothly thresholds set in; 0: at once."""
+    """Smoothing of the dead-band edges; 0 gives sharp edges."""
     feedback_deg_nm: NotNegative = 0.0
-    """Of torque that lasts, as an angle to lean against it; 0: off."""
+    """Torque feedback gain: lean angle per unit of sustained torque; 0 disables it."""
     feedback_s: Positive = 20.0
-    """Time constant of what counts as lasting."""
+    """Time constant of the low-pass filter in the torque feedback."""
     lag_ms: Milliseconds = 0.0
-    """Time constant of each of two first-order lags for all of it, in place of a delay."""
+    """Time constant of each of two first-order lags on the summed signal, which model a delay."""
     further_delay_ms: Milliseconds = 0.0
-    """How much older estimates are than what the servo sees of its joint; whole ticks."""
+    """Delay of the estimates in addition to the servo's lumped delay; whole ticks."""
 
 
 class FootTable(HardwareTable):
-    """The sole, from the ankle."""
+    """Extent of the sole, measured from the ankle."""
 
     ahead_m: Positive
-    """From the ankle to the toes."""
+    """Distance from the ankle to the toes."""
     behind_m: Positive
-    """From the ankle to the heel."""
+    """Distance from the ankle to the heel."""
 
 
 class BoardHardware(BaseModel):
     """What a board has, as a part of `[[board]]`."""
 
     imu: bool = False
-    """Measures the link's orientation in space; the top board must have one."""
+    """Whether an IMU measures the segment's orientation in space. Required on the top board."""
     force_plate: bool = False
-    """Measures force and centre of pressure below the foot."""
+    """Whether a force plate measures the force and centre of pressure under the foot."""
     clock: ClockTable = ClockTable()
     sensors: SensorTable = SensorTable()
     actuator: ActuatorTable = ActuatorTable()
@@ -287,22 +287,25 @@ def hardware_misfits(i: int, board: BoardHardware, body: BodyNames) -> Iterator[
     sensors = board.sensors
     for key in sorted(sensors.model_fields_set):
         if key.startswith("imu_") and getattr(sensors, key) and not board.imu:
-            yield f"{path}.sensors.{key}: this board has no IMU; say imu = true"
+            yield f"{path}.sensors.{key}: this board has no IMU; set imu = true or remove the key"
         if key.startswith("foot_") and getattr(sensors, key) and not board.force_plate:
-            yield f"{path}.sensors.{key}: this board has no force plate; say force_plate = true"
+            yield (
+                f"{path}.sensors.{key}: this board has no force plate; set force_plate = true or"
+                " remove the key"
+            )
     if sensors.joint_rate == "encoder" and sensors.joint_rate_noise_deg_s_per_sqrt_hz:
         yield (
-            f"{path}.sensors.joint_rate_noise_deg_s_per_sqrt_hz: is a gyroscope's, but joint_rate"
-            " is taken from the encoder"
+            f"{path}.sensors.joint_rate_noise_deg_s_per_sqrt_hz: does not apply to an encoder; set"
+            ' joint_rate = "gyroscope" or remove the key'
         )
     if sensors.joint_rate == "gyroscope" and sensors.joint_rate_filter_ms:
         yield (
-            f"{path}.sensors.joint_rate_filter_ms: filters the encoder's difference, but joint_rate"
-            " is measured by a gyroscope"
+            f"{path}.sensors.joint_rate_filter_ms: does not apply to a gyroscope; set joint_rate ="
+            ' "encoder" or remove the key'
         )
     yield from _estimator_misfits(path, board, body)
     if board.foot is not None and i > 0:
-        yield f"{path}.foot: only the lowest board, board.0, stands on the ground"
+        yield f"{path}.foot: only the lowest board can have a foot; move the table to board.0"
 
 
 def _estimator_misfits(path: str, board: BoardHardware, body: BodyNames) -> Iterator[str]:
@@ -311,9 +314,9 @@ def _estimator_misfits(path: str, board: BoardHardware, body: BodyNames) -> Iter
     further_ms, path = board.estimators.further_delay_ms, f"{path}.estimators.further_delay_ms"
     ticks = whole_ticks(further_ms, body.tick_ms)
     if ticks is None:
-        yield f"{path}: not a whole number of ticks of {body.tick_ms:g} ms"
+        yield f"{path}: {further_ms:g} ms is not a whole number of ticks of {body.tick_ms:g} ms"
     elif ticks > LUMPED_DELAY_TICKS_MAX:
-        yield f"{path}: longer than {LUMPED_DELAY_TICKS_MAX:,} ticks"
+        yield f"{path}: {ticks:,} ticks exceed the limit of {LUMPED_DELAY_TICKS_MAX:,} ticks"
 
 
 def _clock_misfits(path: str, clock: ClockTable, body: BodyNames) -> Iterator[str]:
@@ -325,14 +328,20 @@ def _clock_misfits(path: str, clock: ClockTable, body: BodyNames) -> Iterator[st
     }
     for key, value_ms in times_ms.items():
         if whole_ticks(value_ms, body.tick_ms) is None:
-            yield f"{path}.{key}: not a whole number of ticks of {body.tick_ms:g} ms"
+            yield (
+                f"{path}.{key}: {value_ms:g} ms is not a whole number of ticks of {body.tick_ms:g}"
+                " ms"
+            )
     if clock.jitter_ms >= body.tick_ms:
-        yield f"{path}.jitter_ms: {clock.jitter_ms:g} ms is not below a tick of {body.tick_ms:g} ms"
+        yield (
+            f"{path}.jitter_ms: {clock.jitter_ms:g} ms must be less than one tick"
+            f" ({body.tick_ms:g} ms)"
+        )
 
 
 def realtime_clock_misfits(path: str, clock: ClockTable) -> Iterator[str]:
     """What of a clock means nothing in realtime, each as `path: reason`."""
-    real = "a loop in realtime has jitter and overruns of its own, and counts them; leave it out"
+    real = "realtime mode measures jitter and overruns instead of simulating them; remove the key"
     if clock.jitter_ms:
         yield f"{path}.jitter_ms: {real}"
     if clock.overrun_at_s:

@@ -93,13 +93,13 @@ def _structure_misfits(
         if run is not None:
             yield from _delay_misfits(i, board, run, hops_up=structure.heights[i])
         if not structure.children[i] and not board.imu:
-            which = "the top board" if structure.is_line else "a board on which none stands"
-            yield f"board.{i}.imu: {which} must carry an IMU"
+            which = "the top board" if structure.is_line else "the last board of a branch"
+            yield f"board.{i}.imu: {which} must carry an IMU; set imu = true"
     hops = 0 if election is None else -(-structure.diameter // election.reach)
     if election is not None and election.enabled and election.rounds < hops:
         yield (
-            f"election.rounds: {election.rounds} is less than the {hops} hops from end to end, so"
-            f" the boards could not agree; {hops} would do"
+            f"election.rounds: {election.rounds} is less than the {hops} hops across the network,"
+            f" so the boards cannot agree; use at least {hops}"
         )
 
 
@@ -108,18 +108,18 @@ def _air_misfits(election: ElectionTable) -> Iterator[str]:
         return
     if election.noise >= election.weakest / 2:
         yield (
-            f"election.noise: {election.noise:g} is not less than half of the weakest coefficient,"
-            f" so silence sounds like a board; {election.weakest / 4:g} would do"
+            f"election.noise: {election.noise:g} must be less than half of election.weakest, or"
+            f" noise is mistaken for a transmission; use e.g. {election.weakest / 4:g}"
         )
     if election.incomplete == "keep-last":
         yield (
-            "election.incomplete: over the air nobody can tell who was not heard; 'each-side'"
-            " would do"
+            "election.incomplete: 'keep-last' must detect missing neighbours, which a wireless"
+            " election cannot do; use 'each-side'"
         )
     if election.rule is not None:
         yield (
-            "election.rule: a rule of your own is told candidates, and over the air there are"
-            " none; leave it away, or election.medium"
+            "election.rule: a custom rule needs individual candidates, but the wireless channel"
+            " delivers only sums; remove the rule or set election.medium to 'wired'"
         )
 
 
@@ -129,7 +129,7 @@ def _rig_misfits(rig: RigTable, boards: list[BoardTable]) -> Iterator[str]:
     if rig.security == "secret":
         yield from exposure_misfits(rig.host, rig.listen, rig.board_host, boards)
     if rig.security == "mtls" and rig.keys is None:
-        yield "rig.keys: with mtls, name the folder that decmesh keys has made"
+        yield "rig.keys: required with mtls; set it to the folder created by decmesh keys"
 
 
 def _realtime_misfits(
@@ -161,8 +161,9 @@ def _posture_misfits(boards: list[BoardTable], run: RunTable) -> Iterator[str]:
         height_kg_m += moment_kg_m * cos(radians(board.initial_deg))
     if height_kg_m < run.fallen_below * upright_kg_m:
         yield (
-            "board.0.initial_deg: with these initial angles the centre of mass is below"
-            f" {run.fallen_below:g} of its upright height: the body has fallen before it begins"
+            f"board.0.initial_deg: the initial centre of mass is below {run.fallen_below:g} of its"
+            " upright height, which counts as fallen; reduce the initial angles or"
+            " run.fallen_below"
         )
 
 
@@ -171,13 +172,19 @@ def _stop_misfits(boards: list[BoardTable]) -> Iterator[str]:
     angles_deg = structure_from(boards).between([board.initial_deg for board in boards])
     for i, (board, angle_deg) in enumerate(zip(boards, angles_deg, strict=True)):
         low_deg, high_deg = board.stops.low_deg, board.stops.high_deg
-        path, begins = f"board.{i}.stops", f"{board.joint} begins at {angle_deg:g}"
+        path, begins = f"board.{i}.stops", f"{board.joint} starts at {angle_deg:g}°"
         if low_deg is not None and high_deg is not None and low_deg >= high_deg:
-            yield f"{path}.low_deg: {low_deg:g} is not below high_deg, {high_deg:g}"
+            yield f"{path}.low_deg: {low_deg:g} must be less than high_deg ({high_deg:g})"
         elif low_deg is not None and angle_deg < low_deg - ROUNDING_DEG:
-            yield f"{path}.low_deg: {begins}, which is below {low_deg:g}"
+            yield (
+                f"{path}.low_deg: {begins}, below the stop at {low_deg:g}°; change the stop or"
+                " initial_deg"
+            )
         elif high_deg is not None and angle_deg > high_deg + ROUNDING_DEG:
-            yield f"{path}.high_deg: {begins}, which is above {high_deg:g}"
+            yield (
+                f"{path}.high_deg: {begins}, above the stop at {high_deg:g}°; change the stop or"
+                " initial_deg"
+            )
 
 
 def _event_misfits(tree: dict[str, Any], body: BodyNames) -> Iterator[str]:
@@ -237,7 +244,10 @@ def _joint_misfits(entries: list[Any]) -> Iterator[str]:
         if joint in RESERVED:
             yield f"board.{i}.joint: {joint!r} is reserved; choose another name"
         elif taken.setdefault(joint, i) != i:
-            yield f"board.{i}.joint: {joint!r} is already board.{taken[joint]}"
+            yield (
+                f"board.{i}.joint: {joint!r} is already used by board.{taken[joint]}; choose"
+                " another name"
+            )
 
 
 def _run_misfits(run: RunTable, election: ElectionTable | None) -> Iterator[str]:
@@ -250,8 +260,8 @@ def _run_misfits(run: RunTable, election: ElectionTable | None) -> Iterator[str]
         yield _not_whole("election.period_s", f"{election.period_s:g} s", run.tick_ms)
     elif election.rounds >= period_ticks:
         yield (
-            f"election.rounds: {election.rounds} rounds, one a tick, do not fit into a period of"
-            f" {period_ticks} ticks; rounds must be below it"
+            f"election.rounds: {election.rounds} rounds of one tick each must be shorter than the"
+            f" period of {period_ticks} ticks; use fewer rounds or increase election.period_s"
         )
 
 
@@ -262,8 +272,8 @@ def _delay_misfits(i: int, board: BoardTable, run: RunTable, *, hops_up: int) ->
         yield _not_whole(path, f"{delay_ms:g} ms", run.tick_ms)
     elif delay_ticks < hops_up:
         yield (
-            f"{path}: {delay_ticks} ticks are fewer than the {hops_up} hops that what lies above"
-            f" needs to get here"
+            f"{path}: {delay_ms:g} ms is too short; use at least {hops_up * run.tick_ms:g} ms,"
+            f" because data from the top board takes {hops_up} hops of {run.tick_ms:g} ms"
         )
 
 

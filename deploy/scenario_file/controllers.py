@@ -25,7 +25,7 @@ from module_agent.firmware.config import Source
 
 def _reference(text: str) -> str:
     if re.fullmatch(r"([A-Za-z_]\w*\.)*[A-Za-z_]\w*:[A-Za-z_]\w*", text) is None:
-        raise ValueError(f"{text!r} names no class; write it like my_module:MyClass")
+        raise ValueError(f"invalid class reference {text!r}; expected e.g. my_module:MyClass")
     return text
 
 
@@ -75,8 +75,8 @@ def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -
         if file is None:
             where = ", ".join(map(str, dict.fromkeys(folders)))
             found.complaints.append(
-                f"{path}: there is no {module.replace('.', '/')}.py in {where}, the working folder,"
-                f" or where Python looks for modules"
+                f"{path}: {module.replace('.', '/')}.py not found in {where}, the working"
+                " directory or the Python path"
             )
             continue
         source = Source(reference, str(file), hashlib.sha256(file.read_bytes()).hexdigest())
@@ -121,7 +121,7 @@ def _strangers(tree: dict[str, Any]) -> Iterator[str]:
         for joint in common:
             if joint not in joints:
                 known = ", ".join(map(str, joints))
-                yield f"controller.{joint}: the body has no such joint; it has {known}"
+                yield f"controller.{joint}: unknown joint; choose from {known}"
 
 
 def _file(module: str, folders: Sequence[Path]) -> Path | None:

@@ -37,7 +37,7 @@ LinkName = Annotated[str, Field(pattern=LINK_PATTERN)]
 
 
 class LinkFaultTable(BaseModel):
-    """How bad a link is; what is not given stays as it was."""
+    """Fault parameters of a link. Omitted keys keep their current values."""
 
     model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
 
@@ -50,175 +50,177 @@ class LinkFaultTable(BaseModel):
     burst_loss: Probability | None = None
     """Probability that a frame is lost in a burst."""
     delay_ms: Milliseconds | None = None
-    """How late each frame is."""
+    """Fixed delay of every frame."""
     jitter_ms: Milliseconds | None = None
-    """Up to so much later, uniformly distributed."""
+    """Maximum additional delay per frame (uniform)."""
     duplicate: Probability | None = None
-    """Probability that a frame comes twice."""
+    """Probability that a frame is duplicated."""
     reorder: Probability | None = None
-    """Probability that a frame is one tick later, and so comes after its successor."""
+    """Probability that a frame is delayed by one more tick and arrives after its successor."""
     corrupt: Probability | None = None
-    """Probability that a frame is damaged."""
+    """Probability that a frame is corrupted."""
 
 
 class StandingLink(LinkFaultTable):
-    """A link that is bad from the start.
+    """Link faults that apply from the start of the run.
 
-    Without a value it is perfect: burst_end and burst_loss are 1, all else is 0.
+    By default a link has no faults: burst_end and burst_loss are 1, all other values 0.
     """
 
     link: LinkName = "all"
-    """Its two joints, such as knee-hip, or all."""
+    """The link's two joints, e.g. knee-hip, or all."""
     one_way: bool = False
-    """Only from the first joint's board to the second's."""
+    """Affect only frames sent from the first joint to the second."""
 
 
 class EventTable(BaseModel):
-    """Something that happens to the robot."""
+    """A scheduled event."""
 
     model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
 
     at_s: Seconds
-    """When, from the release of the body."""
+    """Time of the event, counted from the release of the body."""
 
 
 class CutTable(EventTable):
-    """Nothing passes the link any more, or not for `duration_s`."""
+    """Cut a link, so that it drops every frame."""
 
     do: Literal["cut"]
     link: LinkName
-    """Its two joints, such as knee-hip, or all."""
+    """The link's two joints, e.g. knee-hip, or all."""
     one_way: bool = False
-    """Only from the first joint's board to the second's."""
+    """Affect only frames sent from the first joint to the second."""
     duration_s: Seconds | None = None
-    """How long. None: for good."""
+    """Duration of the fault. Default: until another event clears it."""
 
 
 class HealTable(EventTable):
-    """The link is perfect from here on."""
+    """Remove all faults from a link."""
 
     do: Literal["heal"]
     link: LinkName = "all"
-    """Its two joints, such as knee-hip, or all."""
+    """The link's two joints, e.g. knee-hip, or all."""
     one_way: bool = False
-    """Only from the first joint's board to the second's."""
+    """Affect only frames sent from the first joint to the second."""
 
 
 class LinkFaultEventTable(EventTable, LinkFaultTable):
-    """The link is as bad as given, or only for `duration_s`."""
+    """Change the fault parameters of a link. Omitted keys keep their current values."""
 
     do: Literal["faults"]
     link: LinkName = "all"
-    """Its two joints, such as knee-hip, or all."""
+    """The link's two joints, e.g. knee-hip, or all."""
     one_way: bool = False
-    """Only from the first joint's board to the second's."""
+    """Affect only frames sent from the first joint to the second."""
     duration_s: Seconds | None = None
-    """How long. None: for good."""
+    """Duration of the fault. Default: until another event clears it."""
 
 
 class PushTable(EventTable):
-    """A horizontal force at the centre of mass of a link, forward positive."""
+    """Apply a horizontal force at a segment's centre of mass."""
 
     do: Literal["push"]
     segment: str
-    """Name of the link."""
+    """Name of the segment."""
     force_n: Annotated[float, Field(ge=-10_000, le=10_000)]
-    """Forward positive."""
+    """Horizontal force; positive is forward."""
     duration_s: Annotated[float, Field(gt=0, le=10_000)] = 0.1
-    """How long."""
+    """Duration of the push."""
 
 
 class WrenchTable(EventTable):
-    """A force and a moment on a point of a link, times a stimulus of 1 from peak to peak."""
+    """Apply a force and a moment to a segment, scaled by a stimulus of peak-to-peak amplitude 1."""
 
     do: Literal["wrench"]
     segment: str
-    """Name of the link."""
+    """Name of the segment."""
     point_m: Annotated[float, Field(ge=0, le=1000)] | None = None
-    """From the link's joint along the link. None: its centre of mass."""
+    """Point of application, from the joint along the segment. Default: its centre of mass."""
     forward_n: Annotated[float, Field(ge=-10_000, le=10_000)] = 0.0
-    """Force forward."""
+    """Horizontal force; positive is forward."""
     up_n: Annotated[float, Field(ge=-10_000, le=10_000)] = 0.0
-    """Force upward."""
+    """Vertical force; positive is upward."""
     moment_nm: Annotated[float, Field(ge=-10_000, le=10_000)] = 0.0
-    """Forward positive."""
+    """Moment; positive is forward."""
     stimulus: AnyStimulus
 
 
 class TiltTable(EventTable):
-    """The support begins to tilt about the ankle, beside whatever moves it already."""
+    """Tilt the support about the ankle, in addition to any motion in progress."""
 
     do: Literal["tilt"]
     peak_to_peak_deg: Annotated[float, Field(ge=-40, le=40)] | None = None
-    """How far. Positive: values above 0 are toes down."""
+    """Peak-to-peak amplitude. If positive, positive stimulus values tilt the toes down."""
     velocity_deg_s: Annotated[float, Field(gt=0, le=1000)] | None = None
-    """How fast, at most."""
+    """Peak velocity."""
     stimulus: AnyStimulus
 
 
 class TranslationTable(EventTable):
-    """The support begins to move forward and backward, beside whatever moves it already."""
+    """Move the support forward and backward, in addition to any motion in progress."""
 
     do: Literal["translation"]
     peak_to_peak_m: Annotated[float, Field(ge=-10, le=10)] | None = None
-    """How far. Positive: values above 0 are forward."""
+    """Peak-to-peak amplitude. If positive, positive stimulus values move the support forward."""
     velocity_m_s: Annotated[float, Field(gt=0, le=100)] | None = None
-    """How fast, at most."""
+    """Peak velocity."""
     stimulus: AnyStimulus
 
 
 class ReferenceTable(EventTable):
-    """A board gets another reference."""
+    """Change a board's reference angle."""
 
     do: Literal["reference"]
     joint: str
-    """Whose."""
+    """Joint of the affected board."""
     reference_deg: Annotated[float, Field(ge=-180, le=180)]
-    """The new one."""
+    """New reference angle."""
 
 
 class LoadTable(EventTable):
-    """A load is put on a link, or taken off it. Angles and rates of the joints stay."""
+    """Attach a load to a segment or remove it. Joint angles and velocities are unchanged."""
 
     do: Literal["load", "unload"]
     segment: str
-    """Name of the link."""
+    """Name of the segment."""
     mass_kg: Annotated[float, Field(gt=0, le=10_000)]
-    """Of the load."""
+    """Mass of the load."""
     point_m: Annotated[float, Field(ge=0, le=1000)] | None = None
-    """Its centre of mass, from the link's joint along the link. None: that of the link."""
+    """Load position, from the joint along the segment. Default: the segment's centre of mass."""
     inertia_kg_m2: Annotated[float, Field(ge=0, le=1_000_000)] = 0.0
-    """About its centre of mass; 0: all of it is in one point."""
+    """Inertia of the load about its centre of mass; 0 is a point mass."""
 
 
 class PlugTable(EventTable):
-    """A board is taken away (its process is killed), or a new one put in."""
+    """Unplug a board (kill its process), or plug in a new one."""
 
     do: Literal["unplug", "plug"]
     joint: str
-    """Whose board."""
+    """Joint of the affected board."""
     link: LinkSheetTable | None = None
-    """The link that a board brings with it. None: the body keeps the one that it has."""
+    """Replacement segment installed with the board. Default: keep the current segment."""
 
     @model_validator(mode="after")
     def _brought(self) -> Self:
         if self.do == "unplug" and self.link is not None:
-            raise ValueError("a link goes with plug, and stays in the body with unplug")
+            raise ValueError(
+                "link (a replacement segment) is not allowed with unplug; move it to the plug event"
+            )
         return self
 
 
 class SensorFaultTable(EventTable, FaultAmounts):
-    """A sensor of a board fails, or, with "ok", works again."""
+    """Inject or clear a sensor fault."""
 
     do: Literal["sensor"]
     joint: str
-    """Whose."""
+    """Joint of the affected board."""
     sensor: Faultable = "encoder"
-    """Which one of its sensors."""
+    """Affected sensor."""
     fault: FaultKind
-    """How it fails; ok: it works again."""
+    """Fault to inject; ok clears the fault."""
     duration_s: Seconds | None = None
-    """How long. None: for good."""
+    """Duration of the fault. Default: until another event clears it."""
 
 
 AnyEvent = Annotated[
@@ -264,15 +266,19 @@ def directed_pairs(link: str, joints: Sequence[str], near: Near, *, one_way: boo
         return ()
     words = link.split("-")
     if len(words) == 1:
-        raise MeaningError(f"link: {link!r} is no link; write it like {'-'.join(joints[:2])}")
+        raise MeaningError(
+            f"link: invalid link {link!r}; expected two joints, e.g. {'-'.join(joints[:2])}"
+        )
     ends = [("_".join(words[:end]), "_".join(words[end:])) for end in range(1, len(words))]
     names = max(ends, key=lambda pair: len(set(pair) & set(joints)))
     for name in names:
         if name not in joints:
-            raise MeaningError(f"link: there is no joint {name!r}; there are {', '.join(joints)}")
+            raise MeaningError(f"link: unknown joint {name!r}; choose from {', '.join(joints)}")
     sender, receiver = (joints.index(name) for name in names)
     if sender not in near[receiver]:
-        raise MeaningError(f"link: {names[0]} and {names[1]} are no neighbours")
+        raise MeaningError(
+            f"link: {names[0]} and {names[1]} are not neighbours; name two connected joints"
+        )
     there, back = (sender, receiver), (receiver, sender)
     return (there,) if one_way else (there, back)
 
@@ -286,7 +292,7 @@ def changes(table: LinkFaultTable, body: BodyNames) -> dict[str, float]:
         if name.endswith("_ms"):
             ticks = whole(value, body.tick_ms, name)
             if ticks > DELAY_TICKS_MAX:
-                raise MeaningError(f"{name}: {ticks} ticks are more than {DELAY_TICKS_MAX}")
+                raise MeaningError(f"{name}: {ticks} ticks exceed the limit of {DELAY_TICKS_MAX}")
             found[name.replace("_ms", "_ticks")] = float(ticks)
         else:
             found[name] = float(value)
@@ -314,7 +320,10 @@ def commands(
     """Resolve an `[[event]]` table to commands with their ticks. Raises `MeaningError`."""
     tick = whole(event.at_s * 1e3, body.tick_ms, "at_s")
     if tick >= body.ticks:
-        raise MeaningError(f"at_s: {event.at_s:g} s is not before the end of the run")
+        raise MeaningError(
+            f"at_s: {event.at_s:g} s is not before the end of the run; use an earlier time or"
+            " increase run.duration_s"
+        )
     if isinstance(event, CutTable | LinkFaultEventTable):
         found = _for_a_while(event, tick, standing, body)
     else:
@@ -382,7 +391,7 @@ def _wrench(event: WrenchTable, body: BodyNames) -> events.Wrench:
     _, stimulus = sized(event.stimulus, as_it_is, unit="", folders=body.folders)
     acting = float(event.forward_n), float(event.up_n), float(event.moment_nm)
     if not any(acting):
-        raise MeaningError("forward_n: a wrench without force and moment does nothing")
+        raise MeaningError("forward_n: a wrench needs a non-zero forward_n, up_n or moment_nm")
     return events.Wrench(link, float(at_m), *acting, stimulus)
 
 
@@ -444,7 +453,10 @@ def _for_a_while(
 def _sensor_fault(event: SensorFaultTable, body: BodyNames) -> events.SensorFault:
     board = _index(event.joint, body.joints, "joint")
     if event.sensor not in (*body.sensors[board], ALL):
-        raise MeaningError(f"sensor: {event.joint} has no {event.sensor}")
+        raise MeaningError(
+            f"sensor: {event.joint} has no {event.sensor}; choose from"
+            f" {', '.join(body.sensors[board])}"
+        )
     amount = fault_amount(event.fault, event, tick_ms=body.tick_ms)
     ticks = 0
     if event.duration_s is not None:
@@ -454,5 +466,5 @@ def _sensor_fault(event: SensorFaultTable, body: BodyNames) -> events.SensorFaul
 
 def _index(name: str, names: Sequence[str], key: str) -> int:
     if name not in names:
-        raise MeaningError(f"{key}: there is no {name!r}; there are {', '.join(names)}")
+        raise MeaningError(f"{key}: unknown {key} {name!r}; choose from {', '.join(names)}")
     return names.index(name)

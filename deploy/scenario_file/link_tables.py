@@ -11,23 +11,23 @@ Positive = Annotated[float, Field(gt=0, allow_inf_nan=False)]
 
 
 class LinkSheetTable(BaseModel):
-    """Anthropometrics of a link."""
+    """Dimensions and mass properties of a body segment."""
 
     model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
 
     mass_kg: Positive
     """Mass."""
     length_m: Positive
-    """From joint to joint."""
+    """Length from joint to joint."""
     com_m: Positive
-    """From the joint below to the centre of mass."""
+    """Distance from the lower joint to the centre of mass."""
     inertia_kg_m2: Positive | None = None
-    """About the centre of mass. None: a slender rod, m l² / 12."""
+    """Moment of inertia about the centre of mass. Default: a slender rod, m l² / 12."""
 
     @model_validator(mode="after")
     def _com_on_the_link(self) -> Self:
         if self.com_m > self.length_m:
-            raise ValueError(f"com_m {self.com_m} lies beyond length_m {self.length_m}")
+            raise ValueError(f"com_m {self.com_m} must not exceed length_m {self.length_m}")
         return self
 
 
@@ -35,8 +35,7 @@ class BodyLinkTable(LinkSheetTable):
     """A link that the body has at first."""
 
     com_forward_m: Annotated[float, Field(ge=-1000, le=1000)] = 0.0
-    """How far the centre of mass lies in front of the line from joint to joint, of a link that is
-    upright."""
+    """Forward offset of the centre of mass from the joint-to-joint axis of the upright segment."""
 
     @property
     def sheet(self) -> Link:

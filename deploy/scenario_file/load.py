@@ -86,12 +86,15 @@ def load(
     """
     if source.endswith(".json"):
         if overrides:
-            raise ScenarioError(f"{source}: is resolved already; --set, --seed need a TOML file")
+            raise ScenarioError(
+                f"{source}: a resolved scenario cannot be changed; --set and --seed need a TOML"
+                " file"
+            )
         return resolving.load(source, [])
     try:
         return resolved(written(source), overrides or [], may_import)
     except RecursionError as error:
-        raise ScenarioError(f"{source}: tables in tables in tables: nested too deep") from error
+        raise ScenarioError(f"{source}: tables or arrays are nested too deeply") from error
 
 
 def resolved(
@@ -114,7 +117,7 @@ def resolved(
     complaints += (f"{path}: {line}" for line in (*misfits(tree, folders), *named.complaints))
     if complaints:
         more = len(complaints) - COMPLAINTS_MAX
-        last = [f"{path}: and {more} more mistakes"] if more > 0 else []
+        last = [f"{path}: and {more} more errors"] if more > 0 else []
         raise ScenarioError("\n".join([*complaints[:COMPLAINTS_MAX], *last]))
     assert scenario is not None
     found = _resolve(path.stem, scenario, named.sources, folders)
@@ -122,7 +125,10 @@ def resolved(
         json.dumps(to_builtins(found), ensure_ascii=False).encode()
     except UnicodeEncodeError as error:
         name = ascii(str(path.resolve()))
-        line = f"{name}: letters that are not UTF-8, or not of this locale; LC_ALL=C.UTF-8 has all"
+        line = (
+            f"{name}: the path or a value is not valid UTF-8 in this locale; rename it or set"
+            " LC_ALL=C.UTF-8"
+        )
         raise ScenarioError(line) from error
     try:
         check(found)
@@ -135,14 +141,14 @@ def _check_size(path: Path, tree: dict[str, Any]) -> None:
     """Do not look for what is wrong with each of so many boards. Raises `ScenarioError`."""
     boards = tree.get("board")
     if isinstance(boards, list) and len(boards) > BOARDS_MAX:
-        raise ScenarioError(f"{path}: board: {len(boards)} boards are more than {BOARDS_MAX}")
+        raise ScenarioError(f"{path}: board: {len(boards)} boards exceed the limit of {BOARDS_MAX}")
 
 
 WRITTEN = {
-    LINK_PATTERN: "is no link; write it like ankle-knee, or all",
-    NAME_PATTERN: "is no name; it takes lower case, digits and _, a letter first, 16 at most",
-    HOST_PATTERN: "is no address; write a name, 10.0.0.1 or [fd00::1], without a port",
-    HOST_OF_EACH_PATTERN: "is no address; write one like 10.0.{n}.1 or {joint}.local",
+    LINK_PATTERN: "is not a valid link; expected e.g. ankle-knee, or all",
+    NAME_PATTERN: "is not a valid name; use up to 16 of a-z, 0-9 and _, with a letter first",
+    HOST_PATTERN: "is not a valid address; use a name, 10.0.0.1 or [fd00::1], without a port",
+    HOST_OF_EACH_PATTERN: "is not a valid address; expected e.g. 10.0.{n}.1 or {joint}.local",
 }
 """What is wrong with a text that does not match a pattern."""
 
@@ -155,7 +161,7 @@ def _complaints(error: ValidationError) -> Iterator[str]:
             *parents, key = issue["loc"]
             message = f"unknown key; {hint(str(key), _keys_at(parents))}"
         elif issue["type"] == "string_pattern_mismatch":
-            message = f"{issue['input']!r} {WRITTEN.get(issue['ctx']['pattern'], 'cannot be')}"
+            message = f"{issue['input']!r} {WRITTEN.get(issue['ctx']['pattern'], 'is invalid')}"
         yield f"{path}: {message[0].lower()}{message[1:]}"
 
 
@@ -277,7 +283,7 @@ def _realtime(table: ScenarioTable) -> tuple[RealtimeSettings | None, Sequence[i
 
 def _ticks(time_ms: float, run: RunTable) -> int:
     ticks = whole_ticks(time_ms, run.tick_ms)
-    assert ticks is not None, "times that are no whole number of ticks have been refused"
+    assert ticks is not None, "validation rejects times that are not whole ticks"
     return ticks
 
 

@@ -57,16 +57,19 @@ def parent_misfits(boards: Sequence[Standing]) -> Iterator[str]:
 def _reason(boards: Sequence[Standing], joint: str, parent: str, joints: Sequence[str]) -> str:
     if parent == GROUND_NAME and parent not in joints:
         return (
-            f"{joints[0]} stands on the ground already, and one joint alone can; two legs that move"
-            " alike are one leg with the mass of both"
+            f"only one joint can stand on the ground, and {joints[0]} already does; model two legs"
+            " as one leg with their combined mass"
         )
     if parent not in joints:
         known = ", ".join(other for other in joints if other != joint)
-        return f"there is no joint {parent!r} to stand on; there are {known}"
+        return f"unknown joint {parent!r}; choose from {known}"
     circle = _circle(boards, joints.index(joint))
     if circle:
         there_and_back = " on ".join([*circle, joint])
-        return f"{there_and_back}: a circle; the first board stands on the ground, without a parent"
+        return (
+            f"the parents form a cycle ({there_and_back}); each parent must be an earlier board,"
+            " and the first board has none"
+        )
     return f"{parent} comes after {joint}; list the board of {parent} first"
 
 
@@ -90,8 +93,8 @@ def _crowds(boards: Sequence[Standing], joints: Sequence[str]) -> Iterator[str]:
     for i, others in enumerate(_structure(boards).near):
         if len(others) > NEIGHBOURS_MAX:
             yield (
-                f"board.{i}.joint: {joints[i]} has {len(others)} neighbours, and a board can have"
-                f" {NEIGHBOURS_MAX}; let some of them stand on a link of their own"
+                f"board.{i}.joint: {joints[i]} has {len(others)} neighbours, but the limit is"
+                f" {NEIGHBOURS_MAX}; give some of them another parent"
             )
 
 

@@ -11,13 +11,13 @@ from typing import Any
 
 HERE = "{here}"
 PLACES = {
-    "board": "the board's file: all that it has to know (chapter 17 of the wire specification)",
-    "scenario": "the resolved scenario, a JSON file",
+    "board": "path of the board configuration (chapter 17 of the wire specification)",
+    "scenario": "path of the resolved scenario, a JSON file",
     "joint": "the joint that the board drives",
-    "rig": "name of the rig, as in keys",
-    "endpoint": "where the plant listens, such as tcp/127.0.0.1:17700",
-    "listen": "where the board should listen",
-    "python": "the Python that runs decmesh, which has eclipse-zenoh",
+    "rig": "the rig name used in Zenoh keys",
+    "endpoint": "the plant's endpoint, e.g. tcp/127.0.0.1:17700",
+    "listen": "the endpoint on which the board should listen",
+    "python": "the Python interpreter that runs decmesh, with eclipse-zenoh installed",
     "here": "folder of the scenario file that names the command",
 }
 """What can stand in braces, and what for."""
@@ -47,5 +47,5 @@ def checked(words: list[str]) -> list[str]:
         for name in _PLACE.findall(word):
             if name not in PLACES:
                 known = ", ".join(f"{{{place}}}" for place in PLACES)
-                raise ValueError(f"{{{name}}} stands for nothing; there are {known}")
+                raise ValueError(f"unknown placeholder {{{name}}}; choose from {known}")
     return words

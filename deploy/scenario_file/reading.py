@@ -63,7 +63,7 @@ def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
     except (OSError, UnicodeDecodeError) as error:
         raise ScenarioError(f"{path}: cannot be read: {error}") from error
     except ValueError as error:  # Also of a number with digits by the thousand.
-        raise ScenarioError(f"{path}: not TOML: {error}") from error
+        raise ScenarioError(f"{path}: invalid TOML: {error}") from error
     settle(tree, path.parent)
     settle_keys(tree, path.parent)
     below, election = tree.get("extends"), tree.get("election")
@@ -72,7 +72,9 @@ def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
     if not isinstance(below, str):
         return tree
     if len(folders) > EXTENDS_MAX:
-        raise ScenarioError(f"{path}: extends: goes round in circles")
+        raise ScenarioError(
+            f"{path}: extends: the files form a cycle, or a chain of more than {EXTENDS_MAX} levels"
+        )
     try:
         found = find(below, beside=path.parent)
     except ScenarioError as error:
@@ -84,10 +86,12 @@ def _text(path: Path) -> str:
     with path.open("rb") as file:
         content = file.read(FILE_BYTES_MAX + 1)
     if len(content) > FILE_BYTES_MAX:
-        raise ScenarioError(f"{path}: larger than {FILE_BYTES_MAX >> 20} MiB")
+        raise ScenarioError(
+            f"{path}: the file is larger than the limit of {FILE_BYTES_MAX >> 20} MiB"
+        )
     text = content.decode("utf-8-sig")
     if _LONG_KEY.search(text) is not None:  # To read one takes the square of its parts.
-        raise ScenarioError(f"{path}: a key of more than {KEY_PARTS_MAX} parts")
+        raise ScenarioError(f"{path}: a dotted key has more than {KEY_PARTS_MAX} parts")
     return text
 
 
@@ -106,7 +110,7 @@ def find(source: str, beside: Path = Path()) -> Path:
     if source.endswith(".toml") or "/" in source:
         path = beside / source
         if path.is_dir():
-            raise ScenarioError(f"{path}: a folder, not a file")
+            raise ScenarioError(f"{path}: is a folder; expected a TOML file")
         if not path.is_file():
             raise ScenarioError(f"{path}: no such file")
         return path

@@ -20,16 +20,16 @@ Rate = Annotated[float, Field(gt=0, le=10_000, allow_inf_nan=False)]
 
 
 class RealtimeTable(BaseModel):
-    """How boards behave when nobody is waited for."""
+    """Settings for realtime mode, in which processes follow the wall clock and never wait."""
 
     model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
 
     rate_hz: Rate = 500.0
-    """Of every board's loop that has none of its own; a period is a whole number of ticks."""
+    """Default control loop rate; the period must be a whole number of ticks."""
     missed: Literal["skip", "catch-up"] = "skip"
-    """Periods that a board was too late for are left out, or made up for, up to 10."""
+    """Whether a late board skips missed periods or catches up on at most 10 of them."""
     age_max_ms: Annotated[float, Field(gt=0, le=100_000, allow_inf_nan=False)] = 50.0
-    """An older torque is not applied; a board with an older observation drives no more."""
+    """Timeout: an older torque is not applied; a board with an older observation stops driving."""
 
 
 class Rounds(NamedTuple):
@@ -49,7 +49,7 @@ def realtime_misfits(
 ) -> Iterator[str]:
     """What does not go together in realtime, each as `path: reason`."""
     if pace is not None:
-        yield "run.pace: realtime goes at the pace of the wall clock; leave it out"
+        yield "run.pace: realtime mode always follows the wall clock; remove the key"
     try:
         realtime = RealtimeTable.model_validate(table)
     except ValidationError:
@@ -68,17 +68,17 @@ def realtime_misfits(
     slowest_ms = max(periods_ms)
     if realtime.age_max_ms < AGE_PERIODS_MIN * slowest_ms:
         yield (
-            f"realtime.age_max_ms: {realtime.age_max_ms:g} ms is less than"
-            f" {AGE_PERIODS_MIN} periods of the slowest board, {slowest_ms:g} ms each"
+            f"realtime.age_max_ms: {realtime.age_max_ms:g} ms is less than {AGE_PERIODS_MIN}"
+            f" periods of the slowest board; use at least {AGE_PERIODS_MIN * slowest_ms:g} ms"
         )
     if rounds is None:
         return
     round_ms = PERIODS_PER_ROUND * slowest_ms
     if rounds.period_ms // round_ms <= rounds.rounds:
         yield (
-            f"election.rounds: in realtime a round takes {round_ms:g} ms, two periods of the"
-            f" slowest board; {rounds.rounds} of them, and one to begin, do not fit into a period"
-            f" of {rounds.period_ms:g} ms"
+            f"election.rounds: in realtime a round takes {round_ms:g} ms (two periods of the"
+            f" slowest board), so {rounds.rounds} rounds plus the opening round exceed the period"
+            f" of {rounds.period_ms:g} ms; increase election.period_s or the loop rate"
         )
 
 

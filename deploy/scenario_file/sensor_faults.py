@@ -13,11 +13,11 @@ class FaultAmounts(BaseModel):
     """How large a fault is; each kind of fault has one of these keys, or none."""
 
     period_ms: Annotated[float, Field(ge=0, le=100_000)] | None = None
-    """Of "slow": from one new value to the next. None: 20 ms."""
+    """For "slow": interval between new readings. Default: 20 ms."""
     delay_ms: Annotated[float, Field(ge=0, le=100_000)] | None = None
-    """Of "delayed": how late values are. None: 100 ms."""
+    """For "delayed": delay of the readings. Default: 100 ms."""
     probability: Annotated[float, Field(ge=0, le=1)] | None = None
-    """Of "intermittent": that there is no value in a tick. None: 0.5."""
+    """For "intermittent": probability per tick that the reading is missing. Default: 0.5."""
 
 
 def fault_amount(fault: FaultKind, given: FaultAmounts, *, tick_ms: float) -> float:
@@ -25,7 +25,7 @@ def fault_amount(fault: FaultKind, given: FaultAmounts, *, tick_ms: float) -> fl
     taken = amount_of(fault)
     for key in FaultAmounts.model_fields:
         if getattr(given, key) is not None and (taken is None or key != taken.key):
-            raise MeaningError(f"{key}: a sensor that is {fault} has none")
+            raise MeaningError(f"{key}: does not apply to the fault {fault!r}; remove the key")
     if taken is None:
         return 0.0
     said = getattr(given, taken.key)

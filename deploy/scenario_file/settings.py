@@ -36,7 +36,7 @@ def change(tree: dict[str, Any], setting: str) -> Iterator[str]:
     try:
         put(tree, key, value_of(text))
     except NoPlaceError as error:
-        yield f"--set {setting}: there is no {key!r} to set{error}"
+        yield f"--set {setting}: unknown key {key!r}{error}"
 
 
 def value_of(text: str) -> Any:
@@ -111,4 +111,4 @@ def _is_number(key: str) -> bool:
 def hint(name: str, known: list[str]) -> str:
     """What somebody may have meant by a name that there is not."""
     close = difflib.get_close_matches(name, known, n=1)
-    return f"did you mean {close[0]!r}?" if close else f"there are: {', '.join(known)}"
+    return f"did you mean {close[0]!r}?" if close else f"choose from {', '.join(known)}"

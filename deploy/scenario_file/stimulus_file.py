@@ -37,18 +37,24 @@ def points_of(
     header, rows = _rows(path, name)
     place = header.index(column) if column in header else 1
     if column and column not in header:
-        raise MeaningError(f"stimulus.column: {name} has no {column!r}; it has {', '.join(header)}")
+        raise MeaningError(
+            f"stimulus.column: {name} has no column {column!r}; choose from {', '.join(header)}"
+        )
     named = header[place]
     factors = FACTORS[unit]
     factor = next((factors[end] for end in factors if named.endswith(end)), None)
     if factor is None:
         ends = " or ".join(factors)
-        raise MeaningError(f"stimulus.column: the name of {named!r} must end in {ends}")
+        raise MeaningError(
+            f"stimulus.column: {named!r} has no valid unit suffix; the name must end in {ends}"
+        )
     times_s = [row[0] for row in rows]
     values = [row[place] * factor for row in rows]
     extent = max(values) - min(values)
     if extent == 0.0:
-        raise MeaningError(f"stimulus.file: {name}: {named} does not change")
+        raise MeaningError(
+            f"stimulus.file: {name}: column {named} is constant; a stimulus must vary"
+        )
     interval_s = _interval_s(times_s, name)
     return extent, Points(interval_s, tuple(value / extent for value in values))
 
@@ -58,7 +64,7 @@ def _found(name: str, folders: Sequence[Path]) -> Path:
         if (folder / name).is_file():
             return folder / name
     where = ", ".join(map(str, dict.fromkeys(folders)))
-    raise MeaningError(f"stimulus.file: there is no {name} in {where} or the working folder")
+    raise MeaningError(f"stimulus.file: {name} not found in {where} or the working directory")
 
 
 def _rows(path: Path, name: str) -> tuple[list[str], list[list[float]]]:
@@ -72,11 +78,14 @@ def _rows(path: Path, name: str) -> tuple[list[str], list[list[float]]]:
         raise MeaningError(f"stimulus.file: {name} cannot be read: {error}") from error
     header = lines[0] if lines else []
     if len(header) < 2 or header[0] != "time_s":  # noqa: PLR2004 - time and a value
-        raise MeaningError(f"stimulus.file: {name} must begin with the names of its columns, time_s"
-                           " and another")  # fmt: skip
+        raise MeaningError(
+            f"stimulus.file: {name} must begin with a header row: time_s, then at least one value"
+            " column"
+        )
     if not 1 < len(lines) - 1 <= VALUES_MAX:
-        raise MeaningError(f"stimulus.file: {name} has {len(lines) - 1} rows; 2 to {VALUES_MAX}"
-                           " can be read")  # fmt: skip
+        raise MeaningError(
+            f"stimulus.file: {name} has {len(lines) - 1} rows; expected 2 to {VALUES_MAX}"
+        )
     return header, [_numbers(line, len(header), name, row) for row, line in enumerate(lines[1:], 2)]
 
 
@@ -84,16 +93,18 @@ def _numbers(line: Sequence[str], count: int, name: str, row: int) -> list[float
     try:
         numbers = [float(cell) for cell in line]
     except ValueError as error:
-        raise MeaningError(f"stimulus.file: {name}: line {row} has what is no number") from error
+        raise MeaningError(
+            f"stimulus.file: {name}: line {row} contains a non-numeric value"
+        ) from error
     if len(numbers) != count or not all(map(isfinite, numbers)):
-        raise MeaningError(f"stimulus.file: {name}: line {row} has not {count} finite numbers")
+        raise MeaningError(f"stimulus.file: {name}: line {row} must contain {count} finite numbers")
     return numbers
 
 
 def _interval_s(times_s: Sequence[float], name: str) -> float:
     interval_s = (times_s[-1] - times_s[0]) / (len(times_s) - 1)
     if interval_s <= 0.0:
-        raise MeaningError(f"stimulus.file: {name}: time_s must rise")
+        raise MeaningError(f"stimulus.file: {name}: time_s must increase")
     for i, time_s in enumerate(times_s):
         if abs(time_s - times_s[0] - i * interval_s) > UNEVEN * interval_s:
             raise MeaningError(f"stimulus.file: {name}: line {i + 2}: time_s is not evenly spaced")

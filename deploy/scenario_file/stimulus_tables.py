@@ -29,70 +29,73 @@ class StimulusTable(BaseModel):
 
 
 class PrtsTable(StimulusTable):
-    """A pseudo-random ternary sequence (-1, 0, 1) as velocity; peak to peak or velocity is given.
+    """A pseudo-random ternary sequence (PRTS) of velocities. Set the amplitude or the velocity.
 
-    80 states are COMTEST's, 242 are Peterka's (2002).
+    COMTEST uses 80 states; Peterka (2002) uses 242.
     """
 
     kind: Literal["prts"]
     states: Literal[80, 242] = 80
-    """How many a period has."""
+    """Number of states per period."""
     state_s: Annotated[float, Field(ge=0.01, le=1000)] = 0.25
-    """How long each lasts: COMTEST halves it for translations."""
+    """Duration of each state. COMTEST halves it for translations."""
     cycles: Annotated[int, Field(ge=1, le=10_000)] = 1
-    """How many periods."""
+    """Number of periods."""
     rise_s: Some = RISE_S
-    """How long a step of the velocity takes, at constant acceleration."""
+    """Rise time of each velocity step, at constant acceleration."""
     seed: Seed = 0
-    """It begins so many states after the published sequence."""
+    """Offset into the published sequence, in states."""
 
 
 class RaisedCosineTable(StimulusTable):
-    """Out with a velocity that is a raised cosine, and back; its time or its velocity is given."""
+    """A movement with a raised-cosine velocity profile. Set `out_s` or the velocity."""
 
     kind: Literal["raised-cosine"]
     out_s: Some | None = None
-    """How long the way out takes. None: as the velocity has it, its largest."""
+    """Duration of the outward movement. Default: derived from the peak velocity."""
     hold_s: Hold | None = None
-    """How long it stays there before it comes back. None: for good."""
+    """Hold time before the return movement. Default: no return."""
 
 
 class RampTable(StimulusTable):
-    """Out at a constant velocity, and back in the same way; its time or its velocity is given."""
+    """A movement at constant velocity. Set `out_s` or the velocity."""
 
     kind: Literal["ramp"]
     out_s: Some | None = None
-    """How long the way out takes but for one rise time. None: as the velocity has it."""
+    """Duration of the outward movement minus one rise time. Default: derived from the velocity."""
     rise_s: Some = RISE_S
-    """How long a step of the velocity takes, at constant acceleration."""
+    """Rise time of each velocity step, at constant acceleration."""
     hold_s: Hold | None = None
-    """How long it stays there before it comes back. None: for good."""
+    """Hold time before the return movement. Default: no return."""
 
 
 class SinesTable(StimulusTable):
-    """Sines, faded in and out; peak to peak or velocity is given, and is that of each."""
+    """A sum of sines, faded in and out. Set the amplitude or velocity; it applies to each sine."""
 
     kind: Literal["sines"]
     frequencies_hz: Annotated[list[Annotated[float, Field(gt=0, le=1000)]], Field(min_length=1)]
-    """One or several."""
+    """Frequencies of the sines."""
     weights: list[Annotated[float, Field(ge=-1000, le=1000)]] = []
-    """Factors on the amplitudes, one for each frequency. []: 1."""
+    """Amplitude factor for each frequency. Default: 1 for all."""
     length_s: Some
-    """How long, fading in and out included."""
+    """Total duration, including fade-in and fade-out."""
     fade_s: Some = 1.0
-    """How long it takes to fade in, and to fade out."""
+    """Duration of the fade-in and of the fade-out."""
     seed: Seed = 0
-    """Of their phases; 0: all begin with 0."""
+    """Seed for the phases; 0 sets all phases to zero."""
 
 
 class FileTable(StimulusTable):
-    """A CSV file of one's own: columns with names, the first `time_s`, evenly spaced."""
+    """Samples from a CSV file with a header row. The first column is `time_s`, evenly spaced."""
 
     kind: Literal["file"]
     file: Annotated[str, Field(min_length=1, max_length=4096)]
-    """Beside the scenario, or one that it extends, or in the working folder."""
+    """Path relative to the scenario, a scenario that it extends, or the working directory."""
     column: str = ""
-    """Its name ends in its unit: _deg, _rad, _m, _mm; of a wrench it has none. "": the second."""
+    """Name of the column to read. Default: the second column.
+
+    The name must end in its unit (`_deg`, `_rad`, `_m`, `_cm` or `_mm`), except for a wrench.
+    """
 
 
 AnyStimulus = Annotated[
@@ -149,7 +152,10 @@ def _sized(
             return _sines(table, given)
         case FileTable():
             if given.velocity is not None:
-                raise MeaningError("velocity: a file has its own; it can have a peak to peak")
+                raise MeaningError(
+                    "velocity: does not apply to a file stimulus; scale it with the peak-to-peak"
+                    " amplitude"
+                )
             size, points = points_of(table.file, table.column, unit=unit, folders=folders)
             return SizedStimulus(size if given.peak_to_peak is None else _extent(given), points)
         case _:
@@ -173,14 +179,16 @@ def _sines(table: SinesTable, given: Amplitude) -> SizedStimulus:
 
 def _extent(given: Amplitude) -> float:
     if not given.peak_to_peak:
-        raise MeaningError("peak_to_peak: is needed, and not 0")
+        raise MeaningError("peak_to_peak: a non-zero amplitude is required")
     return given.peak_to_peak
 
 
 def _either(given: Amplitude, extent_per_speed: float) -> float:
     """Peak to peak, or what follows from the velocity."""
     if (given.peak_to_peak is None) == (given.velocity is None):
-        raise MeaningError("peak_to_peak: either it or a velocity is needed, and not both")
+        raise MeaningError(
+            "peak_to_peak: specify either this amplitude or a velocity, but not both"
+        )
     if given.velocity is not None:
         return given.velocity * extent_per_speed
     return _extent(given)
@@ -188,10 +196,14 @@ def _either(given: Amplitude, extent_per_speed: float) -> float:
 
 def _time_s(out_s: float | None, given: Amplitude, way: float) -> float:
     if (out_s is None) == (given.velocity is None):
-        raise MeaningError("stimulus.out_s: either it or a velocity is needed, and not both")
+        raise MeaningError(
+            "stimulus.out_s: specify either this duration or a velocity, but not both"
+        )
     if out_s is not None:
         return out_s
     assert given.velocity is not None
     if given.velocity <= 0.0:
-        raise MeaningError("velocity: must be above 0; the sign is that of the peak to peak")
+        raise MeaningError(
+            "velocity: must be above 0; use a negative amplitude to reverse the direction"
+        )
     return way / given.velocity

@@ -78,67 +78,70 @@ class StrictTable(BaseModel):
 
 
 class RunTable(StrictTable):
-    """How long, in which steps, and what counts as a fall."""
+    """Duration, time step and fall detection."""
 
     duration_s: Duration = 10.0
-    """How long the body is free; a whole number of ticks."""
+    """Simulated time after the release of the body; a whole number of ticks."""
     tick_ms: Annotated[float, Field(ge=0.1, le=100, allow_inf_nan=False)] = 1.0
     """Length of a tick."""
     substeps: Substeps = 1
-    """Runge-Kutta steps per tick. "auto": as many as the fastest motion of the body needs."""
+    """Runge-Kutta steps per tick. "auto" selects enough for the body's fastest dynamics."""
     seed: Annotated[int, Field(ge=0, lt=2**63)] = 1
-    """Of everything random."""
+    """Seed for all random processes."""
     fallen_below: Annotated[float, Field(gt=0, lt=1)] = 0.5
-    """The body has fallen when its centre of mass is below this share of its upright height."""
+    """The body has fallen when its centre of mass is below this fraction of its upright height."""
     mode: Literal["lockstep", "realtime"] = "lockstep"
-    """Boards and plant wait for each other, or go by the wall clock."""
+    """In lockstep, plant and boards wait for each other; in realtime they follow the wall clock."""
     pace: Positive | None = None
-    """Simulated seconds per second of wall time, at most; in lockstep. None: as fast as it goes."""
+    """Maximum simulated seconds per wall-clock second, in lockstep. Default: unlimited."""
 
 
 class RigTable(StrictTable):
-    """Where the robot lives on the network."""
+    """Network addresses and access control."""
 
     name: Name = "robot"
-    """Keeps robots on one network apart."""
+    """Name used in Zenoh keys, to separate robots on the same network."""
     host: Host = "127.0.0.1"
-    """Where the plant lives, and each board that has no host of its own: a name, IPv4, or IPv6."""
+    """Host of the plant, and default host of the boards: a name, IPv4 or IPv6 address."""
     base_port: Port = 17_700
-    """Of the plant; board n, counted from 1, has base_port + n."""
+    """Port of the plant. Board n, counted from 1, uses base_port + n."""
     board_host: HostOfEach | None = None
-    """Where each board lives, such as 10.0.{n}.1 or {joint}.local; n counts from 1. None: host."""
+    """Pattern for board hosts, e.g. 10.0.{n}.1 or {joint}.local; n starts at 1. Default: `host`."""
     listen: Host | None = None
-    """What the plant listens on, if others reach it by another address, such as 0.0.0.0."""
+    """Address that the plant binds to, e.g. 0.0.0.0. Default: `host`."""
     security: Literal["secret", "mtls", "open"] = "secret"
-    """Who may take part, and command: this user's processes on this machine; "mtls", who has a
-    certificate; "open", whoever reaches its addresses."""
+    """Authentication of boards and clients.
+
+    "secret" admits this user's local processes, "mtls" admits certificate holders, and "open"
+    admits any peer that can connect.
+    """
     keys: Annotated[str, Field(min_length=1, max_length=4096)] | None = None
-    """Folder that `decmesh keys` has made, from this file's folder on; with "mtls"."""
+    """Folder created by `decmesh keys`, relative to this file. Required with "mtls"."""
 
 
 class ElectionTable(StrictTable):
-    """Who may move: elected every T_e, or everybody always (the original DEC)."""
+    """The election that selects, every T_e, the board that may move."""
 
     enabled: bool = True
-    """False: all boards move always."""
+    """If false, all boards are always enabled, as in the original DEC controller."""
     period_s: Duration = 0.1
     """Length of an epoch, T_e; a whole number of ticks."""
     rounds: Annotated[int, Field(ge=1)] = 2
-    """Rounds of max-consensus per epoch, R: at least the hops from end to end."""
+    """Rounds of max-consensus per epoch, R; at least the network diameter in hops."""
     disabled_holds: Literal["controlled-variable", "link-orientation"] = "controlled-variable"
-    """What a board keeps constant while it is disabled."""
+    """The quantity that a disabled board holds constant."""
     incomplete: Literal["each-side", "keep-last"] = "each-side"
-    """What a board does that has not heard from all neighbours: decide alone, or keep y."""
+    """If a neighbour's votes are missing: decide without them, or keep the last enabled state."""
     rule: Reference | None = None
-    """An election of your own, such as my_module:MyElection. None: max-consensus."""
+    """Custom election rule, e.g. my_module:MyElection. Default: max-consensus."""
     medium: Literal["wired", "wireless"] = "wired"
-    """What carries it: cables to the next joints, or air in which all in range speak at once."""
+    """Wired links between neighbours, or a radio channel on which all boards transmit at once."""
     range: Annotated[int, Field(ge=1)] = 1
-    """Wireless: how many joints away a board is heard."""
+    """Wireless: radio range, in joints."""
     weakest: Annotated[float, Field(ge=0.001, le=1.0)] = 0.001
-    """Wireless: the least coefficient of a channel, as a share of the largest."""
+    """Wireless: smallest channel coefficient, as a fraction of the largest."""
     noise: Annotated[float, Field(ge=0.0, lt=0.5)] = 0.0
-    """Wireless: noise on each sum, as a share of full strength; less than half of weakest."""
+    """Wireless: noise on each sum, as a fraction of full strength; less than half of `weakest`."""
 
     @property
     def reach(self) -> int:
@@ -147,100 +150,100 @@ class ElectionTable(StrictTable):
 
 
 class ServoTable(StrictTable):
-    """Gains of one module (the paper's table I)."""
+    """Servo gains of one board (the paper's Table I)."""
 
     kp_nm_rad: NotNegative | None = None
-    """Proportional gain. None: m g h of all that the joint carries, as the board hears of it."""
+    """Proportional gain K_p. Default: m g h of the supported mass, as reported by neighbours."""
     kd_nm_s_rad: NotNegative | None = None
-    """Derivative gain. None: kd_s times the proportional gain."""
+    """Derivative gain K_d. Default: `kd_s` times K_p."""
     kd_s: NotNegative = 0.25
-    """Derivative gain, as a multiple of the proportional one; as in the paper's ankle and hip."""
+    """Ratio K_d/K_p. The default matches the paper's ankle and hip."""
     ki_per_s: NotNegative = 0.0
-    """Integral gain, as a multiple of the proportional one."""
+    """Ratio of the integral gain K_i to K_p."""
     g_servo: NotNegative = 1.0
     """Factor on all three gains."""
     gravity_weight: NotNegative = 0.0
-    """Gravity compensation: times m g h times the angle of the carried centre of mass."""
+    """Gravity compensation gain; multiplies m g h and the angle of the supported centre of mass."""
     load_stiffness_nm_rad: NotNegative | None = None
-    """That m g h, of all that the joint carries. None: as the board hears of it."""
+    """The m g h used for gravity compensation. Default: computed from the neighbours' reports."""
     torque_limit_nm: Positive = 1000.0
-    """Of the motor; the integral stands still at the limit."""
+    """Motor torque limit, with anti-windup by conditional integration."""
     derivative: Literal["controlled-variable", "error"] = "controlled-variable"
-    """What K_d acts on the rate of; that of the error has a spike wherever the reference jumps."""
+    """Signal that the derivative term acts on. "error" causes a spike at each reference step."""
     delay_line: Literal["full", "empty"] = "full"
-    """At the release: samples of the posture held until then, or none, so no torque for a delay."""
+    """Initial delay line: filled with the initial posture, or empty (no torque for one delay)."""
 
     @model_validator(mode="after")
     def _gains_of_one_kind(self) -> Self:
         if self.kp_nm_rad is None:
             for key in ("kd_nm_s_rad", "load_stiffness_nm_rad"):
                 if getattr(self, key) is not None:
-                    raise ValueError(f"{key} goes with a kp_nm_rad; give both, or neither")
+                    raise ValueError(f"{key} requires kp_nm_rad; set both or neither")
         return self
 
 
 class LinkTable(BodyLinkTable):
-    """The link above a joint."""
+    """The body segment above a joint."""
 
     name: Name
-    """Of the link; in results shank, thigh and trunk are SS, THS and TS, as in the paper."""
+    """Segment name. Results label shank, thigh and trunk as SS, THS and TS, as in the paper."""
 
 
 class UnattendedTable(StrictTable):
-    """What a joint without a board does: turn freely, be locked, or have a spring and a damper."""
+    """Behaviour of a joint while it has no board."""
 
     how: Literal["limp", "braked", "passive"] = "limp"
-    """Turns freely, is locked, or has a spring and a damper."""
+    """A limp joint turns freely, a braked one is locked, a passive one has a spring and damper."""
     stiffness_nm_rad: NotNegative = 0.0
-    """Of a passive joint."""
+    """Spring stiffness of a passive joint."""
     damping_nm_s_rad: NotNegative = 0.0
-    """Of a passive joint."""
+    """Damping coefficient of a passive joint."""
 
 
 class BoardTable(StrictTable, BoardHardware):
-    """One joint board and the link that it carries."""
+    """One joint board and the segment above its joint."""
 
     joint: Name
-    """Its name; not `plant`."""
+    """Unique joint name; `plant`, `operator` and `onlooker` are reserved."""
     controls: Literal["body-sway", "joint-angle", "link-orientation"]
-    """What the board drives to its reference."""
+    """The controlled variable."""
     reference_deg: Annotated[float, Field(ge=-180, le=180)] = 0.0
-    """Where the controlled variable should go."""
+    """Setpoint of the controlled variable."""
     initial_deg: Annotated[float, Field(ge=-180, le=180)] = 0.0
-    """Orientation in space of the link above the joint at the start, forward positive."""
+    """Initial angle of the segment from the vertical; positive is forward."""
     parent: Name | None = None
-    """The joint on whose link this one stands; its board comes before. None: the board before, and
-    the first one stands on the ground."""
+    """Joint whose segment this joint is mounted on; it must be listed earlier.
+
+    Default: the previous board, or the ground for the first board.
+    """
     lumped_delay_ms: Annotated[float, Field(ge=0, le=10_000)] = 10.0
-    """Age of the samples that the servo uses; whole ticks, at least the hops to the top."""
+    """Age of the samples that the servo uses; whole ticks, at least one per hop to the top."""
     controller: Reference | None = None
-    """A servo of your own, such as my_module:MyServo. None: that of the paper."""
+    """Custom servo, e.g. my_module:MyServo. Default: the paper's servo."""
     host: Host | None = None
-    """Where this board lives. None: as `[rig]` says."""
+    """Host of this board. Default: `rig.board_host` or `rig.host`."""
     port: Port | None = None
-    """Where it listens. None: as `[rig]` says."""
+    """Port of this board. Default: derived from `rig.base_port`."""
     listen: Host | None = None
-    """What it listens on, if others reach it by another address. None: its host."""
+    """Address that this board binds to. Default: its host."""
     command: Command | None = None
-    """Another program that is this board, and its arguments, such as ["./hip", "{board}"]. None:
-    ours. See "Boards of your own"."""
+    """External board program and arguments, e.g. ["./hip", "{board}"]. Default: built-in board."""
     rate_hz: Rate | None = None
-    """Of this board's loop in realtime. None: that of `[realtime]`."""
+    """Control loop rate of this board in realtime mode. Default: `realtime.rate_hz`."""
     servo: ServoTable = ServoTable()
-    """None of it need be given: then gains follow from the body that the board hears of."""
+    """Optional; by default the gains are derived from the supported mass."""
     link: LinkTable
     unattended: UnattendedTable | None = None
-    """What this joint does without a board. None: `[unattended]` of the scenario."""
+    """Behaviour of this joint without a board. Default: the scenario's `[unattended]`."""
 
 
 class ScenarioTable(StrictTable):
-    """Keys above all tables."""
+    """Keys that precede the first table."""
 
     extends: str = ""
-    """A scenario to start from, by name, or by path from this file's folder on; tables are merged,
-    lists replaced."""
+    """Base scenario: a name, or a path relative to this file. Tables are merged, lists replaced."""
     description: str = ""
-    """One line for `decmesh scenarios`."""
+    """One-line description, shown by `decmesh scenarios`."""
     run: RunTable = RunTable()
     rig: RigTable = RigTable()
     election: ElectionTable = ElectionTable()
@@ -248,7 +251,7 @@ class ScenarioTable(StrictTable):
     unattended: UnattendedTable = UnattendedTable()
     """For boards that have no such table of their own."""
     controller: ControllerOfBoards = None
-    """A servo of your own for all boards, or a table with one by joint."""
+    """Custom servo class for all boards, or a table of classes by joint."""
     board: Annotated[list[BoardTable], Field(min_length=1, max_length=BOARDS_MAX)]
     link: list[StandingLink] = []
     event: list[AnyEvent] = []

@@ -18,5 +18,7 @@ def whole(duration_ms: float, tick_ms: float, key: str) -> int:
     """How many ticks a time is. Raises `MeaningError` if they are not whole."""
     ticks = whole_ticks(duration_ms, tick_ms)
     if ticks is None:
-        raise MeaningError(f"{key}: not a whole number of ticks of {tick_ms:g} ms")
+        raise MeaningError(
+            f"{key}: {duration_ms:g} ms is not a whole number of ticks of {tick_ms:g} ms"
+        )
     return ticks

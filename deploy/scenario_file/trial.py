@@ -43,7 +43,10 @@ def misfit(source: Source, door: ControllerInterface) -> str | None:
         while (code := children.ended(source.reference)) is None:
             children.listen(POLL_S)
     if code != ExitCode.OK or len(answers) != 1:
-        return f"{source.reference}: its file ended the process that executed it, with code {code}"
+        return (
+            f"{source.reference}: the process exited with code {code} while importing the file;"
+            " check its top-level code"
+        )
     trouble: str | None = json.loads(answers[0])
     return trouble
 
@@ -56,7 +59,7 @@ def main() -> int:
     name = Path(source.path).name
 
     def stuck(where: str) -> None:
-        _say(f"{name}: does not come back from being executed, in {where}")
+        _say(f"{name}: the import has not finished; it is blocked in {where}")
 
     with Watchdog(lambda: 0, stuck):
         trouble = _trouble(source, door)
@@ -80,7 +83,7 @@ def _trouble(source: Source, door: ControllerInterface) -> str | None:
     if not callable(method):
         return f"{source.reference}: has no method {door.method}({door.argument})"
     if not _takes(made, 1):
-        return f"{source.reference}: must be made with one argument, the board's config"
+        return f"{source.reference}: the constructor must take one argument, the board's config"
     if not _takes(method, 2):
         return f"{source.reference}: {door.method} must take one argument, {door.argument}"
     return None

@@ -61,7 +61,9 @@ def inline(value: Any) -> str:
         return f"[{', '.join(map(inline, value))}]"
     if isinstance(value, dict):
         return f"{{{', '.join(f'{_key(key)} = {inline(one)}' for key, one in value.items())}}}"
-    raise ValueError(f"a scenario file cannot hold {value!r}")
+    raise ValueError(
+        f"{value!r} cannot be written as TOML; use a string, number, boolean, list or dict"
+    )
 
 
 def _lines(tables: Mapping[str, Any], path: str) -> Iterator[str]:

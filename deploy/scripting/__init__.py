@@ -1,1 +1,1 @@
-"""`import decmesh`: runs, recordings and scenarios for programs and notebooks of one's own."""
+"""The Python API behind `import decmesh`: scenarios, runs and recordings."""

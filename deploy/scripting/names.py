@@ -1,4 +1,4 @@
-"""What `import decmesh` offers, by the names that it has there."""
+"""The public names of the `decmesh` package."""
 
 from deploy.failure import FailedError
 from deploy.scripting.result import Result

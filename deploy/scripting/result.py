@@ -1,4 +1,4 @@
-"""What came of a run, for a program or a notebook: `decmesh.Result`."""
+"""`decmesh.Result`: the data of a run as arrays, indices and figures."""
 
 import base64
 from functools import cached_property
@@ -26,28 +26,31 @@ NOTEBOOK_DOTS_PER_INCH = 120
 
 
 class HappenedEvent(NamedTuple):
-    """Something that happened to the robot."""
+    """An event recorded during a run."""
 
     tick: int
-    """Negative: while it was made ready."""
+    """Tick of the event; negative during warm-up."""
     time_s: float
-    """Since the release of the body."""
+    """Time since the body was released."""
     what: str
-    """Such as `push`, `link` or `admitted`; the column `what` of exported tables."""
+    """Event type, e.g. `push`, `link` or `admitted`; the column `what` in exported tables."""
     about: dict[str, Any]
-    """What the event says, by name; joints and links by theirs."""
+    """The event's fields, with joints and segments given by name."""
 
 
 class Result:
-    """A run of T ticks of a body with N joints.
+    """The result of a run of T ticks of a body with N joints.
 
-    result.ticks      each tick: `angles_rad`, `torques_nm`, `enabled`, … as arrays
-    result.epochs     each election: `w_rad`, `agreed_after`, `enabled`, … as arrays
-    result.events     what happened to the robot
-    result.indices    overshoot, rise and settling of each controlled variable
-    result.summary    all of it in numbers, as in `summary.json`
+    Returned by `decmesh.run`, `decmesh.load` and `Robot.result`.
 
-    In a notebook it shows the paper's three panels.
+        result.ticks      arrays per tick: `angles_rad`, `torques_nm`, `enabled`, …
+        result.epochs     arrays per election: `w_rad`, `agreed_after`, `enabled`, …
+        result.events     recorded events
+        result.indices    overshoot, rise time and settling time of each controlled variable
+        result.summary    the contents of `summary.json`
+
+    A notebook displays it as `figure()`. Accessing the data raises `ValueError` if the run has no
+    ticks after warm-up.
     """
 
     def __init__(self, spool: Spool) -> None:
@@ -55,27 +58,27 @@ class Result:
 
     @property
     def scenario(self) -> Scenario:
-        """What was run, every value filled in."""
+        """The resolved scenario, with all defaults filled in."""
         return self._spool.scenario
 
     @property
     def ending(self) -> str:
-        """`complete`, `fell`, `diverged`, `stopped`, …: see `summary.json`."""
+        """The termination reason, e.g. `complete`, `fell`, `diverged` or `stopped`."""
         return self.ticks.ending
 
     @property
     def ticks(self) -> Trajectory:
-        """The motion and what boards said of it; each field says its shape and unit."""
+        """Body motion and board telemetry per tick; `Trajectory` documents shapes and units."""
         return self._finished.trajectory
 
     @cached_property
     def epochs(self) -> Epochs | None:
-        """The elections; None where all boards move always."""
+        """Data per election, or None if elections are disabled."""
         return epochs(self.ticks)
 
     @cached_property
     def events(self) -> list[HappenedEvent]:
-        """What happened to the robot, in order."""
+        """The recorded events in chronological order."""
         run = self.ticks
         return [
             HappenedEvent(tick, tick * run.tick_s, tag_of(event), named(event, run.scenario))
@@ -84,30 +87,39 @@ class Result:
 
     @cached_property
     def indices(self) -> dict[str, Indices]:
-        """What the paper's Table II has, of each controlled variable by its name."""
+        """The indices of the paper's Table II, keyed by controlled variable, e.g. "TS"."""
         return all_indices(self.ticks)
 
     @property
     def summary(self) -> Summary:
-        """As in `summary.json`, whose keys are in the chapter on recordings."""
+        """The contents of `summary.json`; the manual's page on recordings lists the keys."""
         return self._finished.summary
 
     def save(self, folder: str | PathLike[str]) -> Path:
-        """Leave what `decmesh run` leaves, for `decmesh report`, `replay` and `load`.
+        """Write a run folder for `decmesh report`, `decmesh replay` and `decmesh.load`.
 
-        Raises OSError, also if the folder is there and holds something.
+        Args:
+            folder: A new or empty folder. Missing parents are created.
+
+        Returns:
+            The path of the folder.
+
+        Raises:
+            FileExistsError: The folder is not empty.
+            OSError: The files cannot be written.
+
         """
         place = Path(folder)
         place.mkdir(parents=True, exist_ok=True)
         if any(place.iterdir()):
-            raise FileExistsError(f"{place} is not empty")
+            raise FileExistsError(f"{place} is not empty; choose a new or empty folder")
         (place / SCENARIO).write_bytes(canonical(self.scenario))
         for _ in write(self._finished, place, lambda _tick: None):
             pass
         return place
 
     def figure(self) -> "Figure":
-        """The paper's three panels: links in space, centre of mass, body poses."""
+        """Return a Matplotlib figure of segment angles, centre of mass and body poses."""
         from matplotlib import style  # noqa: PLC0415 - a third of the time of a short run
 
         from deploy.outcome.figures import STYLE, stacked  # noqa: PLC0415 - as above
@@ -133,5 +145,5 @@ class Result:
         mode: Mode = "twin" if self._spool.facts.get("mode") == "twin" else "processes"
         found = summed_up(self._spool, mode)
         if found is None:
-            raise ValueError("nothing has been played yet: the body was never free")
+            raise ValueError("the run has no ticks after warm-up; with a Robot, call step() first")
         return found

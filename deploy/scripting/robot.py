@@ -1,4 +1,4 @@
-"""A robot that a program plays tick by tick: `decmesh.Robot`."""
+"""`decmesh.Robot`: an in-process simulation that the caller steps tick by tick."""
 
 import time
 from os import PathLike
@@ -25,7 +25,7 @@ _EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
 
 
 class Robot:
-    """A body of N joints with their boards, all in this process.
+    """A body with N joints and their boards, simulated in the calling process.
 
         robot = decmesh.Robot("paper")
         while robot.step():
@@ -33,9 +33,9 @@ class Robot:
                 robot.push(40.0, duration_s=0.1)
         robot.result().save("pushed")
 
-    It is the twin of `decmesh run --twin`: the same motion, bit for bit. What is done to it takes
-    effect in the next tick and is recorded, so `decmesh replay` proves the result. Boards are told
-    of one thing a tick; what comes at once is done in as many ticks.
+    The motion is bit-identical to that of `decmesh run --twin`. Events take effect in the next tick
+    and are recorded, so `decmesh replay` can verify the result. Boards receive one command per
+    tick; simultaneous commands are spread over consecutive ticks.
     """
 
     def __init__(
@@ -45,13 +45,22 @@ class Robot:
         set: Changes | None = None,  # noqa: A002 - as on the command line
         seed: int | None = None,
     ) -> None:
-        """Put it together, and hold it in its posture until its boards are ready.
+        """Build the robot and run the warm-up, so that the next tick is 0.
 
-        Raises `ScenarioError` with all mistakes, each in a line.
+        Args:
+            scenario: A built-in scenario's name, a file path or a `decmesh.Scenario`.
+            set: Overrides by key, as for `--set`, e.g. `{"run.duration_s": 2}`.
+            seed: Overrides `run.seed`.
+
+        Raises:
+            ScenarioError: The scenario is invalid (one line per error) or uses realtime mode.
+
         """
         self.scenario: Scenario = resolve(scenario, set, seed)
         if self.scenario.realtime is not None:
-            raise ScenarioError("run.mode: realtime needs processes; see decmesh.run")
+            raise ScenarioError(
+                "run.mode: realtime needs processes; use decmesh.run(..., processes=True)"
+            )
         self._twin = QuickTwin(self.scenario)
         self._plant = self._twin.lockstep.plant
         self._watch = PlantWatch(self.scenario.joints)
@@ -63,56 +72,61 @@ class Robot:
 
     @property
     def joints(self) -> list[str]:
-        """Names of the joints, from the ground up; arrays have them in this order."""
+        """Joint names from the ground up, in the order used by all arrays."""
         return self.scenario.joints
 
     @property
     def tick(self) -> int:
-        """The tick that comes next, from 0."""
+        """The number of the next tick, starting at 0."""
         return self._plant.tick
 
     @property
     def time_s(self) -> float:
-        """Time of the body since it was released."""
+        """Simulated time since the body was released."""
         return self.tick * self.scenario.run.tick_s
 
     @property
     def over(self) -> bool:
-        """Whether the scenario's time is over, or the body has fallen."""
+        """Whether the run has reached its duration or the body has fallen."""
         return self._plant.over
 
     @property
     def fallen(self) -> bool:
-        """Whether the body lies on the ground, or whirls so that nobody can follow."""
+        """Whether the body has fallen or the simulation has diverged."""
         return self._plant.body.ended
 
     @property
     def angles_rad(self) -> Floats:
-        """Joint angles now, (N,)."""
+        """Current joint angles, shape (N,)."""
         return np.array(self._plant.body.angles_rad)
 
     @property
     def rates_rad_s(self) -> Floats:
-        """Their rates, (N,)."""
+        """Current joint velocities, shape (N,)."""
         return np.array(self._plant.body.rates_rad_s)
 
     @property
     def orientations_rad(self) -> Floats:
-        """Links in space now, from the vertical, forward positive, (N,)."""
+        """Current segment angles from the vertical, positive forward, shape (N,)."""
         return np.array(self._plant.body.orientations_rad())
 
     @property
     def torques_nm(self) -> Floats:
-        """Torques that were applied in the last tick, (N,)."""
+        """Joint torques applied in the last tick, shape (N,)."""
         return np.array(self._records[-1].torques_nm)
 
     @property
     def enabled(self) -> Any:
-        """Whether each board may move, as it said in the last tick, (N,) of bool."""
+        """Whether each board reported being enabled in the last tick; bool, shape (N,)."""
         return np.array([frame is not None and frame.enabled > 0 for frame in self._plant.latest])
 
     def step(self, ticks: int = 1) -> bool:
-        """Play some ticks; tell whether there is more to come."""
+        """Advance by `ticks` ticks, or to the end of the run if that comes first.
+
+        Returns:
+            True if the run can continue, False if it is over.
+
+        """
         began_s = time.perf_counter()
         with no_collector():
             for _ in range(ticks):
@@ -123,20 +137,33 @@ class Robot:
         return not self.over
 
     def push(self, force_n: float, *, segment: str | None = None, duration_s: float = 0.1) -> None:
-        """Push a link at its centre of mass, forward positive. None: the trunk.
+        """Apply a horizontal force at a segment's centre of mass, starting in the next tick.
 
-        Raises `EventError`, as `do`.
+        Args:
+            force_n: The force; positive is forward.
+            segment: The segment's name. Default: the trunk.
+            duration_s: The duration; must be a whole number of ticks.
+
+        Raises:
+            EventError: The segment is unknown or a value is invalid.
+
         """
         trunk = self.scenario.link_names[self.scenario.structure.trunk]
         self.do("push", segment=segment or trunk, force_n=force_n, duration_s=duration_s)
 
     def do(self, what: str, **event: Any) -> None:
-        """Let anything happen that a `[[event]]` of a scenario can, in its words.
+        """Schedule any event that a scenario's `[[event]]` table can describe.
 
             robot.do("cut", link="ankle-knee", duration_s=0.5)
             robot.do("unplug", joint="knee")
 
-        Raises `EventError` if it could not take effect.
+        Args:
+            what: The event type, as in the `do` key.
+            **event: The other keys. `at_s` counts from now and defaults to 0.
+
+        Raises:
+            EventError: The event is invalid or cannot take effect.
+
         """
         try:
             asked = _EVENT.validate_python({"do": what, "at_s": 0.0, **event})
@@ -149,7 +176,7 @@ class Robot:
             raise EventError(str(error)) from error
 
     def result(self) -> Result:
-        """What has come of it until now. Raises `ValueError` before the first step."""
+        """Return the result so far. Its data is available only after the first `step`."""
         outcome = self._plant.outcome(self._played_s, None if self.over else STOPPED)
         records = list(self._records)
         return Result(

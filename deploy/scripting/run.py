@@ -1,4 +1,4 @@
-"""Whole runs from a program, and recordings read back: `decmesh.run`, `decmesh.load`."""
+"""`decmesh.run` and `decmesh.load`: run a scenario, or read a recording."""
 
 import sys
 from os import PathLike
@@ -26,15 +26,24 @@ def run(
     seed: int | None = None,
     processes: bool = False,
 ) -> Result:
-    """Run a scenario, and return what came of it; nothing is written unless that is saved.
+    """Run a scenario to its end.
 
         result = decmesh.run("paper", set={"election.period_s": 0.2}, seed=3)
 
-    All boards are in this process, unless `processes` asks for one each, over Zenoh; the motion is
-    the same, bit for bit. A body that falls is a result, too.
+    Args:
+        scenario: A built-in scenario's name, a file path or a `decmesh.Scenario`.
+        set: Overrides by key, as for `--set`.
+        seed: Overrides `run.seed`.
+        processes: Run each board as a separate process over Zenoh instead of in-process.
+            In lockstep the motion is bit-identical. Required for realtime mode.
 
-    Raises `ScenarioError` with all mistakes, and `FailedError` if processes could not be run to
-    an end.
+    Returns:
+        The result, even if the body fell (see `Result.ending`). Use `Result.save` to store it.
+
+    Raises:
+        ScenarioError: The scenario is invalid; the message has one line per error.
+        FailedError: The processes failed to start or recorded nothing.
+
     """
     if processes:
         return _in_processes(resolve(scenario, set, seed))
@@ -46,7 +55,18 @@ def run(
 
 
 def load(folder: str | PathLike[str]) -> Result:
-    """Read a run back from its folder or its `run.mcap`. Raises `FailedError`."""
+    """Read a recorded run.
+
+    Args:
+        folder: A run folder or its `run.mcap` file.
+
+    Returns:
+        The result, in the same form as from `run`.
+
+    Raises:
+        FailedError: The recording is missing or unreadable.
+
+    """
     return Result(read_spool_of(Path(folder)))
 
 
@@ -63,4 +83,7 @@ def _in_processes(scenario: Scenario) -> Result:
             return Result(read_spool(folder / SPOOL))
         except (OSError, ValueError) as error:
             failed = code if code > ExitCode.OK else ExitCode.PEER_LOST
-            raise RunFailedError(failed, "nothing of the run was recorded") from error
+            raise RunFailedError(
+                failed,
+                "the run ended before anything was recorded; see standard error for the cause",
+            ) from error

@@ -22,23 +22,30 @@ UNNAMED = Path("scenario")
 
 
 class EditableScenario:
-    """A scenario to be changed: `decmesh.Scenario`.
+    """An editable scenario, exported as `decmesh.Scenario`.
 
         scenario = decmesh.Scenario("paper", {"run.duration_s": 2})
         scenario["board.hip.servo.kp_nm_rad"] *= 1.2
         scenario.check()
         scenario.save("stiffer.toml")
 
-    Keys are those of a scenario file, as `--set` has them. `tables` is all of it, as TOML has it: a
-    dictionary that may be changed, too.
+    Keys are dotted paths, as for `--set`. The attribute `tables` holds the TOML data as a nested
+    dictionary and can also be edited directly. Values are validated by `resolved`, by `check` and
+    at the start of a run.
     """
 
     def __init__(
         self, source: str | PathLike[str] | Mapping[str, Any], changes: Changes | None = None
     ) -> None:
-        """Begin with a scenario by name, with a TOML file, or with tables of your own.
+        """Load a scenario for editing.
 
-        Raises `ScenarioError` if there is none, or if a key leads nowhere.
+        Args:
+            source: A built-in scenario's name, a TOML file or a mapping of TOML tables.
+            changes: Overrides by key, as for `--set`.
+
+        Raises:
+            ScenarioError: The source cannot be read, or a key's path does not exist.
+
         """
         if isinstance(source, Mapping):
             self._file, self.tables, self._folders = None, _plain(source), [Path()]
@@ -48,21 +55,26 @@ class EditableScenario:
             self[key] = value
 
     def __getitem__(self, key: str) -> Any:
-        """A value as it is written. Raises KeyError where the file leaves it to its default."""
+        """Return a key's value. Raises `KeyError` if it is not set, even if it has a default."""
         return value_at(self.tables, key)
 
     def __setitem__(self, key: str, value: Any) -> None:
-        """Change a value. Raises `ScenarioError` if there is nothing of that name."""
+        """Set a key's value. Raises `ScenarioError` if its path does not exist."""
         try:
             put(self.tables, key, _plain(value))
         except NoPlaceError as error:
-            raise ScenarioError(f"there is no {key!r} to set{error}") from error
+            raise ScenarioError(f"unknown key {key!r}{error}") from error
 
     def __repr__(self) -> str:
         return f"<Scenario {(self._file or UNNAMED).stem}>"
 
     def changed(self, changes: Changes) -> Self:
-        """Another scenario with some values changed; this one stays. Raises `ScenarioError`."""
+        """Return a copy with `changes` (values by key) applied.
+
+        Raises:
+            ScenarioError: A key's path does not exist.
+
+        """
         other = copy(self)
         other.tables = deepcopy(self.tables)
         for key, value in changes.items():
@@ -70,24 +82,45 @@ class EditableScenario:
         return other
 
     def resolved(self) -> Scenario:
-        """Every value filled in, in SI units and ticks, as boards and plant read it.
+        """Return the validated scenario with all defaults filled in, in SI units and ticks.
 
-        Raises `ScenarioError` with all mistakes, each in a line with its key.
+        Raises:
+            ScenarioError: The scenario is invalid; the message has one line per error.
+
         """
         tables = deepcopy(self.tables)
         return resolved(WrittenScenario(self._file or UNNAMED, tables, self._folders))
 
     def check(self) -> "Stability":
-        """Judge the closed loop, as `decmesh check` does. Raises `ScenarioError` as `resolved`."""
+        """Validate the scenario and analyse its closed loop, as `decmesh check` does.
+
+        Returns:
+            The stability verdict and the margins of each joint.
+
+        Raises:
+            ScenarioError: The scenario is invalid. An unstable loop is not an error.
+
+        """
         from deploy.analysis.stability import stability  # noqa: PLC0415 - scipy, needed only now
 
         return stability(self.resolved())
 
     def save(self, path: str | PathLike[str]) -> Path:
-        """Write a scenario file: of one that began with another, what differs. Raises OSError."""
+        """Write the scenario as TOML to `path`, and return that path.
+
+        If it was loaded by name or from a file, the new file extends that source and contains only
+        the differences.
+
+        Raises:
+            ScenarioError: `path` is the source file.
+            OSError: The file cannot be written.
+
+        """
         file, below = Path(path), self._file
         if below is not None and file.resolve() == below.resolve():
-            raise ScenarioError(f"{file}: this scenario begins with it; choose another name")
+            raise ScenarioError(
+                f"{file}: cannot overwrite the file that this scenario extends; choose another name"
+            )
         file.write_text(scenario_text(self.tables, below, file.parent), encoding="utf-8")
         return file
 

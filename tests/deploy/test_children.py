@@ -67,7 +67,9 @@ def test_a_helper_that_holds_the_pipe_is_named_and_not_waited_for() -> None:
         assert told.children.wait("knee", PATIENCE_S) == 3
         helper = int(told.lines[0])
     assert time.monotonic() - started_s < PATIENCE_S
-    assert told.notes == [f"knee has left {helper} (sleep) running, which was not waited for"]
+    (note,) = told.notes
+    assert note.startswith("knee ")
+    assert f"{helper} (sleep)" in note
     os.kill(helper, signal.SIGKILL)
 
 

@@ -65,5 +65,5 @@ def test_who_may_look_may_not_command(make_rig: Callable[..., Rig], tmp_path: Pa
     assert decmesh("status", "--rig", str(onlooker)).returncode == ExitCode.OK
     refused = decmesh("heal", "--rig", str(onlooker))
     assert refused.returncode == ExitCode.REFUSED
-    assert "only who has operator.pem may command" in refused.stderr
+    assert "operator.pem" in refused.stderr
     assert decmesh("heal", "--rig", str(keys)).returncode == ExitCode.OK

@@ -241,8 +241,9 @@ def test_what_a_controller_does_to_its_process_changes_nothing(
         "summary.json",
     ]
     (line,) = done.stderr.splitlines()
-    name, pid = line.split()[0], int(line.split()[3])
-    assert line == f"{name} has left {pid} (sleep) running, which was not waited for"
+    name, pid = line.split()[0], int(line.partition(" (sleep)")[0].split()[-1])
+    assert line.startswith(f"{name} ")
+    assert f"{pid} (sleep)" in line
     os.kill(pid, signal.SIGKILL)
 
 

@@ -306,7 +306,7 @@ def test_a_frozen_board_can_be_pulled_and_what_a_tick_that_waits_keeps_from_comi
         refused = "knee is plugged in already, but says nothing; unplug it first\n"
         assert (told.returncode, told.stderr) == (ExitCode.REFUSED, refused)
         told = run.ask("plug", "hip")
-        waits = f"hip is plugged in when the robot goes on: tick {tick} waits for knee\n"
+        waits = f"hip will be plugged in when the run continues: tick {tick} waits for knee\n"
         assert (told.returncode, told.stderr) == (ExitCode.REFUSED, waits)
         assert run.ask("unplug", "knee").returncode == ExitCode.OK
         eventually(lambda: run.status()["tick"] > tick)

@@ -182,7 +182,7 @@ def test_nothing_is_left_of_the_network_when_its_launcher_is_killed(
         assert len(hosts(rig)) == 4
         refused = decmesh("run", "paper", "--namespaces", "--set", f"rig.name={rig}")
         assert refused.returncode == ExitCode.NO_NETWORK
-        assert f"there is a host {rig}-plant already" in refused.stderr
+        assert f"{rig}-plant already" in refused.stderr
         launcher.send_signal(signal.SIGKILL)
         launcher.wait()
         eventually(lambda: not hosts(rig))

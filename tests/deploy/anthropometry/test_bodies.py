@@ -64,10 +64,10 @@ def test_it_is_stable_and_stands_up_though_no_board_is_told_a_gain(
 @pytest.mark.parametrize(
     ("joints", "table", "complaint"),
     [
-        (("knee", "hip"), "winter", "joints are some of ankle, knee, hip, neck, in this order"),
-        (("ankle", "hip", "knee"), "winter", "not ankle, hip, knee"),
-        (("ankle", "elbow"), "winter", "not ankle, elbow"),
-        (("ankle", "neck"), "winter", "the table winter has no head of its own; take de-leva"),
+        (("knee", "hip"), "winter", "ankle, knee, hip, neck, in this order"),
+        (("ankle", "hip", "knee"), "winter", "'ankle, hip, knee"),
+        (("ankle", "elbow"), "winter", "'ankle, elbow"),
+        (("ankle", "neck"), "winter", "--table de-leva"),
     ],
 )
 def test_a_body_that_nobody_has_is_refused(

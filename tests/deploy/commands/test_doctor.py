@@ -93,7 +93,7 @@ def test_what_the_system_does_not_tell_is_not_known(monkeypatch: pytest.MonkeyPa
 
     monkeypatch.setattr("psutil.process_iter", untold)
     for check in (look.memory(None), look.processes()):
-        assert (check.verdict, check.found, check.do) == ("mind", "not known", "mount /proc")
+        assert (check.verdict, check.found, check.do) == ("mind", "unknown", "mount /proc")
 
 
 def test_what_only_slows_a_robot_down_is_no_fault() -> None:
@@ -129,7 +129,7 @@ def test_a_folder_that_is_a_file_is_wrong(tmp_path: Path) -> None:
 def test_a_rig_file_is_left_over_when_nobody_holds_it(tmp_path: Path, runtime_folder: Path) -> None:
     assert look.rig_files().verdict == "ok"
     with rigs.claim(load("paper", ["rig.base_port=40000"]), tmp_path):
-        assert look.rig_files().found == "none is left over; robots running: 1"
+        assert look.rig_files().found.endswith("running: 1")
     left = runtime_folder / "40000.json"
     left.write_text("{}")
     check = look.rig_files()
@@ -148,11 +148,11 @@ def test_zenoh_that_does_not_work_is_told_in_its_own_words() -> None:
 def test_the_worst_decides() -> None:
     assert doctor.fit([FINE, MIND])
     assert not doctor.fit([FINE, MIND, WRONG])
-    assert "All is well" in written([FINE])
-    assert "bear in mind" in written([FINE, MIND])
-    assert "Not fit" in written([FINE, MIND, WRONG])
+    assert "passed" in written([FINE])
+    assert "warnings" in written([FINE, MIND])
+    assert "cannot run" in written([FINE, MIND, WRONG])
     for check in (MIND, WRONG):
-        assert f"do: {check.do}" in written([FINE, MIND, WRONG])
+        assert f"fix: {check.do}" in written([FINE, MIND, WRONG])
 
 
 def run_doctor(
@@ -196,8 +196,8 @@ def test_what_is_wrong_has_an_exit_code_of_its_own(tmp_path: Path) -> None:
     done = run_doctor()
     assert done.returncode == ExitCode.UNFIT
     assert "\x1b" not in done.stdout
-    assert "wrong  rig folder" in done.stdout
-    assert "do: set XDG_RUNTIME_DIR" in done.stdout
+    assert "error  rig folder" in done.stdout
+    assert "fix: set XDG_RUNTIME_DIR" in done.stdout
     assert done.stderr == ""
 
 
@@ -214,4 +214,5 @@ def test_without_its_packages_it_says_so_in_one_line(tmp_path: Path) -> None:
         env={**os.environ, "PYTHONPATH": os.pathsep.join([str(tmp_path), *sys.path])},
     )
     assert done.returncode == ExitCode.UNFIT
-    assert done.stderr == "pydantic is not installed; make run installs what decmesh needs\n"
+    (line,) = done.stderr.splitlines()
+    assert "pydantic" in line

@@ -73,11 +73,16 @@ def test_the_doctor_looks_for_strangers(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(packages, "OURS", "a word that stands in no package")
     check = look.own_packages()
     assert check.verdict == "wrong"
-    assert "another project's package protocol" in check.found
-    assert "environment of its own" in check.do
+    assert "package protocol" in check.found
+    assert "environment" in check.do
 
 
 def test_a_package_that_is_missing_is_called_missing() -> None:
-    assert packages.complaint("protocol", "").startswith(
-        "the package protocol of decmesh is missing"
-    )
+    assert packages.complaint("protocol", "").startswith("decmesh's package protocol is missing")
+
+
+def test_a_shadowing_file_is_named(tmp_path: Path) -> None:
+    (tmp_path / "protocol.py").write_text(STRANGER, encoding="utf-8")
+    done = run("deploy", "scenarios", first=tmp_path)
+    assert done.returncode == ExitCode.UNFIT
+    assert str(tmp_path / "protocol.py") in done.stderr

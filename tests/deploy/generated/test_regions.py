@@ -9,6 +9,7 @@ import pytest
 
 from deploy.generated.markdown import attribute_docs, table
 from deploy.generated.regions import ROOT, TABLES, documents, renewed
+from deploy.generated.scenario_keys import unit
 
 
 @pytest.mark.parametrize("path", documents(), ids=lambda path: path.relative_to(ROOT).as_posix())
@@ -57,3 +58,19 @@ def test_docstrings_of_attributes_are_read_from_the_source(monkeypatch: pytest.M
     monkeypatch.setattr("deploy.generated.markdown.OURS", {__name__.partition(".")[0]})
     assert attribute_docs(_Below) == {"ONE": "The first."}
     assert attribute_docs(_Fields) == {"first": "Of them."}
+
+
+@pytest.mark.parametrize(
+    ("key", "expected"),
+    [
+        ("velocity_m_s", "m/s"),
+        ("imu_force_bias_m_s2", "m/s²"),
+        ("imu_force_noise_m_s2_per_sqrt_hz", "m/s²/√Hz"),
+        ("torque_noise_nm_per_sqrt_hz", "N m/√Hz"),
+        ("foot_force_noise_n_per_sqrt_hz", "N/√Hz"),
+        ("foot_cop_noise_m_per_sqrt_hz", "m/√Hz"),
+        ("torque_rate_nm_s", "N m/s"),
+    ],
+)
+def test_compound_units_are_read_from_the_whole_suffix(key: str, expected: str) -> None:
+    assert unit(key) == expected

@@ -65,7 +65,7 @@ def test_each_host_has_its_own_certificate_and_no_other() -> None:
 
 def test_keys_that_a_robot_has_are_divided(tmp_path: Path) -> None:
     scenario = load("paper", [*HOSTS[:2], "rig.security=mtls", f"rig.keys={tmp_path}"])
-    with pytest.raises(FailedError, match=r"ca\.pem: No such file or directory; make the keys"):
+    with pytest.raises(FailedError, match=r"ca\.pem: No such file or directory.*decmesh keys"):
         divided(scenario)
     made = key_files(scenario, now=datetime.now(UTC), valid_days=1)
     written(tmp_path, made)
@@ -89,7 +89,7 @@ def test_files_of_a_controller_come_along(tmp_path: Path) -> None:
 
 def test_a_board_that_is_somebody_elses_program_is_refused() -> None:
     command = 'board.0.command=["./ankle"]'
-    with pytest.raises(FailedError, match="ankle is a program of yours"):
+    with pytest.raises(FailedError, match="program of ankle"):
         divided(on_hosts(command))
 
 

@@ -281,7 +281,7 @@ def test_s21_the_same_body_with_a_lower_bound_does_not_fall() -> None:
     [
         ("0", "run.fallen_below: input should be greater than 0"),
         ("1", "run.fallen_below: input should be less than 1"),
-        ("0.99", "below 0.99 of its upright height: the body has fallen before it begins"),
+        ("0.99", "below 0.99 of its upright height"),
     ],
 )
 def test_a_bound_that_the_body_cannot_keep_is_refused(bound: str, complaint: str) -> None:

@@ -57,12 +57,12 @@ def test_a_board_file_reads_back_to_the_bit() -> None:
 
 
 def test_a_program_that_is_not_there_is_named(tmp_path: Path) -> None:
-    with pytest.raises(NoProgramError, match=r"board of knee is './nothing'.*command"):
+    with pytest.raises(NoProgramError, match=r"knee.*'./nothing'.*command"):
         board_command(named("./nothing"), "knee", file=tmp_path / "scenario.json")
 
 
 def test_a_place_that_stands_for_nothing_is_a_mistake() -> None:
-    with pytest.raises(ScenarioError, match=r"board.1.command: .*\{bord\} stands for nothing"):
+    with pytest.raises(ScenarioError, match=r"board.1.command: .*\{bord\}"):
         named("./knee", "{bord}")
 
 

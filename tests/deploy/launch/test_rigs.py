@@ -141,7 +141,7 @@ def test_no_ports_at_all_is_one_line(tmp_path: Path) -> None:
     last = load("paper", [f"rig.base_port={rigs.PORT_MAX - 3}"])
     with (
         rigs.claim(last, tmp_path),
-        pytest.raises(rigs.NoPortsError, match=r"^no 4 free ports in a row on 127\.0\.0\.1"),
+        pytest.raises(rigs.NoPortsError, match=r"4 .*ports on 127\.0\.0\.1"),
         rigs.claim(last, tmp_path),
     ):
         pass

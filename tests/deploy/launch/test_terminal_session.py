@@ -23,13 +23,13 @@ STATUS: dict[str, Any] = {
 @pytest.mark.parametrize(
     ("link", "line"),
     [
-        ("ankle", "'ankle' is no link; write it like ankle-knee"),
-        ("", "'' is no link"),
-        ("toe-knee", "there is no joint 'toe'; there are ankle, knee, hip"),
-        ("ankle-knee-hip", "there is no joint 'knee_hip'"),
-        ("ankle-", "there is no joint ''"),
-        ("ankle-hip", "ankle and hip are no neighbours"),
-        ("knee-knee", "knee and knee are no neighbours"),
+        ("ankle", "link 'ankle'"),
+        ("", "link ''"),
+        ("toe-knee", "joint 'toe'"),
+        ("ankle-knee-hip", "joint 'knee_hip'"),
+        ("ankle-", "joint ''"),
+        ("ankle-hip", "ankle and hip are not neighbours"),
+        ("knee-knee", "knee and knee are not neighbours"),
     ],
 )
 def test_a_link_that_is_none_is_refused_in_one_line(link: str, line: str) -> None:
@@ -79,8 +79,8 @@ def test_a_robot_is_found_by_its_port_or_its_run_folder(wanted: str) -> None:
     ("wanted", "line"),
     [
         (None, "several robots are running; choose with --rig: 17700"),
-        ("paper", "several robots are called 'paper'; choose with --rig: 17700"),
-        ("third", "no running robot is called 'third'; choose with --rig: 17700"),
+        ("paper", "several robots match 'paper'; choose with --rig: 17700"),
+        ("third", "no running robot matches 'third'; choose with --rig: 17700"),
     ],
 )
 def test_a_robot_that_is_not_clear_is_asked_for(wanted: str | None, line: str) -> None:
@@ -100,6 +100,6 @@ def test_a_link_that_is_cut_is_shown_as_cut() -> None:
     *_, line = status_shown({**told, "support": support})
     assert line == "support: tilt -1.00°, translation +2.00 cm"
     parts = [["ankle", "knee"], ["left_elbow"], ["right_elbow"]]
-    assert "cut apart: ankle, knee | left_elbow | right_elbow" in status_shown(
+    assert "partitioned: ankle, knee | left_elbow | right_elbow" in status_shown(
         {**told, "sides": parts}
     )

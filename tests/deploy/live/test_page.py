@@ -68,7 +68,7 @@ class LiveRun(NamedTuple):
     def step(self, ticks: int) -> None:
         """Play some ticks, and see the last of them."""
         tick = int(self.browser.evaluate(f"{CLOCK}.match(/tick (\\d+)/)[1]"))
-        self.command(f"step {ticks}", "is held before tick")
+        self.command(f"step {ticks}", "paused before tick")
         self.see(f"{CLOCK}.includes('tick {tick + ticks},')")
 
 
@@ -91,9 +91,9 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveRun]:
 
 def test_a_running_robot_is_watched_pushed_cut_and_unplugged(run: LiveRun) -> None:
     run.see(f"{CLOCK}.match(/tick [1-9]\\d*$/)")  # It was let go when it was seen.
-    run.click("[data-words=pause]", "pause: is held")
+    run.click("[data-words=pause]", "pause: paused")
     run.see("document.body.classList.contains('held')")
-    run.command("pace 1000", "is held")
+    run.command("pace 1000", "paused")
 
     trunk = "document.querySelector('[data-segment=trunk]').getAttribute('x2')"
     before = run.browser.evaluate(trunk)
@@ -125,7 +125,7 @@ def test_a_terminal_shows_the_same_until_q(run: LiveRun) -> None:
     with subprocess.Popen(command, stdin=its, stdout=its, stderr=its, env=environment) as top:
         os.close(its)
         shown = b""
-        while not all(word in shown for word in (b"held; q ends this", b"ankle", b"knee to hip")):
+        while not all(word in shown for word in (b"paused;", b"ankle", b"knee to hip")):
             shown += os.read(ours, 1 << 16)
         os.write(ours, b"q")
         assert top.wait(60.0) == 0
@@ -173,7 +173,7 @@ def told(viewer: ClientConnection) -> dict[str, list[Any]]:
 
 
 def test_when_the_run_is_over_the_page_plays_its_recording(run: LiveRun) -> None:
-    run.command("resume", "goes on")
+    run.command("resume", "running")
     run.see("document.body.className == 'recorded'")
     run.click("[data-next=election]")
     run.see("document.querySelectorAll('tr.enabled').length == 2")

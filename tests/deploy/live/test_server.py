@@ -85,8 +85,8 @@ def test_a_port_that_is_taken_is_told_in_one_line(client: Client) -> None:
 @pytest.mark.parametrize(
     ("words", "line"),
     [
-        ("", "nothing was typed"),
-        ("decmesh push 40", "Invalid value: '40' is no force; write it like 5N"),
+        ("", "empty command"),
+        ("decmesh push 40", "Invalid value: '40'"),
         ("cut", "Missing argument 'link'."),
         ("run paper", "No such command 'run'."),
         ("status", "No such command 'status'."),

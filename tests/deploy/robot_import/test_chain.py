@@ -99,9 +99,9 @@ def test_what_does_not_fit_is_said_by_name() -> None:
     model = read(text_of(HUMANOID))
     said = "\n".join(remarks(model, named(model, ["right_knee", "right_hip_y"])))
     assert "standing on the ground: right_shin, right_foot, left_shin, left_foot\n" in said
-    assert "not needed, as the feet stand on the ground: root\n" in said
-    assert "do not turn in the sagittal plane: abdomen_z, abdomen_x, right_hip_x" in said
-    assert "as they are not in the chain: abdomen_y\n" in said
+    assert "fixed): root\n" in said
+    assert "sagittal plane): abdomen_z, abdomen_x, right_hip_x" in said
+    assert "not in the chain): abdomen_y\n" in said
 
 
 def test_no_other_file_is_needed() -> None:
@@ -112,11 +112,13 @@ def test_no_other_file_is_needed() -> None:
     assert link.stops_rad == pytest.approx((-1.0, 0.5))
     assert link.torque_limit_nm == pytest.approx(33.0)
     weightless = read(POLE.replace(INERTIAL, ""))
-    assert weightless.left_out == ("without the mass of meshes, which are not read: pole",)
-    with pytest.raises(RobotError, match="tilt has nothing with a mass"):
+    (note,) = weightless.left_out
+    assert note.endswith(": pole")
+    with pytest.raises(RobotError, match=r"tilt .*no mass"):
         guessed(weightless)
     model = read('<mujoco><include file="/etc/passwd"/></mujoco>')
-    assert model.left_out == ("not read, as only the file itself is: /etc/passwd",)
+    (note,) = model.left_out
+    assert note.endswith("not read: /etc/passwd")
 
 
 def test_a_part_from_another_file_is_not_looked_for(tmp_path: Path) -> None:
@@ -132,9 +134,9 @@ def test_a_part_from_another_file_is_not_looked_for(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("names", "complaint"),
     [
-        ("leg_joint,knee", "knee is no joint of it; in that plane turn rooty, thigh_joint"),
-        ("rootz", "rootz does not turn in the sagittal plane"),
-        ("foot_joint,thigh_joint,leg_joint", "name joints from the ground up"),
+        ("leg_joint,knee", "knee is not a joint.* rooty, thigh_joint"),
+        ("rootz", "rootz does not rotate"),
+        ("foot_joint,thigh_joint,leg_joint", "--joints from the ground up"),
     ],
 )
 def test_a_chain_that_is_none_is_refused(names: str, complaint: str) -> None:

@@ -38,7 +38,7 @@ def test_the_command_writes_a_scenario(tmp_path: Path) -> None:
     done = CliRunner().invoke(app, words)
     assert done.exit_code == ExitCode.OK, done.output
     assert "rootx, rootz, rooty" in done.output
-    assert f"go on with: decmesh run {tmp_path}" in done.output
+    assert f"decmesh run {tmp_path}" in done.output
     assert load(str(tmp_path / "robot.toml")).joints == ["foot_joint", "leg_joint", "thigh_joint"]
 
 

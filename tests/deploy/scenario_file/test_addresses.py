@@ -20,12 +20,12 @@ def test_a_pattern_gives_every_board_a_host_and_a_board_may_have_another() -> No
 @pytest.mark.parametrize(
     ("settings", "complaint"),
     [
-        (["board.1.port=17701"], "board.1.port: 127.0.0.1:17701 is where ankle lives already"),
-        (["board.2.port=17700"], "board.2.port: 127.0.0.1:17700 is where the plant lives already"),
-        (["rig.base_port=65533"], "rig.base_port: 65536, for hip, is beyond 65535, the last port"),
-        (['rig.board_host="10.0.{i}.1"'], "{i} stands for nothing; there are {n} and {joint}"),
-        (['rig.board_host="10.0.{n.1"'], "a brace has no other half"),
-        (["board.0.host=10.0.0.1/24"], "'10.0.0.1/24' is no address; write a name, 10.0.0.1 or"),
+        (["board.1.port=17701"], "board.1.port: 127.0.0.1:17701"),
+        (["board.2.port=17700"], "board.2.port: 127.0.0.1:17700"),
+        (["rig.base_port=65533"], "rig.base_port: hip would get port 65536"),
+        (['rig.board_host="10.0.{i}.1"'], "placeholder {i}"),
+        (['rig.board_host="10.0.{n.1"'], "'10.0.{n.1'"),
+        (["board.0.host=10.0.0.1/24"], "'10.0.0.1/24'"),
     ],
 )
 def test_what_cannot_be_is_one_line(settings: list[str], complaint: str) -> None:
@@ -50,7 +50,7 @@ def test_who_may_take_part_has_to_be_said_where_other_machines_can(path: str, ho
     with pytest.raises(ScenarioError) as refused:
         load("paper", [setting])
     (line,) = str(refused.value).splitlines()
-    assert f"{path}: whoever reaches {host} could take part and command" in line
+    assert all(fact in line for fact in (f"{path}: ", host, "rig.security"))
     assert load("paper", [setting, "rig.security=open"]).digest == load("paper").digest
 
 

@@ -30,12 +30,12 @@ def boards(count: int) -> str:
     ("text", "line"),
     [
         ("x = " + "[" * 200_000, "nested too deep"),
-        ("x" + ".a" * 20_000 + " = 1", "a key of more than 32 parts"),
-        ("[" + "'a b' . " * 20_000 + "b]", "a key of more than 32 parts"),
+        ("x" + ".a" * 20_000 + " = 1", "32 parts"),
+        ("[" + "'a b' . " * 20_000 + "b]", "32 parts"),
         ("x = {" * 20_000, "nested too deep"),
-        ("x = " + "9" * 100_000, "not TOML"),
-        ("#" * (FILE_BYTES_MAX + 1), "larger than 4 MiB"),
-        (boards(9000), "board: 9000 boards are more than 2000"),
+        ("x = " + "9" * 100_000, "invalid TOML"),
+        ("#" * (FILE_BYTES_MAX + 1), "4 MiB"),
+        (boards(9000), "board: 9000 boards"),
         ("[run]\nsubsteps = 1_000_000_000", "run.substeps: "),
         ("[election]\nrounds = 1_000_000_000_000", "election.rounds: "),
         ("[run]\ntick_ms = nan", "run.tick_ms: "),
@@ -60,7 +60,7 @@ def test_as_many_mistakes_are_told_as_somebody_reads(tmp_path: Path) -> None:
         load(str(path))
     *_, last = lines = str(refused.value).splitlines()
     assert len(lines) == COMPLAINTS_MAX + 1
-    assert "more mistakes" in last
+    assert "more errors" in last
 
 
 def in_file(path: Path) -> list[str]:

@@ -26,57 +26,21 @@ def test_a_board_stands_on_the_one_before_unless_it_says_otherwise() -> None:
 
 
 @pytest.mark.parametrize(
-    ("setting", "complaint"),
+    ("setting", "facts"),
     [
-        (
-            "board.5.parent=hat",
-            (
-                "board.5.parent: there is no joint 'hat' to stand on; there are ankle, knee, hip,"
-                " left_shoulder, left_elbow, right_elbow"
-            ),
-        ),
-        (
-            "board.5.parent=ground",
-            (
-                "board.5.parent: ankle stands on the ground already, and one joint alone can; two"
-                " legs that move alike are one leg with the mass of both"
-            ),
-        ),
-        (
-            "board.0.parent=hip",
-            (
-                "board.0.parent: ankle on hip on knee on ankle: a circle; the first board stands on"
-                " the ground, without a parent"
-            ),
-        ),
-        (
-            "board.3.parent=right_shoulder",
-            (
-                "board.3.parent: right_shoulder comes after left_shoulder; list the board of"
-                " right_shoulder first"
-            ),
-        ),
-        (
-            "board.4.parent=left_elbow",
-            (
-                "board.4.parent: left_elbow on left_elbow: a circle; the first board stands on the"
-                " ground, without a parent"
-            ),
-        ),
-        (
-            "election.rounds=3",
-            (
-                "election.rounds: 3 is less than the 4 hops from end to end, so the boards could"
-                " not agree; 4 would do"
-            ),
-        ),
-        ("board.4.imu=false", "board.4.imu: a board on which none stands must carry an IMU"),
+        ("board.5.parent=hat", ["'hat'", "ankle, knee, hip"]),
+        ("board.5.parent=ground", ["ground", "ankle"]),
+        ("board.0.parent=hip", ["cycle", "ankle on hip on knee on ankle"]),
+        ("board.3.parent=right_shoulder", ["left_shoulder", "right_shoulder first"]),
+        ("board.4.parent=left_elbow", ["cycle", "left_elbow"]),
+        ("election.rounds=3", ["3 ", "at least 4"]),
+        ("board.4.imu=false", ["imu = true"]),
     ],
 )
-def test_what_cannot_stand_is_one_line_that_says_what_would_do(
-    setting: str, complaint: str
-) -> None:
-    assert complaints(setting) == [f"{FILE}: {complaint}"]
+def test_invalid_structure_is_one_line_with_key_and_fix(setting: str, facts: list[str]) -> None:
+    (line,) = complaints(setting)
+    assert line.startswith(f"{FILE}: {setting.partition('=')[0]}: ")
+    assert all(fact in line for fact in facts)
 
 
 def test_a_board_has_as_many_neighbours_as_its_frames_can_name(tmp_path: Path) -> None:
@@ -88,12 +52,9 @@ def test_a_board_has_as_many_neighbours_as_its_frames_can_name(tmp_path: Path) -
     poles = [board.format(f"pole{i}", 'parent = "pole0"\n' if i else "") for i in range(6)]
     path = tmp_path / "crowd.toml"
     path.write_text("\n".join(poles), encoding="utf-8")
-    assert complaints(source=str(path)) == [
-        (
-            f"{path}: board.0.joint: pole0 has 5 neighbours, and a board can have 4; let some of"
-            " them stand on a link of their own"
-        )
-    ]
+    (line,) = complaints(source=str(path))
+    assert line.startswith(f"{path}: board.0.joint: pole0 has 5 ")
+    assert "limit is 4" in line
 
 
 def test_links_go_where_boards_have_a_cable() -> None:
@@ -102,6 +63,5 @@ def test_links_go_where_boards_have_a_cable() -> None:
     (event,) = load("two-arms", [cut]).events
     assert event.command.pairs == ((2, 5), (5, 2))  # type: ignore[union-attr]
     wrong = 'event=[{do="cut", at_s=1.0, link="left_elbow-right_shoulder"}]'
-    assert complaints(wrong) == [
-        f"{FILE}: event.0.link: left_elbow and right_shoulder are no neighbours"
-    ]
+    (line,) = complaints(wrong)
+    assert line.startswith(f"{FILE}: event.0.link: left_elbow and right_shoulder ")

@@ -46,11 +46,11 @@ def test_a_pace_is_kept() -> None:
         (["board.1.rate_hz=300"], "board.1.rate_hz: a period of 3.333 ms at 300 Hz is not"),
         (["board.1.rate_hz=-1"], "board.1.rate_hz: input should be greater than 0"),
         (["board.1.rate_hz=20"], "realtime.age_max_ms: 50 ms is less than 2 periods"),
-        (["board.1.rate_hz=50"], "election.rounds: in realtime a round takes 40 ms, two periods"),
+        (["board.1.rate_hz=50"], "election.rounds: in realtime a round takes 40 ms"),
         (["election.rounds=25"], "election.rounds: in realtime a round takes 4 ms"),
         (["realtime.missed=maybe"], "realtime.missed: input should be 'skip' or 'catch-up'"),
         (["realtime.rat_hz=5"], "realtime.rat_hz: unknown key; did you mean 'rate_hz'?"),
-        (["run.pace=1"], "run.pace: realtime goes at the pace of the wall clock; leave it out"),
+        (["run.pace=1"], "run.pace: realtime"),
     ],
 )
 def test_what_does_not_go_together_is_refused(settings: list[str], complaint: str) -> None:

@@ -65,7 +65,7 @@ def test_links_of_a_scenario_without_any_can_be_made_bad_one_value_after_the_oth
     ("setting", "instead"),
     [
         ("board.hipp.imu=true", "; did you mean 'hip'?"),
-        ("event.tilt.at_s=1", "; there are: push, cut"),
+        ("event.tilt.at_s=1", "; choose from push, cut"),
         ("board.2.imu=true", ""),
         ("link.ankle-hip.loss.x=1", ""),
         ("run.seed.low=1", ""),
@@ -75,11 +75,9 @@ def test_a_key_that_leads_nowhere_is_one_line_with_what_there_is(
     setting: str, instead: str
 ) -> None:
     key = setting.partition("=")[0]
-    assert list(change(body(), setting)) == [
-        f"--set {setting}: there is no {key!r} to set{instead}"
-    ]
+    assert list(change(body(), setting)) == [f"--set {setting}: unknown key {key!r}{instead}"]
 
 
 def test_a_link_that_there_is_not_is_named() -> None:
-    with pytest.raises(ScenarioError, match="there is no joint 'elbow'"):
+    with pytest.raises(ScenarioError, match="joint 'elbow'"):
         load("paper", ["link.knee-elbow.loss=0.1"])

@@ -71,7 +71,7 @@ def test_a_folder_with_something_in_it_is_left_alone(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("what", "event", "complaint"),
     [
-        ("push", {"segment": "arm", "force_n": 1.0}, "there is no 'arm'"),
+        ("push", {"segment": "arm", "force_n": 1.0}, "unknown segment 'arm'"),
         ("push", {"segment": "trunk", "force_n": "1"}, "force_n: Input should be a valid number"),
         ("plug", {"joint": "knee"}, "knee is plugged in already"),
         ("unload", {"segment": "trunk", "mass_kg": 99.0}, "trunk: "),
@@ -84,7 +84,7 @@ def test_what_cannot_be_done_is_said(what: str, event: dict[str, Any], complaint
 
 
 def test_a_robot_that_has_not_moved_has_no_result() -> None:
-    with pytest.raises(ValueError, match="nothing has been played yet"):
+    with pytest.raises(ValueError, match="no ticks"):
         decmesh.Robot("paper").result().summary  # noqa: B018 - it is made when it is asked for
 
 
@@ -114,7 +114,7 @@ def test_a_stranger_in_the_place_of_our_packages_is_an_import_error(
 ) -> None:
     monkeypatch.delitem(vars(decmesh), "run", raising=False)
     monkeypatch.setattr(packages, "OURS", "a word that stands in no package")
-    with pytest.raises(ImportError, match="another project's package protocol"):
+    with pytest.raises(ImportError, match="package protocol"):
         decmesh.run  # noqa: B018 - it is imported when it is asked for
 
 

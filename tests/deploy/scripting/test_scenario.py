@@ -102,5 +102,5 @@ def test_what_a_run_has_left_can_be_run_and_not_changed(tmp_path: Path) -> None:
     file = tmp_path / "scenario.json"
     file.write_bytes(canonical(load("paper")))
     assert resolve(file, None, None) == load("paper")
-    with pytest.raises(decmesh.ScenarioError, match="resolved already"):
+    with pytest.raises(decmesh.ScenarioError, match="resolved scenario"):
         resolve(file, None, 3)
