@@ -155,6 +155,7 @@ def _view(config: BoardConfig, own_time: OwnTime | None) -> BodyView:
         imu_height_m=config.sensor_sheet.imu_height_m,
         hold_ticks_max=hold_ticks_max,
         pitch=pitch,
+        arithmetic=config.math,
     )
 
 

@@ -23,7 +23,7 @@ from scipy.linalg import block_diag, expm
 
 from deploy.recording.trajectory import Floats
 from plant_server.body.articulated import chain_of
-from plant_server.body.chain import Chain
+from plant_server.body.linkage import Linkage
 from protocol.robot.scenario import BoardSettings, Controls, Scenario, structure_of
 from protocol.robot.structure import GROUND
 
@@ -127,7 +127,7 @@ def _motion(
     return over_a_tick[:size, :size], over_a_tick[:size, size:]
 
 
-def _mass_matrix(chain: Chain, angles_rad: Floats) -> Floats:
+def _mass_matrix(chain: Linkage, angles_rad: Floats) -> Floats:
     """M, column by column: the torques of one joint's acceleration alone."""
     still, angles = [0.0] * chain.size, angles_rad.tolist()
     weight_nm = np.array(chain.inverse_nm(angles, still, still))
@@ -138,7 +138,7 @@ def _mass_matrix(chain: Chain, angles_rad: Floats) -> Floats:
     return np.array(columns).T
 
 
-def _gravity_nm_rad(chain: Chain, angles_rad: Floats) -> Floats:
+def _gravity_nm_rad(chain: Linkage, angles_rad: Floats) -> Floats:
     """How the torques that hold the body change with its angles, (n, n)."""
     still = [0.0] * chain.size
     columns = []

@@ -112,6 +112,7 @@ description = "A body of {mass_kg:g} kg and {stature_m:g} m, by segment tables, 
 
 [run]
 duration_s = 10.0
+arithmetic = "portable"
 
 [election]
 rounds = {max(1, len(links) - 1)}

@@ -8,7 +8,15 @@ import typer
 
 from deploy.commands.keys import VALID_DAYS
 from deploy.commands.scenarios import ScenarioArgument
-from deploy.commands.terminal import JsonOption, SetOption, out, print_files, print_json, writing
+from deploy.commands.terminal import (
+    JsonOption,
+    SetOption,
+    out,
+    print_files,
+    print_json,
+    say,
+    writing,
+)
 
 
 def deploy(
@@ -33,6 +41,11 @@ def deploy(
     keys = parts.keys_of(placed, now=datetime.now(UTC), valid_days=VALID_DAYS)
     with writing(folder, "--to"):
         files = folders.write(placed, parts.parts(placed, keys), folder)
+    if not placed.run.math.portable:
+        say(
+            "hosts with different C libraries or processors may round differently;"
+            " --set run.arithmetic=portable gives bit-identical results on all of them"
+        )
     if as_json:
         print_json({"files": files})
         return

@@ -61,11 +61,13 @@ def _board_file() -> Iterator[str]:
     yield from (f"    {_member(of)}" for of in keys)
     yield "} board_file_t;\n"
     yield "static const struct {\n    const char *key;\n    type_t type;"
-    yield "    int most; /* 0: it does not repeat */\n    size_t place;\n} BOARD_FILE[] = {"
+    yield "    int most; /* 0: it does not repeat */\n    size_t place;"
+    yield "    bool optional; /* 0 if absent */\n} BOARD_FILE[] = {"
     for of in keys:
         most = MOST.get(of.name, "NEIGHBOURS_MAX") if of.repeats else "0"
         place = f"offsetof(board_file_t, {of.name})"
-        yield f'    {{"{of.name}", {C_TYPES[of.type][1]}, {most}, {place}}},'
+        optional = "true" if of.name in BoardFile._field_defaults else "false"
+        yield f'    {{"{of.name}", {C_TYPES[of.type][1]}, {most}, {place}, {optional}}},'
     yield "};\n"
 
 

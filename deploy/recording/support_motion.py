@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from plant_server.body.platform import Platform
+from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.events import Event, SupportCommand
 
 
@@ -20,7 +21,7 @@ class SupportState(NamedTuple):
 
 
 def support_motion(
-    events: Sequence[tuple[int, Event]], *, ticks: int, tick_s: float
+    events: Sequence[tuple[int, Event]], *, ticks: int, tick_s: float, arithmetic: Arithmetic = LIBM
 ) -> NDArray[np.float64] | None:
     """Its state before each tick and after the last, (T + 1, 4), as in `SupportState`.
 
@@ -29,7 +30,8 @@ def support_motion(
     commands = [(tick, event) for tick, event in events if isinstance(event, SupportCommand)]
     if not commands:
         return None
-    platform, states = Platform(tick_s), np.zeros((ticks + 1, len(SupportState._fields)))
+    platform = Platform(tick_s, arithmetic)
+    states = np.zeros((ticks + 1, len(SupportState._fields)))
     waiting = iter([*commands, (ticks + 1, None)])
     due, command = next(waiting)
     for tick in range(min(due, 0), ticks + 1):

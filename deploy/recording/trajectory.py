@@ -149,7 +149,9 @@ def trajectory(scenario: Scenario, records: Sequence[TickRecord], outcome: Outco
         round=integers("round"),
         urgency=floats("urgency"),
         candidate=integers("candidate"),
-        support=support_motion(events, ticks=len(free), tick_s=scenario.run.tick_s),
+        support=support_motion(
+            events, ticks=len(free), tick_s=scenario.run.tick_s, arithmetic=scenario.run.math
+        ),
     )
 
 

@@ -95,7 +95,7 @@ def _tables(robot: StandingRobot) -> dict[str, Any]:
     """The scenario, but for its description."""
     boards = [_board(robot, order) for order in range(len(robot.joints))]
     return {
-        "run": {"duration_s": 10.0, "substeps": "auto"},
+        "run": {"duration_s": 10.0, "substeps": "auto", "arithmetic": "portable"},
         "election": {"rounds": max(1, len(boards) - 1)},
         "board": boards,
     }

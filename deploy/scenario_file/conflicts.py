@@ -228,10 +228,11 @@ def body_of(
         near=structure_from(boards).within(reach),
         segments=[board.link.name for board in boards],
         sensors=[sensor_names(board) for board in boards],
-        links=[board.link.sheet for board in boards],
+        links=[board.link.sheet(run.arithmetic) for board in boards],
         tick_ms=run.tick_ms,
         ticks=whole_ticks(run.duration_s * 1e3, run.tick_ms) or 0,
         folders=folders,
+        arithmetic=run.arithmetic,
     )
 
 

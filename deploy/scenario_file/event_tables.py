@@ -21,6 +21,7 @@ from deploy.scenario_file.link_tables import LinkSheetTable, link_of
 from deploy.scenario_file.sensor_faults import FaultAmounts, fault_amount
 from deploy.scenario_file.stimulus_tables import Amplitude, AnyStimulus, sized
 from deploy.scenario_file.ticks import MeaningError, whole
+from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot import events
 from protocol.robot.body_changes import Load, Swap, said_of
 from protocol.robot.events import DELAY_TICKS_MAX, PERFECT, Command, EventError, Pairs
@@ -254,6 +255,7 @@ class BodyNames(NamedTuple):
     ticks: int
     folders: Sequence[Path]
     """Where files may lie that it names."""
+    arithmetic: ArithmeticName = "libm"
 
 
 def directed_pairs(link: str, joints: Sequence[str], near: Near, *, one_way: bool) -> Pairs:
@@ -330,7 +332,7 @@ def commands(
         found = [(tick, _command(event, body))]
         if isinstance(event, PlugTable) and event.link is not None:
             board = _index(event.joint, body.joints, "joint")
-            found.insert(0, (tick, Swap(board, *said_of(link_of(event.link)))))
+            found.insert(0, (tick, Swap(board, *said_of(link_of(event.link, body.arithmetic)))))
     try:
         for _, command in found:
             events.check_event(command, list(body.joints), body.near)

@@ -5,6 +5,7 @@ from typing import Annotated, Self
 from msgspec.structs import replace
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
+from protocol.arithmetic.functions import ARITHMETICS, ArithmeticName
 from protocol.robot.hardware import Link
 
 Positive = Annotated[float, Field(gt=0, allow_inf_nan=False)]
@@ -37,15 +38,14 @@ class BodyLinkTable(LinkSheetTable):
     com_forward_m: Annotated[float, Field(ge=-1000, le=1000)] = 0.0
     """Forward offset of the centre of mass from the joint-to-joint axis of the upright segment."""
 
-    @property
-    def sheet(self) -> Link:
+    def sheet(self, arithmetic: ArithmeticName) -> Link:
         """The link by itself."""
-        return replace(link_of(self), com_forward_m=self.com_forward_m)
+        return replace(link_of(self, arithmetic), com_forward_m=self.com_forward_m)
 
 
-def link_of(table: LinkSheetTable) -> Link:
+def link_of(table: LinkSheetTable, arithmetic: ArithmeticName) -> Link:
     """Where no inertia is given, that of a slender rod."""
-    slender = table.mass_kg * table.length_m**2 / 12.0
+    slender = table.mass_kg * ARITHMETICS[arithmetic].square(table.length_m) / 12.0
     return Link(
         mass_kg=table.mass_kg,
         length_m=table.length_m,

@@ -248,6 +248,7 @@ def _run(run: RunTable) -> RunSettings:
         substeps=run.substeps or 1,  # "auto" is settled when the body is known.
         fallen_below=run.fallen_below,
         pace=run.pace,
+        arithmetic=run.arithmetic,
     )
 
 
@@ -322,7 +323,7 @@ def _board(
         unattended=UnattendedJoint(
             unattended.how, unattended.stiffness_nm_rad, unattended.damping_nm_s_rad
         ),
-        link=board.link.sheet,
+        link=board.link.sheet(table.run.arithmetic),
         clock=clock_sheet(board.clock, table.run.tick_ms),
         sensors=sensor_sheet(board.sensors),
         actuator=motor_sheet(board.actuator),

@@ -29,6 +29,7 @@ from deploy.scenario_file.event_tables import (
 from deploy.scenario_file.link_tables import BodyLinkTable
 from deploy.scenario_file.programs import checked
 from deploy.scenario_file.realtime_tables import Rate, RealtimeTable
+from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot.hardware import BOARDS_MAX
 from protocol.robot.scenario import SUBSTEPS_MAX
 
@@ -90,6 +91,8 @@ class RunTable(StrictTable):
     """Seed for all random processes."""
     fallen_below: Annotated[float, Field(gt=0, lt=1)] = 0.5
     """The body has fallen when its centre of mass is below this fraction of its upright height."""
+    arithmetic: ArithmeticName = "libm"
+    """Source of sin, exp and the like. "portable" gives bit-identical results on any machine."""
     mode: Literal["lockstep", "realtime"] = "lockstep"
     """In lockstep, plant and boards wait for each other; in realtime they follow the wall clock."""
     pace: Positive | None = None

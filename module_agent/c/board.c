@@ -57,6 +57,7 @@ void board_begin(board_t *board, const board_file_t *file, int64_t run_id, int64
     board->view.delay_ticks = !file->realtime ? delay : delay / own > 2 ? delay / own - 1 : 1;
     board->view.hold_ticks_max = file->age_ticks_max / own;
     board->view.pitch = file->realtime ? -floor_div(-file->longest_period, own) : 0;
+    board->view.portable = file->portable != 0;
     board->view.has_imu = file->imu != 0;
     board->view.bottom = file->board == 0;
     board->view.top = true;
@@ -270,7 +271,8 @@ static double drive(board_t *board, angle_t controlled, const sample_t *sample) 
     if (!board->enabled && !board->holds) board->held_rad = target.rad;
     board->holds = !board->enabled;
     double goal_rad = board->enabled ? board->reference_rad : board->held_rad;
-    return torque_nm(board, target.rad - goal_rad, target.rad_s, sway(&sample->carried).rad);
+    double sway_rad = sway(&board->view, &sample->carried).rad;
+    return torque_nm(board, target.rad - goal_rad, target.rad_s, sway_rad);
 }
 
 static int64_t counted(const board_t *board, int64_t counter) {
@@ -337,7 +339,7 @@ void board_play(board_t *board, int64_t slot) {
         board->enabled = false;
     } else {
         switch (board->file->controls[0]) {
-            case 'b': controlled = sway(&sample.carried); break;
+            case 'b': controlled = sway(&board->view, &sample.carried); break;
             case 'j': controlled = sample.joint; break;
             default: controlled = sample.link; break;
         }

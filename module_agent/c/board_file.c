@@ -33,6 +33,7 @@ const char *read_board_file(const char *text, board_file_t *file) {
         char key[sizeof(text_t)], *value = (char *)file + BOARD_FILE[i].place;
         int length = snprintf(key, sizeof key, "\"%s\":", BOARD_FILE[i].key);
         const char *at = strstr(text, key);
+        if (at == NULL && BOARD_FILE[i].optional) continue;
         int type = BOARD_FILE[i].type, most = BOARD_FILE[i].most;
         bool read = at != NULL;
         if (read && most == 0) read = read_value(at + length, type, value) != NULL;

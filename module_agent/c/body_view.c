@@ -3,14 +3,18 @@
 #include <math.h>
 #include <string.h>
 
+#include "../../protocol/arithmetic/functions.h"
+
 #define GRAVITY_M_S2 9.81
 #define MAGNITUDE_MAX 1e6
 #define TOLD offsetof(link_frame_t, lower_link_rad)
 
 /* The brackets of every sum are those of the specification: a float 64 depends on them. */
 
-static carried_t add_link(const body_link_t *link, angle_t angle, const carried_t *above) {
-    double sine = sin(angle.rad), cosine = cos(angle.rad);
+static carried_t add_link(const view_t *view, angle_t angle, const carried_t *above) {
+    const body_link_t *link = &view->link;
+    sincos_t both = arithmetic_sincos(view->portable, angle.rad);
+    double sine = both.sine, cosine = both.cosine;
     double own = link->mass_kg, more = above->mass_kg, mass = own + more;
     double x = own * link->com_m * sine + more * (link->length_m * sine + above->x_m);
     double y = own * link->com_m * cosine + more * (link->length_m * cosine + above->y_m);
@@ -20,10 +24,10 @@ static carried_t add_link(const body_link_t *link, angle_t angle, const carried_
     return (carried_t){mass, x / mass, y / mass, x_s / mass, y_s / mass};
 }
 
-angle_t sway(const carried_t *carried) {
+angle_t sway(const view_t *view, const carried_t *carried) {
     double x = carried->x_m, y = carried->y_m, squared = x * x + y * y;
     double turn = squared == 0.0 ? 0.0 : (carried->x_m_s * y - x * carried->y_m_s) / squared;
-    return (angle_t){atan2(x, y), turn};
+    return (angle_t){arithmetic_atan2(view->portable, x, y), turn};
 }
 
 /* From the joint at a link's upper end to that at its lower end; false: it is no number to tell. */
@@ -31,7 +35,8 @@ static bool add_forces(const view_t *view, const own_t *own, dynamics_t above, s
     const body_link_t *link = &view->link;
     dynamics_t *below = &sample->dynamics;
     angle_t angle = sample->link;
-    double sine = sin(angle.rad), cosine = cos(angle.rad), inward = angle.rad_s * angle.rad_s;
+    sincos_t both = arithmetic_sincos(view->portable, angle.rad);
+    double sine = both.sine, cosine = both.cosine, inward = angle.rad_s * angle.rad_s;
     if (view->has_imu) {
         double above_imu_m = link->length_m - view->imu_height_m;
         double across = own->across_m_s2 + above_imu_m * own->link_rad_s2;
@@ -113,11 +118,12 @@ static void complete(view_t *view, int place, angle_t link, const told_t *above,
     const own_t *own = &view->stored[place].own;
     sample_t *sample = &view->stored[place].sample;
     *sample = (sample_t){.joint = own->joint, .link = link};
-    sample->carried = add_link(&view->link, link, &above->carried);
+    sample->carried = add_link(view, link, &above->carried);
     sample->felt = felt && own->felt && add_forces(view, own, above->dynamics, sample);
     view->stored[place].complete = true;
     if (tick < view->newest_complete_tick) return;
-    double sine = sin(link.rad), cosine = cos(link.rad);
+    sincos_t both = arithmetic_sincos(view->portable, link.rad);
+    double sine = both.sine, cosine = both.cosine;
     view->newest_complete_tick = tick;
     view->has_shape = true;
     view->shape_kg = above->carried.mass_kg;
@@ -157,13 +163,14 @@ static void reckon(const view_t *view, int place, sample_t *sample) {
     if (view->has_imu) link = view->stored[place].own.imu;
     carried_t above = {0};
     if (view->has_shape) {
-        double sine = sin(link.rad), cosine = cos(link.rad);
+        sincos_t both = arithmetic_sincos(view->portable, link.rad);
+        double sine = both.sine, cosine = both.cosine;
         double x = view->shape_along_m * sine + view->shape_across_m * cosine;
         double y = view->shape_along_m * cosine - view->shape_across_m * sine;
         above = (carried_t){view->shape_kg, x, y, y * link.rad_s, -x * link.rad_s};
     }
     *sample = (sample_t){.joint = joint, .link = link};
-    sample->carried = add_link(&view->link, link, &above);
+    sample->carried = add_link(view, link, &above);
 }
 
 state_t view_at(const view_t *view, int64_t tick, sample_t *sample) {

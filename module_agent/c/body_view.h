@@ -54,7 +54,7 @@ typedef struct {
     int64_t delay_ticks;
     int64_t hold_ticks_max; /* An own sample holds for so long; 0: none is ever missing. */
     int64_t pitch; /* How old the newest sample may be that comes from above; 0: all are in step. */
-    bool has_imu, bottom, top;
+    bool portable, has_imu, bottom, top;
     int64_t oldest_tick, forgotten_tick;
     int64_t newest_tick, newest_complete_tick, newest_lower_tick;
     own_t newest;
@@ -78,4 +78,4 @@ state_t view_at(const view_t *view, int64_t tick, sample_t *sample); /* SAFE: th
 /* Fill in what is said of the body to the neighbour above or below, if there is anything. */
 void view_tell(const view_t *view, state_t state, link_frame_t *said, bool to_above);
 
-angle_t sway(const carried_t *carried);
+angle_t sway(const view_t *view, const carried_t *carried);

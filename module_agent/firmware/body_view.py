@@ -34,6 +34,7 @@ from module_agent.firmware.kinematics import (
     shape_of,
     together,
 )
+from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import Link
 from protocol.robot.states import State
 from protocol.wire.frames import NO_TICK, LinkFrame
@@ -100,7 +101,9 @@ class BodyView:
         imu_height_m: float = 0.0,
         hold_ticks_max: int = 0,
         pitch: int = 0,
+        arithmetic: Arithmetic = LIBM,
     ) -> None:
+        self._arithmetic = arithmetic
         self.link = link
         self.imu_height_m = imu_height_m
         self.tick_s = tick_s
@@ -235,12 +238,12 @@ class BodyView:
     def _complete_sample(
         self, tick: int, link: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
     ) -> None:
-        supported = add_link(self.link, link.rad, link.rad_s, above)
+        supported = add_link(self.link, link.rad, link.rad_s, above, self._arithmetic)
         dynamics = None if forces is None else self._dynamics(tick, link, forces)
         self._complete[tick] = BodySample(self._joint[tick], link, supported, dynamics)
         if tick >= self._newest_complete:
             self._newest_complete = tick
-            self._shape = shape_of(above, link.rad)
+            self._shape = shape_of(above, link.rad, self._arithmetic)
 
     def _dynamics(
         self, tick: int, link: AngleAndRate, above: JointDynamics
@@ -251,9 +254,13 @@ class BodyView:
             return None
         if self.has_imu:
             above_imu_m = self.link.length_m - self.imu_height_m
-            x_m_s2, y_m_s2 = felt_at_upper_end(own, above_imu_m, link.rad, link.rad_s)
+            x_m_s2, y_m_s2 = felt_at_upper_end(
+                own, above_imu_m, link.rad, link.rad_s, self._arithmetic
+            )
             above = JointDynamics(own.link_rad_s2, x_m_s2, y_m_s2, *above[3:])
-        return add_forces(self.link, link.rad, link.rad_s, own.joint_rad_s2, above)
+        return add_forces(
+            self.link, link.rad, link.rad_s, own.joint_rad_s2, above, self._arithmetic
+        )
 
     def _store_lower(self, tick: int, lower: AngleAndRate) -> None:
         self._lower[tick] = lower
@@ -264,8 +271,8 @@ class BodyView:
         def turned(turn: AngleAndRate) -> AngleAndRate:
             return AngleAndRate(turn.rad + turn.rad_s * ahead_s, turn.rad_s)
 
-        mass, x_m, y_m, x_m_s, y_m_s = sample.supported
-        moved = CarriedMass(mass, x_m + x_m_s * ahead_s, y_m + y_m_s * ahead_s, x_m_s, y_m_s)
+        _mass, x_m, y_m, x_m_s, y_m_s = sample.supported
+        moved = sample.supported._replace(x_m=x_m + x_m_s * ahead_s, y_m=y_m + y_m_s * ahead_s)
         return sample._replace(link=turned(sample.link), supported=moved, dynamics=None)
 
     def _reckoned(self, tick: int) -> BodySample:
@@ -274,8 +281,10 @@ class BodyView:
         link = self._imu.get(tick) or AngleAndRate(lower.rad + joint.rad, lower.rad_s + joint.rad_s)
         above = NOTHING
         if self._shape is not None:
-            above = carried_rigidly(self._shape, link.rad, link.rad_s)
-        return BodySample(joint, link, add_link(self.link, link.rad, link.rad_s, above))
+            above = carried_rigidly(self._shape, link.rad, link.rad_s, self._arithmetic)
+        return BodySample(
+            joint, link, add_link(self.link, link.rad, link.rad_s, above, self._arithmetic)
+        )
 
     def _hold(self, end: int) -> None:
         """Fill the gap between the newest own sample and `end` with that sample."""

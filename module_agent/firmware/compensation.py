@@ -35,6 +35,7 @@ class Compensation:
     def __init__(self, servo: Controller, config: BoardConfig, sheet: EstimatorSheet) -> None:
         self._servo = servo
         self._sheet = sheet
+        self._arithmetic = arithmetic = config.math
         tick_s = config.tick_s
         smoothness = sheet.smoothness
         self._gravity = GravityEstimate(
@@ -48,6 +49,7 @@ class Compensation:
             time_constant_s=sheet.feedback_s,
             limit_nm=config.gains.torque_limit_nm,
             tick_s=tick_s,
+            arithmetic=arithmetic,
         )
         force_filter = {
             "filter_s": sheet.force_filter_s,
@@ -55,9 +57,11 @@ class Compensation:
             "tick_s": tick_s,
         }
         self.translation = TranslationEstimate(
-            threshold_m_s2=sheet.translation_threshold_m_s2, **force_filter
+            threshold_m_s2=sheet.translation_threshold_m_s2, arithmetic=arithmetic, **force_filter
         )
-        self.contact = ContactEstimate(threshold_nm=sheet.contact_threshold_nm, **force_filter)
+        self.contact = ContactEstimate(
+            threshold_nm=sheet.contact_threshold_nm, arithmetic=arithmetic, **force_filter
+        )
         self._passive = config.passive
         self._torque_limit_nm = config.gains.torque_limit_nm
         self._lumped_delay_ticks = config.lumped_delay_ticks
@@ -67,7 +71,7 @@ class Compensation:
         self._delay = DelayLine(sheet.further_delay_ticks)
         self._lags = None
         if sheet.lag_s > 0.0:
-            self._lags = TwoLags(time_constant_s=sheet.lag_s, tick_s=tick_s)
+            self._lags = TwoLags(time_constant_s=sheet.lag_s, tick_s=tick_s, arithmetic=arithmetic)
 
     def torque_nm(self, seen: ServoInput) -> float:
         """Torque of the servo within, for the error and all that is to be compensated."""
@@ -124,7 +128,7 @@ class Compensation:
         else:
             self.contact.update(dynamics.moment_nm, torque_nm + self._passive_nm(*body.joint))
         translation = self.translation.lean(body.supported.sway_rad())
-        contact = self.contact.lean(load_stiffness_nm_rad(body.supported))
+        contact = self.contact.lean(load_stiffness_nm_rad(body.supported, self._arithmetic))
         return Estimate(
             sheet.translation_gain * translation.rad + sheet.contact_gain * contact.rad,
             sheet.translation_gain * translation.rad_s + sheet.contact_gain * contact.rad_s,

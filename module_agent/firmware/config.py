@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from module_agent.firmware.superposition import Air
+from protocol.arithmetic.functions import ARITHMETICS, Arithmetic, ArithmeticName
 from protocol.robot.cadence import Cadence, cadence_of
 from protocol.robot.events import LinkParameters
 from protocol.robot.hardware import (
@@ -102,6 +103,12 @@ class BoardConfig:
     """How fast the motor's torque can change; None: at once."""
     file: bytes = b""
     """The same as a program gets it that is not ours (`protocol.wire.board_file`)."""
+    arithmetic: ArithmeticName = "libm"
+
+    @property
+    def math(self) -> Arithmetic:
+        """The elementary functions that `arithmetic` selects."""
+        return ARITHMETICS[self.arithmetic]
 
     @property
     def top(self) -> bool:
@@ -127,6 +134,7 @@ def board_config(scenario: Scenario, joint: str) -> BoardConfig:
         boards=len(scenario.boards),
         scenario_digest=scenario.digest,
         seed=run.seed,
+        arithmetic=run.arithmetic,
         standing_links=tuple(scenario.standing_link(sender, index) for sender in adjacent),
         neighbours=adjacent,
         neighbour_joints=tuple(scenario.joints[i] for i in adjacent),

@@ -9,9 +9,10 @@ Axes and signs are those of `kinematics`.
 """
 
 from collections.abc import Sequence
-from math import cos, fabs, sin
+from math import fabs
 from typing import NamedTuple
 
+from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import GRAVITY_M_S2, Link
 from protocol.wire.frames import MAGNITUDE_MAX
 
@@ -61,12 +62,16 @@ def acting_together(above: Sequence[JointDynamics | None]) -> JointDynamics | No
 
 
 def felt_at_upper_end(
-    own: OwnAccelerations, above_imu_m: float, angle_rad: float, rate_rad_s: float
+    own: OwnAccelerations,
+    above_imu_m: float,
+    angle_rad: float,
+    rate_rad_s: float,
+    arithmetic: Arithmetic = LIBM,
 ) -> tuple[float, float]:
     """Acceleration in space of the upper end of a link, by the IMU that is so far below it."""
     across_m_s2 = own.across_m_s2 + above_imu_m * own.link_rad_s2
     along_m_s2 = own.along_m_s2 - above_imu_m * (rate_rad_s * rate_rad_s)
-    sine, cosine = sin(angle_rad), cos(angle_rad)
+    sine, cosine = arithmetic.sin(angle_rad), arithmetic.cos(angle_rad)
     return (
         across_m_s2 * cosine + along_m_s2 * sine,
         (along_m_s2 * cosine - across_m_s2 * sine) - GRAVITY_M_S2,
@@ -74,13 +79,18 @@ def felt_at_upper_end(
 
 
 def add_forces(
-    link: Link, angle_rad: float, rate_rad_s: float, joint_rad_s2: float, above: JointDynamics
+    link: Link,
+    angle_rad: float,
+    rate_rad_s: float,
+    joint_rad_s2: float,
+    above: JointDynamics,
+    arithmetic: Arithmetic = LIBM,
 ) -> JointDynamics | None:
     """Go on from the joint at a link's upper end to that at its lower end, which turns so.
 
     None if something is larger than a frame can tell, or no number.
     """
-    sine, cosine = sin(angle_rad), cos(angle_rad)
+    sine, cosine = arithmetic.sin(angle_rad), arithmetic.cos(angle_rad)
     rad_s2, inward = above.lower_link_rad_s2, rate_rad_s * rate_rad_s
     # Acceleration of a point of the link, as seen from its lower end, for each metre up the link.
     swing, rise = rad_s2 * cosine - inward * sine, -(rad_s2 * sine + inward * cosine)

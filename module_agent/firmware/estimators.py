@@ -10,8 +10,10 @@ in the estimate of a tilt, of the sway itself in that of gravity (Assländer, He
 """
 
 from collections import deque
-from math import exp, fabs, isfinite, sqrt
+from math import fabs, isfinite, sqrt
 from typing import NamedTuple
+
+from protocol.arithmetic.functions import LIBM, Arithmetic
 
 
 class Estimate(NamedTuple):
@@ -98,11 +100,17 @@ class TorqueFeedback:
     """
 
     def __init__(
-        self, *, gain_rad_nm: float, time_constant_s: float, limit_nm: float, tick_s: float
+        self,
+        *,
+        gain_rad_nm: float,
+        time_constant_s: float,
+        limit_nm: float,
+        tick_s: float,
+        arithmetic: Arithmetic = LIBM,
     ) -> None:
         self._gain_rad_nm = gain_rad_nm
         self._limit_nm = limit_nm
-        self._share = 1.0 - exp(-tick_s / time_constant_s)
+        self._share = 1.0 - arithmetic.exp(-tick_s / time_constant_s)
         self._tick_s = tick_s
         self._torque_nm = self._rad = 0.0
 
@@ -121,10 +129,12 @@ class TwoLags:
     Exact for what is held over a tick. They begin with what comes first, as if it had always been.
     """
 
-    def __init__(self, *, time_constant_s: float, tick_s: float) -> None:
+    def __init__(
+        self, *, time_constant_s: float, tick_s: float, arithmetic: Arithmetic = LIBM
+    ) -> None:
         self._time_constant_s = time_constant_s
         self._ticks = tick_s / time_constant_s
-        self._keeps = exp(-self._ticks)
+        self._keeps = arithmetic.exp(-self._ticks)
         self._once_rad: float | None = None
         self._twice_rad = 0.0
 

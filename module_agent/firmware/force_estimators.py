@@ -5,17 +5,20 @@ low-passed, since rates have been differentiated for them, and have a dead band 
 comes out is an angle to act on, as in `estimators`.
 """
 
-from math import cos, exp
-
 from module_agent.firmware.estimators import NONE, DeadBand, Estimate
+from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import GRAVITY_M_S2
 
 
 class LowPass:
     """A first-order lag from 0, exact for what is held over a tick; none with a time of 0."""
 
-    def __init__(self, *, time_constant_s: float, tick_s: float) -> None:
-        self._share = 1.0 - exp(-tick_s / time_constant_s) if time_constant_s > 0.0 else 1.0
+    def __init__(
+        self, *, time_constant_s: float, tick_s: float, arithmetic: Arithmetic = LIBM
+    ) -> None:
+        self._share = (
+            1.0 - arithmetic.exp(-tick_s / time_constant_s) if time_constant_s > 0.0 else 1.0
+        )
         self._per_s = 1.0 / tick_s
         self.value = self.rate_per_s = 0.0
 
@@ -34,10 +37,17 @@ class TranslationEstimate:
     """
 
     def __init__(
-        self, *, threshold_m_s2: float, smoothness: float, filter_s: float, tick_s: float
+        self,
+        *,
+        threshold_m_s2: float,
+        smoothness: float,
+        filter_s: float,
+        tick_s: float,
+        arithmetic: Arithmetic = LIBM,
     ) -> None:
         self._band = DeadBand(threshold_m_s2, smoothness)
-        self._felt = LowPass(time_constant_s=filter_s, tick_s=tick_s)
+        self._felt = LowPass(time_constant_s=filter_s, tick_s=tick_s, arithmetic=arithmetic)
+        self._cos = arithmetic.cos
         self.m_s2 = 0.0
         """Forward, beyond what is not felt."""
 
@@ -52,7 +62,7 @@ class TranslationEstimate:
 
     def lean(self, sway_rad: float) -> Estimate:
         """The angle to act on, of a body that sways by so much."""
-        per_m_s2 = -cos(sway_rad) / GRAVITY_M_S2
+        per_m_s2 = -self._cos(sway_rad) / GRAVITY_M_S2
         m_s3 = self._band.slope(self._felt.value) * self._felt.rate_per_s
         return Estimate(per_m_s2 * self.m_s2, per_m_s2 * m_s3)
 
@@ -65,10 +75,16 @@ class ContactEstimate:
     """
 
     def __init__(
-        self, *, threshold_nm: float, smoothness: float, filter_s: float, tick_s: float
+        self,
+        *,
+        threshold_nm: float,
+        smoothness: float,
+        filter_s: float,
+        tick_s: float,
+        arithmetic: Arithmetic = LIBM,
     ) -> None:
         self._band = DeadBand(threshold_nm, smoothness)
-        self._felt = LowPass(time_constant_s=filter_s, tick_s=tick_s)
+        self._felt = LowPass(time_constant_s=filter_s, tick_s=tick_s, arithmetic=arithmetic)
         self.nm = 0.0
         """On all that the joint carries, forward, beyond what is not felt."""
 

@@ -8,9 +8,9 @@ Sagittal plane; x forward, y up, in metres; orientations from the vertical, forw
 """
 
 from collections.abc import Sequence
-from math import atan2, cos, sin
 from typing import NamedTuple
 
+from protocol.arithmetic.functions import LIBM, PORTABLE, Arithmetic
 from protocol.robot.hardware import Link
 
 
@@ -25,7 +25,7 @@ class CarriedMass(NamedTuple):
 
     def sway_rad(self) -> float:
         """Angle of the centre of mass from the vertical through the joint (alpha_CoM; BS)."""
-        return atan2(self.x_m, self.y_m)
+        return LIBM.atan2(self.x_m, self.y_m)
 
     def sway_rad_s(self) -> float:
         """Rate of `sway_rad`."""
@@ -35,12 +35,31 @@ class CarriedMass(NamedTuple):
         return (self.x_m_s * self.y_m - self.x_m * self.y_m_s) / distance_squared
 
 
+class PortableMass(CarriedMass):
+    """A `CarriedMass` under portable arithmetic.
+
+    A subclass instead of a sixth field, because controllers unpack the five.
+    """
+
+    __slots__ = ()
+
+    def sway_rad(self) -> float:
+        """Return the angle of the centre of mass from the vertical through the joint."""
+        return PORTABLE.atan2(self.x_m, self.y_m)
+
+
 NOTHING = CarriedMass(0.0, 0.0, 0.0, 0.0, 0.0)
 
 
-def add_link(link: Link, angle_rad: float, rate_rad_s: float, above: CarriedMass) -> CarriedMass:
+def add_link(
+    link: Link,
+    angle_rad: float,
+    rate_rad_s: float,
+    above: CarriedMass,
+    arithmetic: Arithmetic = LIBM,
+) -> CarriedMass:
     """Lump a link with what it carries at its upper end; the result is seen from its lower end."""
-    sine, cosine = sin(angle_rad), cos(angle_rad)
+    sine, cosine = arithmetic.sin(angle_rad), arithmetic.cos(angle_rad)
     own, carried = link.mass_kg, above.mass_kg
     mass = own + carried
     x_m = own * link.com_m * sine + carried * (link.length_m * sine + above.x_m)
@@ -54,7 +73,8 @@ def add_link(link: Link, angle_rad: float, rate_rad_s: float, above: CarriedMass
         y_m -= ahead_kg_m * sine
         x_m_s += ahead_kg_m * along
         y_m_s -= ahead_kg_m * across
-    return CarriedMass(mass, x_m / mass, y_m / mass, x_m_s / mass, y_m_s / mass)
+    kind = PortableMass if arithmetic.portable else CarriedMass
+    return kind(mass, x_m / mass, y_m / mass, x_m_s / mass, y_m_s / mass)
 
 
 def together(above: Sequence[CarriedMass]) -> CarriedMass:
@@ -81,9 +101,9 @@ class CarriedShape(NamedTuple):
     across_m: float
 
 
-def shape_of(above: CarriedMass, angle_rad: float) -> CarriedShape:
+def shape_of(above: CarriedMass, angle_rad: float, arithmetic: Arithmetic = LIBM) -> CarriedShape:
     """Express what lies above in the frame of the link below it."""
-    sine, cosine = sin(angle_rad), cos(angle_rad)
+    sine, cosine = arithmetic.sin(angle_rad), arithmetic.cos(angle_rad)
     return CarriedShape(
         mass_kg=above.mass_kg,
         along_m=above.x_m * sine + above.y_m * cosine,
@@ -91,9 +111,11 @@ def shape_of(above: CarriedMass, angle_rad: float) -> CarriedShape:
     )
 
 
-def carried_rigidly(shape: CarriedShape, angle_rad: float, rate_rad_s: float) -> CarriedMass:
+def carried_rigidly(
+    shape: CarriedShape, angle_rad: float, rate_rad_s: float, arithmetic: Arithmetic = LIBM
+) -> CarriedMass:
     """Turn a remembered shape with its link, as if it were bolted to it (S9)."""
-    sine, cosine = sin(angle_rad), cos(angle_rad)
+    sine, cosine = arithmetic.sin(angle_rad), arithmetic.cos(angle_rad)
     x_m = shape.along_m * sine + shape.across_m * cosine
     y_m = shape.along_m * cosine - shape.across_m * sine
     return CarriedMass(shape.mass_kg, x_m, y_m, y_m * rate_rad_s, -x_m * rate_rad_s)

@@ -9,24 +9,24 @@ The error eps is taken to the reference while the board is enabled, and to the v
 was disabled while it is not.
 """
 
-from math import hypot
-
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.controller import Controller, ServoInput
 from module_agent.firmware.kinematics import CarriedMass
 from module_agent.firmware.servo_readings import as_read
+from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import GRAVITY_M_S2
 
 
-def load_stiffness_nm_rad(carried: CarriedMass) -> float:
+def load_stiffness_nm_rad(carried: CarriedMass, arithmetic: Arithmetic = LIBM) -> float:
     """M g h: by how much more torque gravity topples what leans a radian further."""
-    return GRAVITY_M_S2 * carried.mass_kg * hypot(carried.x_m, carried.y_m)
+    return GRAVITY_M_S2 * carried.mass_kg * arithmetic.hypot(carried.x_m, carried.y_m)
 
 
 class Servo:
     """Torque from delayed samples; its only memory is the integral of the error."""
 
     def __init__(self, config: BoardConfig) -> None:
+        self._arithmetic = config.math
         self.gains = config.gains
         self.tick_s = config.tick_s
         self.integral_rad_s = 0.0
@@ -53,7 +53,7 @@ class Servo:
         )
         carried, gravity_nm_rad = seen.body.supported, self._gravity_nm_rad
         if self._hears:
-            load_nm_rad = load_stiffness_nm_rad(carried)
+            load_nm_rad = load_stiffness_nm_rad(carried, self._arithmetic)
             gravity_nm_rad = gains.gravity_weight * load_nm_rad
             if self._gains_heard:
                 servo *= load_nm_rad

@@ -25,14 +25,14 @@ e w^2. Gravity is a ground that accelerates upwards. The same equations with mom
 and without rates and gravity, are those of an impact.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from functools import cached_property
-from math import cos, sin
 from operator import add
 from struct import pack
 
-from plant_server.body.chain import Chain
-from plant_server.body.unrolled import LINKS_MAX
+from plant_server.body.chain import LINKS_MAX, Chain
+from plant_server.body.linkage import Linkage
+from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import GRAVITY_M_S2, Link
 from protocol.robot.structure import GROUND, Structure
 
@@ -51,7 +51,7 @@ Carried = tuple[float, float, float, float, float, float, float, float, float]
 NOTHING: Carried = (0.0,) * 9
 
 
-class Tree(Chain):
+class Tree(Linkage):
     """Links of which any number may stand on one, with the answers of `Chain`, but for rounding.
 
     `Chain` is faster for a line of up to `LINKS_MAX` links, and the one to read first.
@@ -62,8 +62,9 @@ class Tree(Chain):
         links: Sequence[Link],
         gravity_m_s2: float = GRAVITY_M_S2,
         structure: Structure | None = None,
+        arithmetic: Arithmetic = LIBM,
     ) -> None:
-        super().__init__(links, gravity_m_s2, structure)
+        super().__init__(links, gravity_m_s2, structure, arithmetic)
         self._free = [False] * self.size
         self._constants = [
             (
@@ -78,19 +79,15 @@ class Tree(Chain):
             for link, ahead in zip(self.links, self.ahead_kg_m, strict=True)
         ]
 
-    def in_space(self, joints: Sequence[float]) -> Iterable[float]:
-        """Orientations of the links from the angles of the joints, or their rates."""
-        return self.structure.in_space(joints)
-
     def mass_matrix(self, angles_rad: Sequence[float]) -> list[list[float]]:
-        """M(q), as `Chain.mass_matrix`: the impulses of one joint after the other."""
+        """M(q), as `Linkage.mass_matrix`: the impulses of one joint after the other."""
         return [
             self.impulses_nms(angles_rad, [float(i == joint) for i in range(self.size)])
             for joint in range(self.size)
         ]
 
     def bias_nm(self, angles_rad: Sequence[float], rates_rad_s: Sequence[float]) -> list[float]:
-        """b(q, q'), as `Chain.bias_nm`."""
+        """b(q, q'), as `Linkage.bias_nm`."""
         return self.inverse_nm(angles_rad, rates_rad_s, [0.0] * self.size)
 
     def accelerations_rad_s2(
@@ -99,7 +96,7 @@ class Tree(Chain):
         rates_rad_s: Sequence[float],
         torques_nm: Sequence[float],
     ) -> list[float]:
-        """Joint accelerations, as `Chain.accelerations_rad_s2`."""
+        """Joint accelerations, as `Linkage.accelerations_rad_s2`."""
         return self.braked_accelerations_rad_s2(angles_rad, rates_rad_s, torques_nm, self._free)
 
     def braked_accelerations_rad_s2(
@@ -109,14 +106,14 @@ class Tree(Chain):
         torques_nm: Sequence[float],
         braked: Sequence[bool],
     ) -> list[float]:
-        """Joint accelerations, as `Chain.braked_accelerations_rad_s2`."""
+        """Joint accelerations, as `Linkage.braked_accelerations_rad_s2`."""
         pieces = self._pieces(angles_rad, rates_rad_s, self._on_links(torques_nm))
         return self._turned(pieces, braked, self.gravity_m_s2)
 
     def braked_rates_rad_s(
         self, angles_rad: Sequence[float], rates_rad_s: Sequence[float], braked: Sequence[bool]
     ) -> list[float]:
-        """Joint rates after the brakes have closed, as `Chain.braked_rates_rad_s`."""
+        """Joint rates after the brakes have closed, as `Linkage.braked_rates_rad_s`."""
         still = [0.0] * self.size
         pieces = self._pieces(angles_rad, still, still)
         momenta = self._moments(pieces, self.structure.in_space(rates_rad_s), 0.0)
@@ -128,7 +125,7 @@ class Tree(Chain):
         rates_rad_s: Sequence[float],
         accelerations_rad_s2: Sequence[float],
     ) -> list[float]:
-        """Torques of a motion, as `Chain.inverse_nm`."""
+        """Torques of a motion, as `Linkage.inverse_nm`."""
         pieces = self._pieces(angles_rad, rates_rad_s, [0.0] * self.size)
         turning = self.structure.in_space(accelerations_rad_s2)
         return self.structure.gathered(self._moments(pieces, turning, self.gravity_m_s2))
@@ -136,7 +133,7 @@ class Tree(Chain):
     def impulses_nms(
         self, angles_rad: Sequence[float], rate_changes_rad_s: Sequence[float]
     ) -> list[float]:
-        """Impulses at the joints, as `Chain.impulses_nms`."""
+        """Impulses at the joints, as `Linkage.impulses_nms`."""
         still = [0.0] * self.size
         pieces = self._pieces(angles_rad, still, still)
         changes = self.structure.in_space(rate_changes_rad_s)
@@ -154,6 +151,7 @@ class Tree(Chain):
         self, angles_rad: Sequence[float], rates_rad_s: Sequence[float], loads_nm: Sequence[float]
     ) -> list[Piece]:
         """Each link in its place; `loads_nm` are the torques on the orientations of the links."""
+        sin, cos = self.arithmetic.sin, self.arithmetic.cos
         pieces: list[Piece] = []
         thetas, omegas = self.in_space(angles_rad), self.in_space(rates_rad_s)
         for (mass, moment, length, inertia, ahead), theta, omega, load in zip(
@@ -233,9 +231,15 @@ class TreeInC(Tree):
         torques_nm: Sequence[float],
         braked: Sequence[bool],
     ) -> list[float]:
-        """Joint accelerations, as `Chain.braked_accelerations_rad_s2`."""
+        """Joint accelerations, as `Linkage.braked_accelerations_rad_s2`."""
         return tree_accelerations_rad_s2(
-            self._packed, self.gravity_m_s2, angles_rad, rates_rad_s, torques_nm, braked
+            self._packed,
+            self.gravity_m_s2,
+            self.arithmetic.portable,
+            angles_rad,
+            rates_rad_s,
+            torques_nm,
+            braked,
         )
 
     @cached_property
@@ -248,11 +252,13 @@ def chain_of(
     links: Sequence[Link],
     gravity_m_s2: float = GRAVITY_M_S2,
     structure: Structure | None = None,
-) -> Chain:
-    """The equations of motion that are the faster ones for such a body."""
+    arithmetic: Arithmetic = LIBM,
+) -> Linkage:
+    """Return the fastest solver for this body."""
     short = len(links) <= LINKS_MAX and (structure is None or structure.is_line)
     tree = Tree if ShortChain is Chain else TreeInC
-    return ShortChain(links, gravity_m_s2) if short else tree(links, gravity_m_s2, structure)
+    solver = ShortChain if short else tree
+    return solver(links, gravity_m_s2, structure, arithmetic)
 
 
 def _taken_up(

@@ -8,14 +8,20 @@ has them as 0). The ankle stands on a `Support`; level and at rest, unless it is
 """
 
 from collections.abc import Sequence
-from math import cos, fabs, isfinite, nan, sin
+from math import fabs, isfinite, nan
 from operator import add, mul, sub
 from typing import NamedTuple
 
-from plant_server.body.chain import Chain
 from plant_server.body.disturbances import ExternalLoads
 from plant_server.body.energy import EnergyBalance
+from plant_server.body.linkage import Linkage
 from plant_server.body.support import LEVEL, Support
+from protocol.arithmetic.functions import ordered_sum
+
+try:
+    from plant_server.body.chain_core import moved, weighted
+except ImportError:  # Installed without a C compiler.
+    from plant_server.body.runge_kutta import moved, weighted
 
 
 class Spring(NamedTuple):
@@ -68,7 +74,7 @@ class Body:
 
     def __init__(
         self,
-        chain: Chain,
+        chain: Linkage,
         *,
         initial_angles_rad: Sequence[float],
         tick_s: float,
@@ -117,7 +123,7 @@ class Body:
         """Whether its motion has come to an end."""
         return self.fallen or self.diverged
 
-    def refit(self, chain: Chain) -> float:
+    def refit(self, chain: Linkage) -> float:
         """Go on as another chain of as many links; return the energy that came with it, J.
 
         All joint angles and rates stay as they are (`protocol.robot.body_changes`). The energy
@@ -304,7 +310,7 @@ class Body:
     def _judge(self) -> None:
         """Look whether the body has fallen or diverged."""
         # A sum is no number as soon as one of its terms is none.
-        if not isfinite(sum(self.angles_rad, 0.0) + sum(self.rates_rad_s, 0.0)):
+        if not isfinite(ordered_sum(self.angles_rad) + ordered_sum(self.rates_rad_s)):
             self.diverged = True
             return
         self.fallen = self.chain.com_m(self._angles_in_space_rad())[1] < self._fallen_below_m
@@ -323,11 +329,11 @@ class Body:
         """
         turned_rad = map(sub, self.angles_rad, before_rad)
         if self._plain:
-            return float(sum(map(mul, self.torques_nm, turned_rad)))
+            return ordered_sum(map(mul, self.torques_nm, turned_rad))
         motors_nm = list(self.torques_nm)
         for joint in self._springs:
             motors_nm[joint] = 0.0
-        work_j: float = sum(map(mul, motors_nm, turned_rad))
+        work_j = ordered_sum(map(mul, motors_nm, turned_rad))
         if self.loads.acting:
             space_rad = before_rad if before is LEVEL else before.angles_rad(before_rad)
             work_j += self.loads.work_j(self.chain, space_rad, self._angles_in_space_rad())
@@ -364,6 +370,7 @@ class Body:
         assert before is not None
         self._momentum_kg_m_s = now
         forward_n = (now - before) / self.tick_s - self.loads.forward_n
+        sin, cos = self.chain.arithmetic.sin, self.chain.arithmetic.cos
         tilt_rad = self.support.tilt_rad
         self.foot_force_n = self.foot_force_n * cos(tilt_rad) + forward_n * sin(tilt_rad)
 
@@ -453,13 +460,13 @@ class Body:
     def _runge_kutta(self, step_s: float) -> None:
         q, v = self.angles_rad, self.rates_rad_s
         tau, half = self.torques_nm, 0.5 * step_s
-        if self._plain and self.chain.is_short_line:
+        if self._plain:
             self.angles_rad, self.rates_rad_s = self.chain.free_step(q, v, tau, step_s)
             return
         now = midway = then = self.support
         if now is not LEVEL:
             midway, then = now.ahead(half), now.ahead(step_s)
-        acceleration, moved = self._accelerations_rad_s2, self.chain.moved
+        acceleration = self._accelerations_rad_s2
         a1 = acceleration(q, v, tau, now)
         q2, v2 = moved(q, v, half), moved(v, a1, half)
         a2 = acceleration(q2, v2, tau, midway)
@@ -474,5 +481,5 @@ class Body:
             ends_w = power(q, v, a1, now) + power(q4, v4, a4, then)
             self._support_j += sixth * (ends_w + 2.0 * middle_w)
         self.support = then
-        self.angles_rad = moved(q, self.chain.weighted(v, v2, v3, v4), sixth)
-        self.rates_rad_s = moved(v, self.chain.weighted(a1, a2, a3, a4), sixth)
+        self.angles_rad = moved(q, weighted(v, v2, v3, v4), sixth)
+        self.rates_rad_s = moved(v, weighted(a1, a2, a3, a4), sixth)

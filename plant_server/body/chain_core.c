@@ -7,6 +7,8 @@
 #include <Python.h>
 #include <math.h>
 
+#include "../../protocol/arithmetic/functions.h"
+
 #define LINKS_MAX 8
 #define GROUND (-1)
 
@@ -15,6 +17,7 @@ typedef double vector_t[LINKS_MAX]; /* A number for each link, or for each joint
 typedef struct {
     PyObject_HEAD
     int links;
+    bool portable;
     double mass_kg, gravity_m_s2;
     vector_t length_m, com_m, com_forward_m;
     vector_t moment, ahead, own_inertia; /* B_i, C_i, A_ii */
@@ -41,12 +44,13 @@ static void gather(int n, double *values) {
 }
 
 /* `theta` is what the sum of the angles begins with: -0.0 leaves the first one as it is. */
-static int pose_of(int n, const double *q, double theta, pose_t *pose) {
+static int pose_of(const equations_t *of, int n, const double *q, double theta, pose_t *pose) {
     for (int i = 0; i < n; i++) {
         theta += q[i];
         if (isinf(theta)) return PyErr_SetString(PyExc_ValueError, "an endless angle"), -1;
-        pose->sine[i] = sin(theta);
-        pose->cosine[i] = cos(theta);
+        sincos_t both = arithmetic_sincos(of->portable, theta);
+        pose->sine[i] = both.sine;
+        pose->cosine[i] = both.cosine;
     }
     return 0;
 }
@@ -112,7 +116,7 @@ static int equations(const equations_t *of, const double *q, const double *v, co
     vector_t squares;
     pose_t pose;
     double omega = 0.0, g = of->gravity_m_s2;
-    if (pose_of(of->links, q, 0.0, &pose) < 0) return -1;
+    if (pose_of(of, of->links, q, 0.0, &pose) < 0) return -1;
     for (int i = 0; i < of->links; i++) {
         omega += v[i];
         double sine = pose.sine[i], cosine = pose.cosine[i], square = omega * omega;
@@ -222,7 +226,7 @@ METHOD(push_torques_nm) {
     vector_t q, forces, found;
     pose_t pose;
     double above = 0.0;
-    if (READ(2, q, forces) < 0 || pose_of(of->links, q, -0.0, &pose) < 0) return NULL;
+    if (READ(2, q, forces) < 0 || pose_of(of, of->links, q, -0.0, &pose) < 0) return NULL;
     for (int i = of->links - 1; i >= 0; i--) {
         found[i] = (of->com_m[i] * forces[i] + of->length_m[i] * above) * pose.cosine[i];
         if (of->com_forward_m[i] != 0.0) found[i] -= of->com_forward_m[i] * forces[i] * pose.sine[i];
@@ -236,7 +240,7 @@ METHOD(com_m) {
     vector_t q;
     pose_t pose;
     double x = 0.0, y = 0.0;
-    if (READ(1, q) < 0 || pose_of(of->links, q, -0.0, &pose) < 0) return NULL;
+    if (READ(1, q) < 0 || pose_of(of, of->links, q, -0.0, &pose) < 0) return NULL;
     for (int i = 0; i < of->links; i++) {
         x += of->moment[i] * pose.sine[i];
         y += of->moment[i] * pose.cosine[i];
@@ -251,7 +255,7 @@ METHOD(com_m) {
 static int momentum(equations_t *of, PyObject *const *given, Py_ssize_t count, double *x, double *y) {
     vector_t q, v;
     pose_t pose;
-    if (READ(2, q, v) < 0 || pose_of(of->links, q, -0.0, &pose) < 0) return -1;
+    if (READ(2, q, v) < 0 || pose_of(of, of->links, q, -0.0, &pose) < 0) return -1;
     in_space(of->links, v);
     *x = *y = 0.0;
     for (int i = 0; i < of->links; i++) {
@@ -280,7 +284,7 @@ METHOD(specific_force_m_s2) {
     double x, y = of->gravity_m_s2, link, at_m, sine = 0.0, cosine = 0.0;
     if (READ(3, q, v, a, &x, &link, &at_m) < 0) return NULL;
     if (!(link >= 0 && link < of->links)) return PyErr_Format(PyExc_IndexError, "no such link");
-    if (pose_of((int)link + 1, q, -0.0, &pose) < 0) return NULL;
+    if (pose_of(of, (int)link + 1, q, -0.0, &pose) < 0) return NULL;
     in_space(of->links, v);
     in_space(of->links, a);
     for (int i = 0; i <= link; i++) {
@@ -303,19 +307,42 @@ METHOD(orientation) {
     return Py_BuildValue("dd", q[(int)link], v[(int)link]);
 }
 
-METHOD(moved) {
-    vector_t values, rates;
-    double time_s;
-    if (READ(2, values, rates, &time_s) < 0) return NULL;
-    for (int i = 0; i < of->links; i++) values[i] += time_s * rates[i];
-    return list_of(of->links, values);
+/* Read `vectors` arguments of equal, unlimited length *n into one block that the caller frees. */
+static double *read_block(PyObject *const *given, int vectors, int *n) {
+    Py_ssize_t length = PyObject_Length(given[0]);
+    if (length < 0) return NULL;
+    double *block = length > INT_MAX / vectors ? NULL : PyMem_New(double, length * vectors);
+    if (block == NULL) return PyErr_NoMemory(), NULL;
+    *n = (int)length;
+    for (int i = 0; i < vectors; i++) {
+        if (read_vector(*n, given[i], block + i * length) < 0) return PyMem_Free(block), NULL;
+    }
+    return block;
 }
 
-METHOD(weighted) {
-    vector_t a, b, c, d;
-    if (READ(4, a, b, c, d) < 0) return NULL;
-    for (int i = 0; i < of->links; i++) a[i] = a[i] + 2.0 * (b[i] + c[i]) + d[i];
-    return list_of(of->links, a);
+/* As `runge_kutta.moved`. */
+static PyObject *moved(PyObject *Py_UNUSED(module), PyObject *const *given, Py_ssize_t count) {
+    double time_s, *values;
+    int n;
+    if (count != 3) return PyErr_BadArgument(), NULL;
+    if (read_number(given[2], &time_s) < 0 || !(values = read_block(given, 2, &n))) return NULL;
+    for (int i = 0; i < n; i++) values[i] += time_s * values[n + i];
+    PyObject *found = list_of(n, values);
+    PyMem_Free(values);
+    return found;
+}
+
+/* As `runge_kutta.weighted`. */
+static PyObject *weighted(PyObject *Py_UNUSED(module), PyObject *const *given, Py_ssize_t count) {
+    int n;
+    if (count != 4) return PyErr_BadArgument(), NULL;
+    double *a = read_block(given, 4, &n);
+    if (a == NULL) return NULL;
+    const double *b = a + n, *c = b + n, *d = c + n;
+    for (int i = 0; i < n; i++) a[i] = a[i] + 2.0 * (b[i] + c[i]) + d[i];
+    PyObject *found = list_of(n, a);
+    PyMem_Free(a);
+    return found;
 }
 
 METHOD(free_step) {
@@ -341,8 +368,10 @@ METHOD(take_constants) {
     Py_ssize_t links = count > 0 ? PyObject_Length(given[0]) : 0;
     if (links < 1 || links > LINKS_MAX) return PyErr_BadArgument(), NULL;
     of->links = (int)links;
+    double portable;
     if (READ(6, of->length_m, of->com_m, of->com_forward_m, of->moment, of->ahead, of->own_inertia,
-             &of->mass_kg, &of->gravity_m_s2) < 0) return NULL;
+             &of->mass_kg, &of->gravity_m_s2, &portable) < 0) return NULL;
+    of->portable = portable != 0.0;
     Py_RETURN_NONE;
 }
 
@@ -350,15 +379,18 @@ METHOD(take_constants) {
 static PyMethodDef METHODS[] = {
     FAST(accelerations_rad_s2), FAST(braked_accelerations_rad_s2), FAST(inverse_nm),
     FAST(impulses_nms), FAST(push_torques_nm), FAST(com_m), FAST(com_rise_m_s),
-    FAST(momentum_kg_m_s), FAST(specific_force_m_s2), FAST(orientation), FAST(moved),
-    FAST(weighted), FAST(free_step), FAST(take_constants), {0},
+    FAST(momentum_kg_m_s), FAST(specific_force_m_s2), FAST(orientation),
+    FAST(free_step), FAST(take_constants), {0},
 };
 static PyType_Slot SLOTS[] = {{Py_tp_methods, METHODS}, {0, NULL}};
 static PyType_Spec EQUATIONS = {
     "plant_server.body.chain_core.Equations", sizeof(equations_t), 0,
     Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE, SLOTS,
 };
-static struct PyModuleDef MODULE = {PyModuleDef_HEAD_INIT, .m_name = "chain_core", .m_size = -1};
+static PyMethodDef FUNCTIONS[] = {FAST(moved), FAST(weighted), {0}};
+static struct PyModuleDef MODULE = {
+    PyModuleDef_HEAD_INIT, .m_name = "chain_core", .m_size = -1, .m_methods = FUNCTIONS,
+};
 
 PyMODINIT_FUNC PyInit_chain_core(void) {
     PyObject *module = PyModule_Create(&MODULE), *type = PyType_FromSpec(&EQUATIONS);

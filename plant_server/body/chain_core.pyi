@@ -1,5 +1,8 @@
 from collections.abc import Sequence
 
+def moved(values: Sequence[float], rates: Sequence[float], time_s: float, /) -> list[float]: ...
+def weighted(*stages: Sequence[float]) -> list[float]: ...
+
 class Equations:
     # Its other methods are typed by those of `Chain` that they stand in for.
     def take_constants(
@@ -12,5 +15,6 @@ class Equations:
         own_inertias_kg_m2: Sequence[float],
         mass_kg: float,
         gravity_m_s2: float,
+        portable: bool,
         /,
     ) -> None: ...

@@ -7,10 +7,10 @@ torques alone, so it need not know what kinds of disturbance there are.
 """
 
 from collections.abc import Sequence
-from math import cos, sin
 from typing import NamedTuple, assert_never
 
-from plant_server.body.chain import Chain
+from plant_server.body.linkage import Linkage
+from protocol.arithmetic.functions import LIBM, Arithmetic, ordered_sum
 from protocol.robot.events import Disturbance, Push, Wrench
 
 
@@ -25,8 +25,9 @@ class Contact(NamedTuple):
     moment_nm: float
     """Forward positive."""
 
-    def torques_nm(self, chain: Chain, angles_rad: Sequence[float]) -> list[float]:
+    def torques_nm(self, chain: Linkage, angles_rad: Sequence[float]) -> list[float]:
         """Joint torques that would do the same, (n,): J^T of force and moment."""
+        sin, cos = chain.arithmetic.sin, chain.arithmetic.cos
         torque_nm, torques_nm = self.moment_nm, [0.0] * chain.size
         thetas = list(chain.in_space(angles_rad))
         for i in chain.structure.way_down(self.link):
@@ -37,9 +38,10 @@ class Contact(NamedTuple):
         return torques_nm
 
     def work_j(
-        self, chain: Chain, before_rad: Sequence[float], after_rad: Sequence[float]
+        self, chain: Linkage, before_rad: Sequence[float], after_rad: Sequence[float]
     ) -> float:
         """Force times way, and moment times turn."""
+        sin, cos = chain.arithmetic.sin, chain.arithmetic.cos
         work_j = theta = later = 0.0
         for i in reversed(chain.structure.way_down(self.link)):
             theta += before_rad[i]
@@ -63,7 +65,7 @@ class ExternalLoads:
     @property
     def forward_n(self) -> float:
         """All horizontal forces together."""
-        total_n = sum(self.forces_n, 0.0)
+        total_n = ordered_sum(self.forces_n)
         for contact in self.contacts:
             total_n += contact.forward_n
         return total_n
@@ -76,7 +78,7 @@ class ExternalLoads:
             total_n += contact.up_n
         return total_n
 
-    def torques_nm(self, chain: Chain, angles_rad: Sequence[float]) -> list[float]:
+    def torques_nm(self, chain: Linkage, angles_rad: Sequence[float]) -> list[float]:
         """Joint torques that would do the same, (n,); the angles are those from the vertical."""
         torques_nm = chain.push_torques_nm(angles_rad, self.forces_n)
         for contact in self.contacts:
@@ -85,7 +87,7 @@ class ExternalLoads:
         return torques_nm
 
     def work_j(
-        self, chain: Chain, before_rad: Sequence[float], after_rad: Sequence[float]
+        self, chain: Linkage, before_rad: Sequence[float], after_rad: Sequence[float]
     ) -> float:
         """What they do on the way from one posture to another, as seen from the ankle."""
         work_j = chain.push_work_j(before_rad, after_rad, self.forces_n)
@@ -97,7 +99,8 @@ class ExternalLoads:
 class Disturbances:
     """Those under way on a body of some links; several on one link add up."""
 
-    def __init__(self, links: int, tick_s: float) -> None:
+    def __init__(self, links: int, tick_s: float, arithmetic: Arithmetic = LIBM) -> None:
+        self._arithmetic = arithmetic
         self._none = ExternalLoads([0.0] * links)
         self._tick_s = tick_s
         self._pushes: list[tuple[int, float, int]] = []
@@ -134,7 +137,7 @@ class Disturbances:
         contacts, under_way = [], []
         for wrench, ticks in self._wrenches:
             stimulus = wrench.stimulus
-            share = stimulus.at((ticks + 0.5) * self._tick_s).value
+            share = stimulus.at((ticks + 0.5) * self._tick_s, self._arithmetic).value
             contacts.append(
                 Contact(
                     wrench.link,
@@ -145,7 +148,9 @@ class Disturbances:
                 )
             )
             end_s = stimulus.duration_s
-            if (ticks + 1) * self._tick_s < end_s or stimulus.at(end_s).value != 0.0:
+            if (ticks + 1) * self._tick_s < end_s or stimulus.at(
+                end_s, self._arithmetic
+            ).value != 0.0:
                 under_way.append((wrench, ticks + 1))
         self._wrenches = under_way
         return contacts

@@ -8,6 +8,7 @@ else, and nobody has to record it.
 from typing import NamedTuple, assert_never
 
 from plant_server.body.support import Support
+from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.events import SupportCommand, Tilt, Translation
 from protocol.robot.stimuli import Stimulus
 
@@ -19,16 +20,17 @@ class Drive(NamedTuple):
     size: float
     stimulus: Stimulus
 
-    def at(self, time_s: float) -> tuple[float, float]:
+    def at(self, time_s: float, arithmetic: Arithmetic) -> tuple[float, float]:
         """Place and rate at a time since it began."""
-        value, rate_per_s, _ = self.stimulus.at(time_s)
+        value, rate_per_s, _ = self.stimulus.at(time_s, arithmetic)
         return self.size * value, self.size * rate_per_s
 
 
 class Axis:
     """One way for the support to move: all that drives it there."""
 
-    def __init__(self, tick_s: float) -> None:
+    def __init__(self, tick_s: float, arithmetic: Arithmetic) -> None:
+        self._arithmetic = arithmetic
         self._tick_s = tick_s
         self._drives: list[Drive] = []
         self._left = 0.0
@@ -41,14 +43,14 @@ class Axis:
             if (drive.first_tick - former.first_tick) * self._tick_s < former.stimulus.duration_s:
                 under_way.append(former)
             else:
-                self._left += former.at(former.stimulus.duration_s)[0]
+                self._left += former.at(former.stimulus.duration_s, self._arithmetic)[0]
         self._drives = [*under_way, drive]
 
     def at(self, tick: int) -> tuple[float, float]:
         """Place and rate at the start of a tick, not before the last that began."""
         place, rate = self._left, 0.0
         for drive in self._drives:
-            more, faster = drive.at((tick - drive.first_tick) * self._tick_s)
+            more, faster = drive.at((tick - drive.first_tick) * self._tick_s, self._arithmetic)
             place += more
             rate += faster
         return place, rate
@@ -57,10 +59,10 @@ class Axis:
 class Platform:
     """Moves a support. It does nothing until the first command."""
 
-    def __init__(self, tick_s: float) -> None:
+    def __init__(self, tick_s: float, arithmetic: Arithmetic = LIBM) -> None:
         self.moves = False
         """Whether there has been a command."""
-        self._tilt, self._translation = Axis(tick_s), Axis(tick_s)
+        self._tilt, self._translation = Axis(tick_s, arithmetic), Axis(tick_s, arithmetic)
 
     def begin(self, tick: int, command: SupportCommand) -> None:
         """Let a stimulus begin in a tick; those of the warm-up wait for the release."""

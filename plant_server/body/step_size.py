@@ -23,12 +23,13 @@ besides. The foot and the motors hold their torques through a tick, and so have 
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from math import ceil, e, hypot, inf, sqrt
+from math import ceil, e, inf, sqrt
 from operator import mul
 from typing import Literal, NamedTuple
 
 from plant_server.body.articulated import chain_of
-from plant_server.body.chain import Chain
+from plant_server.body.linkage import Linkage
+from protocol.arithmetic.functions import LIBM, Arithmetic, ordered_sum
 from protocol.robot.hardware import GRAVITY_M_S2, Link
 from protocol.robot.structure import Structure
 
@@ -89,9 +90,10 @@ def step_demand(
     initial_angles_rad: Sequence[float],
     duration_s: float,
     structure: Structure | None = None,
+    arithmetic: Arithmetic = LIBM,
 ) -> StepDemand:
     """Say how short a step the body needs, whichever of the elements act."""
-    chain = chain_of(links, 0.0, structure)  # Its accelerations are M^-1 tau.
+    chain = chain_of(links, 0.0, structure, arithmetic)  # Its accelerations are M^-1 tau.
     upright = [0.0] * chain.size
     postures = [upright] if list(initial_angles_rad) == upright else [upright, initial_angles_rad]
     demands = [
@@ -103,7 +105,7 @@ def step_demand(
 
 
 def _demands(
-    chain: Chain, angles_rad: Sequence[float], elements: Sequence[Element], duration_s: float
+    chain: Linkage, angles_rad: Sequence[float], elements: Sequence[Element], duration_s: float
 ) -> Iterator[StepDemand]:
     """What motions near one posture ask for, each of its kind."""
     size = chain.size
@@ -115,17 +117,21 @@ def _demands(
     sprung = _fastest(chain, angles_rad, lambda shape: list(map(mul, stiffness, shape)))
     damped = _fastest(chain, angles_rad, lambda shape: list(map(mul, damping, shape)))
     rate = sqrt(falling.quotient)
-    yield _demand("gravity", falling.joint, rate, FALL_RAD)
+    yield _demand(chain, "gravity", falling.joint, rate, FALL_RAD)
     rate = sqrt(sprung.quotient)
-    yield _demand("stiffness", sprung.joint, rate, min(rate * duration_s, _turns(elements, rate)))
+    yield _demand(
+        chain, "stiffness", sprung.joint, rate, min(rate * duration_s, _turns(elements, rate))
+    )
     half = 0.5 * damped.quotient
     rate = half + sqrt(half * half + sprung.quotient) if half else 0.0
     yield StepDemand(rate / DAMPED_MAX, "damping", damped.joint, rate)
 
 
-def _demand(cause: Cause, joint: int, rate_rad_s: float, phase_rad: float) -> StepDemand:
+def _demand(
+    chain: Linkage, cause: Cause, joint: int, rate_rad_s: float, phase_rad: float
+) -> StepDemand:
     """Steps such that the phase, when it has gone so far, is wrong by `ERROR_MAX` at most."""
-    steps_per_s = rate_rad_s * (phase_rad / (120.0 * ERROR_MAX)) ** 0.25
+    steps_per_s = rate_rad_s * chain.arithmetic.fourth_root(phase_rad / (120.0 * ERROR_MAX))
     return StepDemand(steps_per_s, cause, joint, rate_rad_s)
 
 
@@ -142,18 +148,18 @@ def _turns(elements: Sequence[Element], rate_rad_s: float) -> float:
     return 2.0 * max(ratios, default=0.0) / (e * rate_rad_s) if rate_rad_s else 0.0
 
 
-def _fastest(chain: Chain, angles_rad: Sequence[float], resistance: Resistance) -> Fastest:
+def _fastest(chain: Linkage, angles_rad: Sequence[float], resistance: Resistance) -> Fastest:
     """Find the shape that K moves most, as M^-1 K turns any other into it (the power method)."""
     still = [0.0] * chain.size
-    shape = [(1.0 + i / chain.size) * (-1.0) ** i for i in range(chain.size)]
+    shape = [(1.0 + i / chain.size) * (-1.0 if i % 2 else 1.0) for i in range(chain.size)]
     quotient = 0.0
     for _ in range(ITERATIONS_MAX):
         torques = resistance(shape)
-        scale = sum(map(mul, shape, torques))
+        scale = ordered_sum(map(mul, shape, torques))
         if scale <= 0.0:
             break
         moved = chain.accelerations_rad_s2(angles_rad, still, torques)
-        before, quotient = quotient, sum(map(mul, moved, torques)) / scale
+        before, quotient = quotient, ordered_sum(map(mul, moved, torques)) / scale
         largest = max(map(abs, moved))
         shape = [part / largest for part in moved]
         if quotient - before <= CLOSE * quotient:
@@ -162,10 +168,10 @@ def _fastest(chain: Chain, angles_rad: Sequence[float], resistance: Resistance) 
     return Fastest(quotient, parts.index(max(parts)))
 
 
-def _weight(chain: Chain) -> Resistance:
+def _weight(chain: Linkage) -> Resistance:
     """What gravity does near upright, where it does most, as if it drew the links back."""
     weights = [
-        GRAVITY_M_S2 * (hypot(moment, ahead) if ahead else moment)
+        GRAVITY_M_S2 * (chain.arithmetic.hypot(moment, ahead) if ahead else moment)
         for moment, ahead in zip(chain.moments_kg_m, chain.ahead_kg_m, strict=True)
     ]
 

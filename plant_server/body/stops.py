@@ -13,7 +13,7 @@ from math import inf
 from typing import NamedTuple
 
 from plant_server.body.body import Body, Spring
-from plant_server.body.chain import Chain
+from plant_server.body.linkage import Linkage
 from plant_server.body.support import LEVEL, Support
 
 CLOSE_RAD = 1e-9
@@ -51,7 +51,7 @@ class StoppedBody(Body):
 
     def __init__(
         self,
-        chain: Chain,
+        chain: Linkage,
         *,
         stops: Sequence[Stops | None],
         initial_angles_rad: Sequence[float],

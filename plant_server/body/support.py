@@ -27,7 +27,7 @@ from collections.abc import Sequence
 from operator import sub
 from typing import NamedTuple
 
-from plant_server.body.chain import Chain
+from plant_server.body.linkage import Linkage
 
 
 class Support(NamedTuple):
@@ -78,7 +78,7 @@ class Support(NamedTuple):
         """Joint rates with that of the ankle in space."""
         return [self.tilt_rad_s + joints_rad_s[0], *joints_rad_s[1:]]
 
-    def torques_nm(self, chain: Chain, angles_rad: Sequence[float]) -> list[float]:
+    def torques_nm(self, chain: Linkage, angles_rad: Sequence[float]) -> list[float]:
         """Joint torques of the inertia of a body that its support accelerates.
 
         The angles are those from the vertical.
@@ -90,7 +90,7 @@ class Support(NamedTuple):
 
     def power_w(
         self,
-        chain: Chain,
+        chain: Linkage,
         angles_rad: Sequence[float],
         rates_rad_s: Sequence[float],
         ankle_nm: float,

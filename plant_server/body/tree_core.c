@@ -7,6 +7,8 @@
 #include <math.h>
 #include <stdbool.h>
 
+#include "../../protocol/arithmetic/functions.h"
+
 typedef struct { double mass, moment, length, inertia, ahead, parent; } constants_t;
 typedef struct { double xx, xy, yy, px, py, kx, ky, turned, moment; } carried_t;
 enum { ANGLE, RATE, TORQUE, BRAKED, GIVEN };
@@ -23,11 +25,12 @@ typedef struct link {
 } link_t;
 
 /* As `Tree._on_links` and `Tree._pieces`, of a link whose parent has its place. */
-static int place(link_t *link) {
+static int place(link_t *link, bool portable) {
     link->theta = link->parent->theta + link->given[ANGLE];
     link->omega = link->parent->omega + link->given[RATE];
     if (isinf(link->theta)) return PyErr_SetString(PyExc_ValueError, "an endless angle"), -1;
-    double x = sin(link->theta), y = cos(link->theta);
+    sincos_t both = arithmetic_sincos(portable, link->theta);
+    double x = both.sine, y = both.cosine;
     link->sx = link->is.moment * x;
     link->sy = link->is.moment * y;
     if (link->is.ahead != 0.0) {
@@ -99,9 +102,10 @@ static int read_link(link_t *links, Py_ssize_t i, const char *constants, PyObjec
 }
 
 /* The ground is links[-1]. */
-static PyObject *solve(link_t *links, Py_ssize_t n, const char *constants, PyObject **given) {
+static PyObject *solve(link_t *links, Py_ssize_t n, const char *constants, PyObject **given,
+                       bool portable) {
     for (Py_ssize_t i = 0; i < n; i++) {
-        if (read_link(links, i, constants, given) < 0 || place(&links[i]) < 0) return NULL;
+        if (read_link(links, i, constants, given) < 0 || place(&links[i], portable) < 0) return NULL;
     }
     for (Py_ssize_t i = n - 1; i >= 0; i--) {
         if (take_up(&links[i]) < 0) return NULL;
@@ -120,14 +124,15 @@ static PyObject *tree_accelerations_rad_s2(PyObject *module, PyObject *arguments
     Py_ssize_t size;
     double gravity_m_s2;
     PyObject *given[GIVEN];
+    int portable;
     (void)module;
-    if (!PyArg_ParseTuple(arguments, "y#dOOOO", &constants, &size, &gravity_m_s2, &given[ANGLE],
-                          &given[RATE], &given[TORQUE], &given[BRAKED])) return NULL;
+    if (!PyArg_ParseTuple(arguments, "y#dpOOOO", &constants, &size, &gravity_m_s2, &portable,
+                          &given[ANGLE], &given[RATE], &given[TORQUE], &given[BRAKED])) return NULL;
     size_t n = (size_t)size / sizeof(constants_t);
     link_t *ground = PyMem_Calloc(1 + n, sizeof *ground);
     if (ground == NULL) return PyErr_NoMemory();
     *ground = (link_t){.theta = -0.0, .omega = -0.0, .ay = gravity_m_s2}; /* -0.0 adds nothing. */
-    PyObject *found = solve(ground + 1, (Py_ssize_t)n, constants, given);
+    PyObject *found = solve(ground + 1, (Py_ssize_t)n, constants, given, portable);
     PyMem_Free(ground);
     return found;
 }

@@ -9,10 +9,11 @@ Rule 3: a motor that nobody drives is off, at once: its torque is 0 and it start
 """
 
 from collections.abc import Collection, Sequence
-from math import copysign, expm1, fabs, floor, isfinite
+from math import copysign, fabs, floor, isfinite
 
 from plant_server.body.body import Body
 from plant_server.hardware.foot import Foot
+from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import IDEAL, FootSheet, MotorSheet
 
 SAFE_TORQUE_NM = 0.0
@@ -29,14 +30,14 @@ class Motor:
     of that curve; the end of the curve is where the next tick begins.
     """
 
-    def __init__(self, sheet: MotorSheet, *, tick_s: float) -> None:
+    def __init__(self, sheet: MotorSheet, *, tick_s: float, arithmetic: Arithmetic = LIBM) -> None:
         self._step_nm = sheet.torque_step_nm
         rate = sheet.torque_rate_nm_s
         self._change_nm_max = None if rate is None else rate * tick_s
         self._end_share = self._mean_share = 1.0
         """How much of the way to the command is gone at the end of a tick, and in its mean."""
         if sheet.lag_s:
-            self._end_share = -expm1(-tick_s / sheet.lag_s)
+            self._end_share = -arithmetic.expm1(-tick_s / sheet.lag_s)
             self._mean_share = 1.0 - self._end_share * sheet.lag_s / tick_s
         self._slewed_nm = self._reached_nm = 0.0
 
@@ -71,6 +72,7 @@ class Actuators:
         foot: FootSheet | None,
         *,
         tick_s: float,
+        arithmetic: Arithmetic = LIBM,
     ) -> None:
         """One limit for each joint, and a data sheet; without any, all motors are ideal.
 
@@ -84,7 +86,7 @@ class Actuators:
         sheets = motor_sheets or (IDEAL,) * len(limits_nm)
         self._hold_ticks = [sheet.hold_ticks for sheet in sheets]
         self._motors = {
-            joint: Motor(sheet, tick_s=tick_s)
+            joint: Motor(sheet, tick_s=tick_s, arithmetic=arithmetic)
             for joint, sheet in enumerate(sheets)
             if not sheet.ideal
         }

@@ -11,12 +11,13 @@ Rule 3: readings are taken once in a tick, in realtime once in each of a board's
 """
 
 from collections.abc import Collection, Sequence
-from math import exp, floor, isfinite, sqrt
+from math import floor, isfinite, sqrt
 from typing import Final
 
 from plant_server.body.body import Body
 from plant_server.hardware.accelerometer import specific_force_m_s2
 from plant_server.hardware.sensor_faults import SensorFaults
+from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.chance import Chance
 from protocol.robot.clocks import Clock
 from protocol.robot.events import SensorFault
@@ -68,7 +69,8 @@ class Differentiator:
     The low-pass is a first-order lag, exact for an input that stays the same between two ticks.
     """
 
-    def __init__(self, *, tick_s: float, filter_s: float) -> None:
+    def __init__(self, *, tick_s: float, filter_s: float, arithmetic: Arithmetic = LIBM) -> None:
+        self._exp = arithmetic.exp
         self._tick_s = tick_s
         self._filter_s = filter_s
         self._last: tuple[int, float] | None = None
@@ -82,7 +84,7 @@ class Differentiator:
             last_tick, last_rad = self._last
             elapsed_s = (tick - last_tick) * self._tick_s
             raw_rad_s = (rad - last_rad) / elapsed_s
-            share = 1.0 - exp(-elapsed_s / self._filter_s) if self._filter_s else 1.0
+            share = 1.0 - self._exp(-elapsed_s / self._filter_s) if self._filter_s else 1.0
             self._rate_rad_s += share * (raw_rad_s - self._rate_rad_s)
         self._last = tick, rad
         return self._rate_rad_s
@@ -104,7 +106,9 @@ class Instruments:
         has: Collection[SensorName],
         tick_s: float,
         every_ticks: int = 1,
+        arithmetic: Arithmetic = LIBM,
     ) -> None:
+        self._arithmetic = arithmetic
         self.sheet = sheet
         self._has = has
         self._clock = clock
@@ -119,7 +123,7 @@ class Instruments:
         ]
         """Readings with noise, its deviation, and what it is drawn for."""
         self.differentiator = (
-            Differentiator(tick_s=tick_s, filter_s=sheet.joint_rate_filter_s)
+            Differentiator(tick_s=tick_s, filter_s=sheet.joint_rate_filter_s, arithmetic=arithmetic)
             if sheet.differentiates
             else None
         )
@@ -142,7 +146,8 @@ class Instruments:
         if not self._noises:
             return taken
         noisy = {
-            field: getattr(taken, field) + deviation * self._chance.normal(tick, purpose)
+            field: getattr(taken, field)
+            + deviation * self._chance.normal(tick, purpose, self._arithmetic)
             for field, deviation, purpose in self._noises
         }
         return taken._replace(**noisy)
@@ -160,6 +165,7 @@ class Sensors:
         ticks_per_period: Sequence[int],
         seed: int,
         tick_s: float,
+        arithmetic: Arithmetic = LIBM,
     ) -> None:
         """Of each board: sensors, their data sheet, its clock's, how often it reads them.
 
@@ -181,6 +187,7 @@ class Sensors:
                 has=self._has[board],
                 tick_s=tick_s,
                 every_ticks=ticks_per_period[board],
+                arithmetic=arithmetic,
             )
         self._special = set(self._instruments)
         """Boards that do not simply get the truth."""

@@ -81,7 +81,7 @@ class Plant:
         self.size = len(config.joints)
         kind = partial(StoppedBody, stops=config.stops) if any(config.stops) else Body
         self.body: Body = kind(
-            chain_of(config.links, structure=config.structure),
+            chain_of(config.links, structure=config.structure, arithmetic=config.run.math),
             initial_angles_rad=config.initial_angles_rad,
             tick_s=config.run.tick_s,
             substeps=config.run.substeps,
@@ -95,10 +95,15 @@ class Plant:
             config.clock_sheets,
             ticks_per_period=cadence.ticks_per_period if cadence else (1,) * self.size,
             seed=config.run.seed,
+            arithmetic=config.run.math,
             tick_s=config.run.tick_s,
         )
         self.actuators = Actuators(
-            config.torque_limits_nm, config.motor_sheets, config.foot, tick_s=config.run.tick_s
+            config.torque_limits_nm,
+            config.motor_sheets,
+            config.foot,
+            tick_s=config.run.tick_s,
+            arithmetic=config.run.math,
         )
         self.tick = -config.warm_up_ticks
         self._ticks = config.run.ticks
@@ -120,8 +125,8 @@ class Plant:
         self._attendance = Attendance(config, self.body)
         self._left: set[int] = set()
         """Boards that are gone since the tick was opened, and did not answer it."""
-        self._disturbances = Disturbances(self.size, config.run.tick_s)
-        self._platform = Platform(config.run.tick_s)
+        self._disturbances = Disturbances(self.size, config.run.tick_s, config.run.math)
+        self._platform = Platform(config.run.tick_s, config.run.math)
         self._sides = [list(range(self.size))]
 
     @property
@@ -163,7 +168,8 @@ class Plant:
             links = refitted(self.body.chain.links, command)
         except LoadError:  # It was there when this was asked for.
             return
-        energy_j = self.body.refit(chain_of(links, structure=self.config.structure))
+        chain = chain_of(links, structure=self.config.structure, arithmetic=self.config.run.math)
+        energy_j = self.body.refit(chain)
         self.roster.refit(link, links[link])
         self.events.append(Refit(link, *said_of(links[link]), energy_j))
 

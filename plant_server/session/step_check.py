@@ -65,6 +65,7 @@ def _demand(config: PlantConfig, links: Sequence[Link]) -> StepDemand:
         [*_own(config), *_standing_in(config)],
         initial_angles_rad=config.initial_angles_rad,
         structure=config.structure,
+        arithmetic=config.run.math,
         duration_s=config.run.ticks * config.run.tick_s,
     )
 

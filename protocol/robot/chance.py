@@ -9,7 +9,9 @@ What happens to a link is drawn for (sender, receiver); what happens within a bo
 """
 
 from functools import lru_cache
-from math import cos, log, pi, sqrt
+from math import pi, sqrt
+
+from protocol.arithmetic.functions import LIBM, Arithmetic
 
 MASK = (1 << 64) - 1
 PHASE, JITTER, START_UP, INTERMITTENT = 0, 1, 2, 6
@@ -53,8 +55,8 @@ class Chance:
         """0 <= u < 1, all equally likely."""
         return (self.draw(tick, purpose) >> 11) * 2.0**-53
 
-    def normal(self, tick: int, purpose: int) -> float:
+    def normal(self, tick: int, purpose: int, arithmetic: Arithmetic = LIBM) -> float:
         """Mean 0, variance 1 (Box, Muller 1958); never beyond 6.7."""
         bits = self.draw(tick, purpose)
-        radius = sqrt(-2.0 * log(((bits >> 32) + 1) * 2.0**-32))
-        return radius * cos(2.0 * pi * ((bits & 0xFFFFFFFF) * 2.0**-32))
+        radius = sqrt(-2.0 * arithmetic.log(((bits >> 32) + 1) * 2.0**-32))
+        return radius * arithmetic.cos(2.0 * pi * ((bits & 0xFFFFFFFF) * 2.0**-32))

@@ -10,6 +10,7 @@ Rule 2: values by themselves are bounded by their types, values beside each othe
         What breaks a bound is refused, with its path.
 Rule 3: the digest is of what a scenario means, as `canonical` writes it. It is part of enrolment,
         so processes started from different files refuse each other.
+Rule 4: mark a new key `ADDED`, so that existing digests stay valid (`protocol.robot.added_keys`).
 """
 
 import hashlib
@@ -22,6 +23,8 @@ from typing import Annotated, Literal
 import msgspec
 from msgspec import Meta, Struct, field
 
+from protocol.arithmetic.functions import ARITHMETICS, Arithmetic, ArithmeticName
+from protocol.robot.added_keys import ADDED, to_tables
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.events import (
     PERFECT,
@@ -110,6 +113,12 @@ class RunSettings(
     Below -1 for a body that hangs, and never falls."""
     pace: Positive | None = None
     """Seconds of the body in a second of the wall, in lockstep; None: as fast as it goes."""
+    arithmetic: Annotated[ArithmeticName, ADDED] = "libm"
+
+    @property
+    def math(self) -> Arithmetic:
+        """The elementary functions that `arithmetic` selects."""
+        return ARITHMETICS[self.arithmetic]
 
 
 Host = Annotated[str, Meta(pattern=r"^[A-Za-z0-9_.:\[\]-]{1,255}\Z")]
@@ -352,12 +361,12 @@ def structure_of(boards: Sequence[BoardSettings]) -> Structure:
 
 def canonical(scenario: Scenario) -> bytes:
     """The one way to write a resolved scenario down."""
-    return canonical_json(msgspec.to_builtins(scenario))
+    return canonical_json(to_tables(scenario))
 
 
 def meaning(scenario: Scenario) -> bytes:
     """What a scenario says of the robot and the run, without where it is; of this is the digest."""
-    tables = msgspec.to_builtins(scenario)
+    tables = to_tables(scenario)
     del tables["rig"]
     return canonical_json(tables)
 

@@ -17,11 +17,12 @@ A stimulus is the same array everywhere, `[tag, field, ...]`, as an event is.
 from collections.abc import Callable, Iterator
 from functools import lru_cache
 from itertools import accumulate
-from math import cos, pi, sin
+from math import pi
 from typing import Annotated, Any, Literal, NamedTuple
 
 from msgspec import Meta, Struct
 
+from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.chance import PHASE, draw
 
 VALUES_MAX = 200_000
@@ -133,7 +134,7 @@ class Prts(_Shape, frozen=True, tag="prts"):
         """How fast it moves in a state that is not 0, for a size of 1."""
         return 1.0 / (prts_extent(self.states) * self.state_s)
 
-    def at(self, time_s: float) -> Moment:
+    def at(self, time_s: float, arithmetic: Arithmetic = LIBM) -> Moment:  # noqa: ARG002 - shared signature
         """At a time since it began. In a state it lags half a rise time behind the sequence."""
         number = int(time_s // self.state_s)
         last = self.cycles * self.states
@@ -165,12 +166,12 @@ class RaisedCosine(_Shape, frozen=True, tag="raised-cosine"):
         """Until it is at rest."""
         return self.out_s if self.hold_s is None else 2.0 * self.out_s + self.hold_s
 
-    def at(self, time_s: float) -> Moment:
+    def at(self, time_s: float, arithmetic: Arithmetic = LIBM) -> Moment:
         """At a time since it began."""
-        return _there_and_back(time_s, self.out_s, self.hold_s, self._out)
+        return _there_and_back(time_s, self.out_s, self.hold_s, self._out, arithmetic)
 
-    def _out(self, time_s: float) -> Moment:
-        return _raised_cosine(time_s, self.out_s)
+    def _out(self, time_s: float, arithmetic: Arithmetic) -> Moment:
+        return _raised_cosine(time_s, self.out_s, arithmetic)
 
 
 class Ramp(_Shape, frozen=True, tag="ramp"):
@@ -195,19 +196,25 @@ class Ramp(_Shape, frozen=True, tag="ramp"):
         """Until it is at rest."""
         return self.out_s if self.hold_s is None else 2.0 * self.out_s + self.hold_s
 
-    def at(self, time_s: float) -> Moment:
+    def at(self, time_s: float, arithmetic: Arithmetic = LIBM) -> Moment:
         """At a time since it began."""
-        return _there_and_back(time_s, self.out_s, self.hold_s, self._out)
+        return _there_and_back(time_s, self.out_s, self.hold_s, self._out, arithmetic)
 
-    def _out(self, time_s: float) -> Moment:
+    def _out(self, time_s: float, arithmetic: Arithmetic) -> Moment:
         rate = 1.0 / self.ramp_s
         acceleration = rate / self.rise_s
         if time_s < self.rise_s:
-            return Moment(0.5 * acceleration * time_s**2, acceleration * time_s, acceleration)
+            return Moment(
+                0.5 * acceleration * arithmetic.square(time_s), acceleration * time_s, acceleration
+            )
         if time_s < self.ramp_s:
             return Moment(rate * (time_s - 0.5 * self.rise_s), rate, 0.0)
         left_s = self.out_s - time_s
-        return Moment(1.0 - 0.5 * acceleration * left_s**2, acceleration * left_s, -acceleration)
+        return Moment(
+            1.0 - 0.5 * acceleration * arithmetic.square(left_s),
+            acceleration * left_s,
+            -acceleration,
+        )
 
 
 class Sines(_Shape, frozen=True, tag="sines"):
@@ -237,7 +244,7 @@ class Sines(_Shape, frozen=True, tag="sines"):
         """Until it is at rest."""
         return self.length_s
 
-    def at(self, time_s: float) -> Moment:
+    def at(self, time_s: float, arithmetic: Arithmetic = LIBM) -> Moment:
         """At a time since it began."""
         if not 0.0 <= time_s < self.length_s:
             return REST
@@ -249,11 +256,11 @@ class Sines(_Shape, frozen=True, tag="sines"):
         ):
             omega = 2.0 * pi * frequency_hz
             angle_rad = omega * time_s + phase_rad
-            value += 0.5 * weight * sin(angle_rad)
-            rate += 0.5 * weight * omega * cos(angle_rad)
-            acceleration -= 0.5 * weight * omega * omega * sin(angle_rad)
+            value += 0.5 * weight * arithmetic.sin(angle_rad)
+            rate += 0.5 * weight * omega * arithmetic.cos(angle_rad)
+            acceleration -= 0.5 * weight * omega * omega * arithmetic.sin(angle_rad)
         share = _there_and_back(
-            time_s, self.fade_s, self.length_s - 2.0 * self.fade_s, self._fading
+            time_s, self.fade_s, self.length_s - 2.0 * self.fade_s, self._fading, arithmetic
         )
         return Moment(
             share.value * value,
@@ -263,8 +270,8 @@ class Sines(_Shape, frozen=True, tag="sines"):
             + share.acceleration_per_s2 * value,
         )
 
-    def _fading(self, time_s: float) -> Moment:
-        return _raised_cosine(time_s, self.fade_s)
+    def _fading(self, time_s: float, arithmetic: Arithmetic) -> Moment:
+        return _raised_cosine(time_s, self.fade_s, arithmetic)
 
 
 @lru_cache
@@ -289,7 +296,7 @@ class Points(_Shape, frozen=True, tag="points"):
         """Until it is at rest."""
         return (len(self.values) - 1) * self.interval_s
 
-    def at(self, time_s: float) -> Moment:
+    def at(self, time_s: float, arithmetic: Arithmetic = LIBM) -> Moment:
         """At a time since it began: cubics whose slopes are those of the points to either side.
 
         At both ends it is at rest (Catmull, Rom 1974).
@@ -308,7 +315,7 @@ class Points(_Shape, frozen=True, tag="points"):
         return Moment(
             (p0 - first) + u * (m0 + u * (c2 + u * c3)),
             (m0 + u * (2.0 * c2 + u * 3.0 * c3)) / self.interval_s,
-            (2.0 * c2 + u * 6.0 * c3) / self.interval_s**2,
+            (2.0 * c2 + u * 6.0 * c3) / arithmetic.square(self.interval_s),
         )
 
     def _slope(self, number: int) -> float:
@@ -319,29 +326,33 @@ class Points(_Shape, frozen=True, tag="points"):
 
 
 def _there_and_back(
-    time_s: float, out_s: float, hold_s: float | None, out: Callable[[float], Moment]
+    time_s: float,
+    out_s: float,
+    hold_s: float | None,
+    out: Callable[[float, Arithmetic], Moment],
+    arithmetic: Arithmetic,
 ) -> Moment:
     """Out by 1, and, after a while or never, the same way backwards."""
     if time_s <= 0.0:
         return REST
     if time_s < out_s:
-        return out(time_s)
+        return out(time_s, arithmetic)
     if hold_s is None or time_s <= out_s + hold_s:
         return Moment(1.0, 0.0, 0.0)
     left_s = 2.0 * out_s + hold_s - time_s
     if left_s <= 0.0:
         return REST
-    value, rate_per_s, acceleration_per_s2 = out(left_s)
+    value, rate_per_s, acceleration_per_s2 = out(left_s, arithmetic)
     return Moment(value, -rate_per_s, acceleration_per_s2)
 
 
-def _raised_cosine(time_s: float, out_s: float) -> Moment:
+def _raised_cosine(time_s: float, out_s: float, arithmetic: Arithmetic) -> Moment:
     """From 0 to 1 with a velocity of (1 - cos) over the whole of a time."""
     angle_rad = 2.0 * pi * time_s / out_s
     return Moment(
-        (angle_rad - sin(angle_rad)) / (2.0 * pi),
-        (1.0 - cos(angle_rad)) / out_s,
-        2.0 * pi * sin(angle_rad) / out_s**2,
+        (angle_rad - arithmetic.sin(angle_rad)) / (2.0 * pi),
+        (1.0 - arithmetic.cos(angle_rad)) / out_s,
+        2.0 * pi * arithmetic.sin(angle_rad) / arithmetic.square(out_s),
     )
 
 

@@ -88,6 +88,7 @@ class BoardFile(NamedTuple):
             " the air, periods to be made up for, a centre of mass beside the link's line)"
         ),
     ]
+    portable: Annotated[int, field("1: portable arithmetic; 0 or absent: the platform's libm")] = 0
 
 
 def board_file(scenario: Scenario, joint: str, *, session: str = "") -> BoardFile:
@@ -146,6 +147,7 @@ def board_file(scenario: Scenario, joint: str, *, session: str = "") -> BoardFil
         rounds=election.rounds,
         keeps_last=int(election.incomplete == "keep-last"),
         holds_orientation=int(election.disabled_holds == "link-orientation"),
+        portable=int(run.math.portable),
         plain=int(_is_plain(scenario, number)),
         **_cadence(scenario, number)._asdict(),
     )

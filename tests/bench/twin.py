@@ -13,6 +13,7 @@ from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 
 IN_PYTHON = "twin, boards in Python"
 IN_C = "twin, boards in C"
+PORTABLE = "twin, boards in C, portable arithmetic"
 RECORDED = "twin, boards in C, recorded"
 FRAMES = "its frames alone, each encoded and decoded once"
 
@@ -25,12 +26,14 @@ def group(settings: Settings) -> Group:
         [
             Contender(IN_PYTHON, partial(in_twin, settings, Twin)),
             Contender(IN_C, partial(in_twin, settings, QuickTwin)),
+            Contender(PORTABLE, partial(in_twin, settings, QuickTwin, "run.arithmetic=portable")),
             Contender(RECORDED, partial(recorded, settings)),
             Contender(FRAMES, partial(frames_alone, settings)),
         ],
         [
             Ratio("twin, of its frames alone", IN_PYTHON, FRAMES, "ticks_per_s"),
             Ratio("twin, boards in C, of in Python", IN_C, IN_PYTHON, "ticks_per_s"),
+            Ratio("twin, portable arithmetic, of libm", PORTABLE, IN_C, "ticks_per_s"),
             Ratio("twin, recorded, of not recorded", RECORDED, IN_C, "ticks_per_s"),
         ],
     )
@@ -57,9 +60,10 @@ def frames_alone(settings: Settings) -> Figures:
     return {"ticks_per_s": settings.ticks / (time.process_time() - started_s)}
 
 
-def in_twin(settings: Settings, kind: type[Twin | QuickTwin]) -> Figures:
+def in_twin(settings: Settings, kind: type[Twin | QuickTwin], *overrides: str) -> Figures:
     """Play a run; its rate after the ticks that do not count."""
-    scenario = load("paper", [f"run.duration_s={(settings.warm_up + settings.ticks) / 1000}"])
+    duration_s = (settings.warm_up + settings.ticks) / 1000
+    scenario = load("paper", [f"run.duration_s={duration_s}", *overrides])
     started_s = 0.0
     for record in kind(scenario).run():
         if record.tick == settings.warm_up:

@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import sys
 from collections.abc import Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -17,21 +18,23 @@ from deploy.scenario_file.load import load
 from protocol.robot.canonical_json import canonical_json
 from protocol.wire.board_file import board_file, encode_board_file
 from tests.deploy.spools import SHORT
-from tests.module_agent.c_board import SOURCES, compiled, needs_compiler, played
+from tests.module_agent.c_board import compiled, needs_compiler, played
 
 VECTORS = sorted((Path(__file__).parents[2] / "protocol" / "vectors").glob("*.json"))
 SCRIPTS = [path for path in VECTORS if path.stem != "digest"]
-LINES_MAX = 1700
-NOT_OF_A_BOARD = ("wire_tables.h", "hal_pipe.c", "python.c")
+CODE_BYTES_MAX = 48 * 1024
+RAM_BYTES_MAX = 224 * 1024
 BAD_INPUT = 2
 
 
-def test_it_is_small() -> None:
-    """Lines of code; what is generated, or not for a microcontroller, is not counted."""
-    files = [path for path in SOURCES.iterdir() if path.name not in NOT_OF_A_BOARD]
-    lines = [line.strip() for path in files for line in path.read_text().splitlines()]
-    code = [line for line in lines if line and not line.startswith(("/*", "*"))]
-    assert len(code) < LINES_MAX
+@pytest.mark.slow
+@needs_compiler
+@pytest.mark.skipif(sys.platform != "linux", reason="reads the output of GNU size")
+def test_code_and_static_ram_fit_their_budgets(tmp_path):
+    table = subprocess.check_output(["size", compiled(tmp_path, "-Os")], text=True)
+    code, data, zeroed = map(int, table.splitlines()[1].split()[:3])
+    assert code <= CODE_BYTES_MAX
+    assert data + zeroed <= RAM_BYTES_MAX
 
 
 @pytest.mark.slow
@@ -40,6 +43,7 @@ def test_it_is_small() -> None:
 def test_it_says_what_the_vectors_say(path: Path, sanitized: Path, tmp_path: Path) -> None:
     """A board in any language can be tested so: nothing of ours is needed but the file."""
     vector = json.loads(path.read_text())
+    assert vector["board"].pop("portable") == 0  # Optional: files of 0.1.0 lack it.
     (tmp_path / "board.json").write_bytes(canonical_json(vector["board"]))
     steps = read_steps(vector["steps"])
     told = played(sanitized, tmp_path / "board.json", steps)
@@ -69,6 +73,7 @@ def test_it_keeps_every_clause(joint: str, sanitized: Path) -> None:
     ("source", "settings"),
     [
         ("paper", ["run.duration_s=1"]),
+        ("storm", [*SHORT["storm"], "run.arithmetic=portable"]),
         ("lossy", ["run.duration_s=2"]),
         ("storm", SHORT["storm"]),
         ("hotplug", SHORT["hotplug"]),

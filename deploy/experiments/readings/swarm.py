@@ -9,6 +9,7 @@ Everything has a column for each body, (joints, C) or (C,).
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
@@ -16,9 +17,11 @@ from numpy.typing import NDArray
 
 from deploy.recording.trajectory import Floats, Integers
 from plant_server.body.chain import Chain
+from protocol.arithmetic.functions import LIBM
 from protocol.robot.hardware import ServoGains
 from protocol.robot.scenario import Controls, Scenario
 
+ON_ARRAYS = replace(LIBM, sin=np.sin, cos=np.cos)
 LOST_RAD = 6.0
 """A body that has turned so far is left where it is: it has fallen, and is no candidate."""
 
@@ -57,8 +60,7 @@ class Sample(NamedTuple):
 def simulate(scenario: Scenario, bodies: Bodies, *, samples: int) -> SwarmMotion:
     """Play so many samples of 10 ms of the scenario, with the values of each body for its own."""
     boards = Boards(scenario, bodies)
-    plant = Chain([board.link for board in scenario.boards])
-    step = plant.written_out_for(sine=np.sin, cosine=np.cos)
+    plant = Chain([board.link for board in scenario.boards], arithmetic=ON_ARRAYS)
     tick_s = scenario.run.tick_s
     per_sample = round(0.01 / tick_s)
     angles = np.diff(bodies.initial_rad, axis=0, prepend=0.0)
@@ -72,7 +74,8 @@ def simulate(scenario: Scenario, bodies: Bodies, *, samples: int) -> SwarmMotion
                 angles[:, lost], rates[:, lost] = LOST_RAD, 0.0
                 taken.append(np.cumsum(angles, axis=0))
             torques_nm = boards.torques_nm(tick, Sample(angles, rates))
-            after, rates = map(np.array, step(*angles, *rates, *torques_nm, tick_s))
+            stepped = plant.free_step(list(angles), list(rates), list(torques_nm), tick_s)
+            after, rates = map(np.array, stepped)
             positive_j += np.maximum(torques_nm * (after - angles), 0.0).sum(axis=0)
             angles = after
     return SwarmMotion(np.stack(taken), positive_j)

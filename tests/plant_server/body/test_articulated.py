@@ -7,8 +7,7 @@ import pytest
 
 from plant_server.body.articulated import ShortChain, Tree, chain_of
 from plant_server.body.body import Body
-from plant_server.body.chain import Chain
-from plant_server.body.unrolled import LINKS_MAX
+from plant_server.body.chain import LINKS_MAX, Chain
 from tests.plant_server.body.oracle import Oracle, random_links, random_states, relative_error
 from tests.work import lines_run
 
@@ -35,7 +34,7 @@ def agree(ours: list[float], theirs: list[float]) -> bool:
 def test_it_moves_as_the_mass_matrix_says(size: int) -> None:
     dense, long = pair(size)
     for angles, rates, torques in random_states(size, count=5):
-        theirs = dense.accelerations_in_loops_rad_s2(angles, rates, torques)
+        theirs = dense.accelerations_rad_s2(angles, rates, torques)
         assert agree(long.accelerations_rad_s2(angles, rates, torques), theirs)
         assert agree(long.bias_nm(angles, rates), dense.bias_nm(angles, rates))
         assert agree(

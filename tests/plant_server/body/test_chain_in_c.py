@@ -6,9 +6,10 @@ from typing import Any
 
 import pytest
 
+from plant_server.body import runge_kutta
 from plant_server.body.articulated import ShortChain, Tree, TreeInC
-from plant_server.body.chain import Chain
-from plant_server.body.unrolled import LINKS_MAX
+from plant_server.body.chain import LINKS_MAX, Chain
+from protocol.arithmetic.functions import ARITHMETICS
 from protocol.robot.structure import GROUND, Structure
 from tests.plant_server.body.oracle import random_links
 
@@ -34,10 +35,18 @@ def questions(dice: random.Random, size: int) -> dict[str, tuple[Any, ...]]:
         "momentum_kg_m_s": (q, v),
         "specific_force_m_s2": (q, v, f, number(5.0), dice.randrange(size), number(1.0)),
         "orientation": (q, v, dice.randrange(size)),
-        "moved": (q, v, 0.001),
-        "weighted": (q, v, f, v[::-1]),
         "free_step": (q, v, f, 0.001),
     }
+
+
+@pytest.mark.parametrize("size", [1, 3, 100])
+def test_integrator_functions_are_bit_identical(size):
+    dice = random.Random(size)
+    stages = [[dice.uniform(-9.0, 9.0) for _ in range(size)] for _ in range(4)]
+    assert core.weighted(*stages) == runge_kutta.weighted(*stages)
+    assert core.moved(*stages[:2], 0.001) == runge_kutta.moved(*stages[:2], 0.001)
+    with pytest.raises(ValueError, match="numbers"):
+        core.moved(stages[0], [], 0.001)
 
 
 def test_every_method_in_c_is_compared() -> None:
@@ -45,24 +54,26 @@ def test_every_method_in_c_is_compared() -> None:
     assert in_c == {*questions(random.Random(0), 1), "take_constants"}
 
 
+@pytest.mark.parametrize("math", ARITHMETICS.values(), ids=ARITHMETICS)
 @pytest.mark.parametrize("beside", [0.0, 0.2])
 @pytest.mark.parametrize("size", range(1, LINKS_MAX + 1))
-def test_every_answer_has_the_same_bits(size: int, beside: float) -> None:
+def test_every_answer_has_the_same_bits(size: int, beside: float, math) -> None:
     links, dice = random_links(size, seed=size, beside=beside), random.Random(size)
-    in_python, in_c = Chain(links, 3.7), deepcopy(ShortChain(links, 3.7))
+    in_python, in_c = Chain(links, 3.7, None, math), deepcopy(ShortChain(links, 3.7, None, math))
     for _ in range(30):
         for name, asked in questions(dice, size).items():
             expected = getattr(in_python, name)(*asked)
             assert repr(getattr(in_c, name)(*asked)) == repr(expected), (name, asked)
 
 
+@pytest.mark.parametrize("math", ARITHMETICS.values(), ids=ARITHMETICS)
 @pytest.mark.parametrize("beside", [0.0, 0.2])
 @pytest.mark.parametrize("size", [1, 2, 5, 9, 40])
-def test_so_have_the_accelerations_of_any_tree(size: int, beside: float) -> None:
+def test_so_have_the_accelerations_of_any_tree(size: int, beside: float, math) -> None:
     links, dice = random_links(size, seed=size, beside=beside), random.Random(size)
     for reach in (1, 2, size) * 20:
         structure = Structure((GROUND, *(dice.choice(range(i)[-reach:]) for i in range(1, size))))
-        in_python, in_c = Tree(links, 3.7, structure), TreeInC(links, 3.7, structure)
+        in_python, in_c = Tree(links, 3.7, structure, math), TreeInC(links, 3.7, structure, math)
         for name in ("accelerations_rad_s2", "braked_accelerations_rad_s2"):
             asked = questions(dice, size)[name]
             assert repr(getattr(in_c, name)(*asked)) == repr(getattr(in_python, name)(*asked))

@@ -101,7 +101,7 @@ def test_without_a_brake_the_equations_are_the_same_to_the_bit(size: int) -> Non
         chain = some_chain(dice, size)
         angles, rates, torques = (numbers(dice, size, span) for span in (pi, 5.0, 200.0))
         free = chain.braked_accelerations_rad_s2(angles, rates, torques, [False] * size)
-        assert free == chain.accelerations_in_loops_rad_s2(angles, rates, torques)
+        assert free == chain.accelerations_rad_s2(angles, rates, torques)
 
 
 @pytest.mark.parametrize("size", SIZES)

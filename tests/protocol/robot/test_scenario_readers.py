@@ -115,7 +115,7 @@ def _tables_called_scenario(name: str, kind: ast.expr) -> Iterator[str]:
 def product() -> list[Path]:
     packages = ("protocol", "module_agent", "plant_server", "deploy")
     files = [path for package in packages for path in (ROOT / package).rglob("*.py")]
-    return [path for path in files if _name(path) != OWN]
+    return [path for path in files if _name(path) not in (OWN, "protocol/robot/added_keys.py")]
 
 
 def _name(path: Path) -> str:

@@ -1,0 +1,73 @@
+"""Keys added to the resolved scenario after a release.
+
+Stored digests must stay valid, so a new key is written only if it differs from its default.
+Declare it in any struct of the scenario, with the earlier behaviour as the default:
+
+    backlash_rad: Annotated[float, ADDED] = 0.0
+
+In an array-like struct, such as an event, it must follow the existing fields.
+
+msgspec's `omit_defaults` cannot do this: it compares by identity, so it writes a parsed 0.0, and
+turning it on for a struct would drop defaults that existing digests include.
+"""
+
+from functools import cache
+from typing import Any
+
+import msgspec
+from msgspec import NODEFAULT, Struct
+from msgspec.structs import FieldInfo, fields
+
+ADDED = object()
+"""Marks a field that is omitted at its default. It goes in the outermost `Annotated`."""
+
+
+def to_tables(value: Struct) -> Any:
+    """Convert like `msgspec.to_builtins`, omitting `ADDED` fields that equal their default."""
+    tables = msgspec.to_builtins(value)
+    _prune(value, tables)
+    return tables
+
+
+def _prune(value: Any, written: Any) -> None:
+    if isinstance(value, Struct):
+        (_prune_table if isinstance(written, dict) else _prune_array)(value, written)
+    elif isinstance(value, dict):
+        _prune(list(value.values()), written.values())
+    elif isinstance(value, tuple | list):
+        for item, written_item in zip(value, written, strict=True):
+            if not isinstance(item, float):  # A stimulus can have 200,000 of them.
+                _prune(item, written_item)
+
+
+def _prune_table(struct: Struct, written: dict[str, Any]) -> None:
+    for name, key, omitted in _layout(type(struct)):
+        value = getattr(struct, name)
+        if value == omitted:
+            written.pop(key, None)
+        elif key in written:
+            _prune(value, written[key])
+
+
+def _prune_array(struct: Struct, written: list[Any]) -> None:
+    first = 0 if struct.__struct_config__.tag is None else 1
+    places = zip(range(first, len(written)), _layout(type(struct)), strict=False)
+    for index, (name, _key, omitted) in reversed(list(places)):
+        value = getattr(struct, name)
+        if value == omitted and index == len(written) - 1:
+            written.pop()
+        else:
+            _prune(value, written[index])
+
+
+@cache
+def _layout(kind: type) -> list[tuple[str, str, Any]]:
+    """Return each field's attribute name, its key, and the value at which it is omitted."""
+    return [(field.name, field.encode_name, _omitted_value(field)) for field in fields(kind)]
+
+
+def _omitted_value(field: FieldInfo) -> Any:
+    if ADDED not in getattr(field.type, "__metadata__", ()):
+        return NODEFAULT
+    assert not field.required, f"{field.name}: an added key needs a default"
+    return field.default_factory() if field.default is NODEFAULT else field.default

@@ -1,0 +1,83 @@
+"""Keep operations whose rounding depends on the platform or Python version out of the loop."""
+
+import ast
+import re
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).parents[3]
+PACKAGES = ("protocol", "module_agent", "plant_server", "deploy/scenario_file", "deploy/scenarios")
+REPRODUCIBLE = re.compile(
+    "ceil|copysign|degrees|e|fabs|factorial|floor|fmod|frexp|gcd|inf|isclose|isfinite|isinf|isnan"
+    "|isqrt|lcm|ldexp|nan|nextafter|pi|radians|sqrt|tau|trunc"
+)
+LIBM_CALL = re.compile(
+    r"\b(?:a?(?:sin|cos|tan)h?|atan2|exp(?:2|m1)?|log(?:2|10|1p)?|pow|hypot)f?\("
+)
+EXEMPT = {
+    "protocol/arithmetic/functions.py": "selects libm",
+    "protocol/arithmetic/functions.h": "selects libm",
+    "protocol/process/fingerprint.py": "measures libm",
+    "module_agent/c/fingerprint.c": "measures libm",
+    "plant_server/session/pose.py": "for display only",
+    "deploy/scenario_file/conflicts.py": "validates input",
+}
+INTEGER_SUMS = {
+    "module_agent/firmware/board.py": 1,
+    "module_agent/firmware/enrolling.py": 1,
+    "module_agent/firmware/own_time/mailbox.py": 1,
+    "plant_server/session/telemetry.py": 1,
+    "protocol/robot/stimuli.py": 1,
+    "protocol/robot/structure.py": 1,
+    "protocol/wire/storms.py": 2,
+}
+"""Number of uses of `sum` that add integers only. Floats need `ordered_sum`."""
+
+
+def sources(pattern):
+    for package in PACKAGES:
+        for path in (ROOT / package).rglob(pattern):
+            if (name := path.relative_to(ROOT).as_posix()) not in EXEMPT:
+                yield name, path.read_text(encoding="utf-8")
+
+
+def unportable(source):
+    for node in ast.walk(ast.parse(source)):
+        match node:
+            case ast.Name(id="sum" | "pow" as name):
+                yield name
+            case (
+                ast.alias(name="numpy" | "statistics" as name)
+                | ast.ImportFrom(module="numpy" | "statistics" as name)
+            ):
+                yield name
+            case ast.ImportFrom(module="math", names=names):
+                yield from (one.name for one in names if not REPRODUCIBLE.fullmatch(one.name))
+            case ast.Attribute(value=ast.Name(id="math"), attr=name) if not REPRODUCIBLE.fullmatch(
+                name
+            ):
+                yield name
+            case ast.BinOp(op=ast.Pow()) | ast.AugAssign(op=ast.Pow()):
+                if not re.fullmatch(
+                    r"\d+ \*\* (\d+|\S+_bits)|2\.0 \*\* \(?-?\d+\)?", ast.unparse(node)
+                ):
+                    yield ast.unparse(node)
+
+
+def test_python_uses_the_selected_arithmetic():
+    found = {name: uses for name, source in sources("*.py") if (uses := list(unportable(source)))}
+    assert found == {name: ["sum"] * count for name, count in INTEGER_SUMS.items()}
+
+
+def test_c_uses_the_selected_arithmetic():
+    for name, source in sources("*.[ch]"):
+        assert LIBM_CALL.findall(re.sub(r"(?s)/\*.*?\*/", "", source)) == [], name
+
+
+@pytest.mark.parametrize(
+    "code",
+    ["sum(xs)", "x**2", "x **= 2", "2.0**x", "math.exp(x)", "from math import sin", "import numpy"],
+)
+def test_the_check_detects(code):
+    assert list(unportable(code))
