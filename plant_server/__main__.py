@@ -129,7 +129,7 @@ def _recording(
 ) -> AbstractContextManager[SpoolWriter | None]:
     if options.spool is None:
         return nullcontext()
-    return SpoolWriter(options.spool, scenario, facts("processes"), _tell)
+    return SpoolWriter(options.spool, scenario, facts("processes", scenario), _tell)
 
 
 def _tell(line: str) -> None:

@@ -69,7 +69,7 @@ def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> 
     def stuck(where: str) -> None:
         tell(f"{scenario.joints[twin.thinking]}: stuck in tick {plant.tick}, in {where}")
 
-    with SpoolWriter(spool_file, scenario, facts("twin"), tell) as spool:
+    with SpoolWriter(spool_file, scenario, facts("twin", scenario), tell) as spool:
         try:
             with Watchdog(lambda: plant.tick * plant.size + twin.thinking, stuck), no_collector():
                 for board in range(plant.size):

@@ -66,7 +66,7 @@ class Robot:
         self._watch = PlantWatch(self.scenario.joints)
         self._records: list[TickRecord] = []
         self._played_s = 0.0
-        self._facts = facts("twin")
+        self._facts = facts("twin", self.scenario)
         while self._plant.tick < 0:
             self._records.append(self._twin.tick())
 
@@ -196,6 +196,7 @@ class Robot:
         """What names in events stand for."""
         scenario = self.scenario
         return BodyNames(
+            arithmetic=self.scenario.run.arithmetic,
             joints=scenario.joints,
             near=scenario.near,
             segments=scenario.link_names,

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <zenoh-pico.h>
 
+#include "fingerprint.h"
 #include "hal.h"
 
 #ifndef Z_CONFIG_CONNECT_TIMEOUT_KEY
@@ -21,6 +22,7 @@
 static z_owned_session_t session;
 static z_owned_liveliness_token_t alive;
 static z_owned_subscriber_t subscribers[HAL_LINK + NEIGHBOURS_MAX];
+static char fingerprint[FINGERPRINT_BYTES];
 static char places[HAL_TO_LINK + NEIGHBOURS_MAX][KEY_MAX];
 static z_owned_mutex_t mutex;
 static z_owned_condvar_t arrived;
@@ -116,6 +118,7 @@ static bool declare(const board_file_t *file, uint64_t boot) {
 
 bool hal_open(const board_file_t *file, uint64_t boot) {
     z_owned_config_t config;
+    if (!file->portable) libm_fingerprint(fingerprint);
     z_config_default(&config);
     zp_config_insert(z_loan_mut(config), Z_CONFIG_MODE_KEY, "peer");
     zp_config_insert(z_loan_mut(config), Z_CONFIG_CONNECT_TIMEOUT_KEY, "-1"); /* for ever */
@@ -141,7 +144,7 @@ static void ask(const z_loaned_keyexpr_t *expression, z_moved_bytes_t *payload) 
     options.payload = payload;
     options.timeout_ms = 1000;
     z_closure(&closure, on_reply, NULL, NULL);
-    z_get(z_loan(session), expression, "", z_move(closure), &options);
+    z_get(z_loan(session), expression, fingerprint, z_move(closure), &options);
 }
 
 void hal_say(int place, const frame_t *frame) {

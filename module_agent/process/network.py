@@ -16,6 +16,7 @@ import zenoh
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.firmware.timing import BoardTiming
+from protocol.process.fingerprint import BOARD_FUNCTIONS, libm_fingerprint
 from protocol.process.intake import SAMPLES_MAX, Intake
 from protocol.wire import keys
 from protocol.wire.frames import REPORTS, Report
@@ -115,7 +116,8 @@ class BoardNetwork:
         """Names this start of the firmware."""
         self.inbox = inbox
         self._neighbours = config.neighbour_joints
-        self._enrol_key = keys.enrol(config.joint)
+        fingerprint = "" if config.math.portable else libm_fingerprint(BOARD_FUNCTIONS)
+        self._enrol_selector = zenoh.Selector(keys.enrol(config.joint), fingerprint)
         joint, alive = config.joint, session.liveliness()
         self._torque = publisher(session, keys.torque(rig, joint))
         self._stalled = publisher(session, keys.stalled(rig, joint))
@@ -179,7 +181,9 @@ class BoardNetwork:
 
     def ask(self, request: bytes, timeout_s: float) -> None:
         """Ask the plant to be let in; its answer comes as an event."""
-        self.session.get(self._enrol_key, self._left(REPLY), payload=request, timeout=timeout_s)
+        self.session.get(
+            self._enrol_selector, self._left(REPLY), payload=request, timeout=timeout_s
+        )
 
     def links_down(self) -> list[str]:
         """Neighbours that would not hear what is said to them."""

@@ -244,6 +244,8 @@ class BoardProcesses:
                 self.console.tell_seldom((known, reply.verdict), line)
             else:
                 board = self.joints.index(request.joint)
+                if self.recorder is not None:
+                    self.recorder.keep_fingerprint(board, str(query.parameters))
                 if not self.driver.plant.roster.present(board):
                     self._newcomers.add(board)
             query.reply(key, encode_enrolment(reply))

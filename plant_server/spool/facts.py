@@ -6,6 +6,7 @@
     host            system, kernel, machine, cpu, cores, libc; null for what nobody tells
     clock           names the clock of the wall times, as `protocol.process.machine.clock_id` does
     fingerprint     of the machine's arithmetic, `protocol.process.fingerprint`
+    arithmetic      `run.arithmetic`; with libm also `plant_fingerprint` and `board_fingerprints`
 
 At its end a recording adds what the process that wrote it has used, `cpu_s` and `memory_kb`, and in
 processes `reports_refused`: how many reports of boards were not kept, by reason.
@@ -17,8 +18,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from protocol.process.fingerprint import fingerprint
+from protocol.process.fingerprint import BOARD_FUNCTIONS, fingerprint, libm_fingerprint
 from protocol.process.machine import clock_id
+from protocol.robot.scenario import Scenario
 
 CPU_INFO = Path("/proc/cpuinfo")
 DISTRIBUTIONS = {
@@ -29,7 +31,7 @@ DISTRIBUTIONS = {
 }
 
 
-def facts(mode: str) -> dict[str, Any]:
+def facts(mode: str, scenario: Scenario) -> dict[str, Any]:
     """Collect the facts of a run that is about to begin."""
     return {
         "mode": mode,
@@ -38,7 +40,15 @@ def facts(mode: str) -> dict[str, Any]:
         "host": host(),
         "clock": clock_id(),
         "fingerprint": fingerprint(),
+        "arithmetic": scenario.run.arithmetic,
+        **({} if scenario.run.math.portable else _libm_facts(mode, scenario)),
     }
+
+
+def _libm_facts(mode: str, scenario: Scenario) -> dict[str, Any]:
+    """Fingerprint this process. The recorder adds boards in other processes as they enrol."""
+    boards = {libm_fingerprint(BOARD_FUNCTIONS): sorted(scenario.joints)} if mode == "twin" else {}
+    return {"plant_fingerprint": libm_fingerprint(), "board_fingerprints": boards}
 
 
 def versions() -> dict[str, str | None]:

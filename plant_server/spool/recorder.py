@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from plant_server.session.enrolment import Enrolment
 from plant_server.session.record import Outcome, TickRecord, TickWallTimes
 from plant_server.spool.spool import SpoolWriter
+from protocol.process.fingerprint import valid_part
 from protocol.process.stopping import undisturbed
 from protocol.wire.frames import NO_TICK, ProtocolError, Reason, Report, receive
 
@@ -32,6 +33,19 @@ class Recorder:
         self._open_tick = NO_TICK
         self._reported_ticks: dict[tuple[type[Report], int], int] = {}
         """The last tick that each board has reported, in each kind of report."""
+        self._fingerprinted: dict[int, int] = {}
+        """The last incarnation of each board whose fingerprint was taken."""
+        self._fingerprints: dict[str, set[str]] = {}
+        """Joints, by the fingerprint of a board that drove them."""
+        self._fingerprints_changed = False
+
+    def keep_fingerprint(self, board: int, text: str) -> None:
+        """Keep the libm fingerprint of an admitted board, if valid, once per incarnation."""
+        incarnation, fingerprint = self._enrolment.seats[board].incarnation, valid_part(text)
+        if fingerprint and self._fingerprinted.get(board) != incarnation:
+            self._fingerprinted[board] = incarnation
+            self._fingerprints.setdefault(fingerprint, set()).add(self._enrolment.joints[board])
+            self._fingerprints_changed = True
 
     def keep(self, record: TickRecord, walls: WallFields) -> None:
         """Take a tick that is over, to write it when there is time."""
@@ -40,6 +54,10 @@ class Recorder:
     def write(self, reports: Reports) -> None:
         """Write what has been taken, and what boards have reported meanwhile."""
         with undisturbed:  # A tick is written once.
+            if self._fingerprints_changed:
+                joints = {text: sorted(names) for text, names in self._fingerprints.items()}
+                self._writer.note({"board_fingerprints": joints})
+                self._fingerprints_changed = False
             for record, walls in self._unwritten:
                 self._writer.append(record, TickWallTimes._make(walls))
                 self._open_tick = record.tick + 1

@@ -1,18 +1,28 @@
-"""Numeric fingerprint: whether two machines round as one (S19).
+"""Arithmetic fingerprints: detect machines whose libm rounds differently.
 
-Equal bytes in, equal bytes out holds where every function that the loop calls rounds alike. A C
-library picks its sine by the processor, so the same program may differ in a last bit elsewhere. The
-fingerprint is a hash over what those functions return for fixed arguments: equal fingerprints do
-not prove that two machines agree, unequal ones prove that they do not.
+A fingerprint hashes the results of functions for fixed, exactly representable arguments. Unequal
+fingerprints prove that two machines differ; equal ones do not prove that they agree.
 
-Rule: arguments are exact, so that they are the same everywhere, and cover the range of a body.
+`libm_fingerprint` has one checksum per function, so each process reports only those that it uses.
+`fingerprint` is one hash of fewer functions, and is all that recordings of 0.1.0 contain.
+`deploy/docs/arithmetic.md` specifies the format.
 """
 
 import math
+import re
 import struct
-from collections.abc import Callable, Iterator, Sequence
+import zlib
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cache
 from hashlib import sha256
+from typing import Any
 
+from protocol.arithmetic.functions import LIBM
+
+BOARD_FUNCTIONS = ("sin", "cos", "atan2", "exp", "hypot")
+ALL_FUNCTIONS = (*BOARD_FUNCTIONS, "expm1", "log", "square", "fourth_root")
+CHECKSUM_SAMPLES = 8192
+TEXT_LENGTH_MAX = 512
 SAMPLES = 2000
 DIGITS = 16
 _STEP = 0x9E3779B97F4A7C15
@@ -27,7 +37,74 @@ FUNCTIONS: tuple[Callable[[float, float], float], ...] = (
     lambda a, b: a * b + a,
     lambda a, b: a / (1.0 + b * b),
 )
-"""What the loops of plant and boards call, and the operators that a compiler could fuse."""
+"""The functions of `fingerprint`. Stored recordings depend on this list."""
+
+
+def libm_fingerprint(names: Sequence[str] = ALL_FUNCTIONS) -> str:
+    """Return this machine's checksums as `sin=0123abcd;cos=...`."""
+    return ";".join(f"{name}={_checksum(name)}" for name in names)
+
+
+def valid_part(text: str) -> str:
+    """Return the well-formed checksums of known functions in untrusted text; "" if none."""
+    return ";".join(f"{name}={checksum}" for name, checksum in _parse(text).items())
+
+
+def other_arithmetic(facts: Mapping[str, Any]) -> list[str]:
+    """List the processes of a recorded run whose arithmetic differs from this machine's.
+
+    Returns "plant" and joint names, which are untrusted text from the recording. A process that
+    left no fingerprint is not listed, nor is any under portable arithmetic.
+    """
+    if facts.get("arithmetic") == "portable":
+        return []
+    found = ["plant"] if _plant_differs(facts) else []
+    boards = facts.get("board_fingerprints")
+    for text, joints in boards.items() if isinstance(boards, dict) else ():
+        if _differs(text) and isinstance(joints, list):
+            found += map(str, joints)
+    return list(dict.fromkeys(found))
+
+
+def _plant_differs(facts: Mapping[str, Any]) -> bool:
+    if facts.get("fingerprint") not in (None, fingerprint()):
+        return True
+    if "plant_fingerprint" in facts:
+        return _differs(str(facts["plant_fingerprint"]))
+    # Version 0.1.0 used the built-in sum, which equals `ordered_sum` only on Python 3.11.
+    versions = facts.get("versions")
+    python = versions.get("python") if isinstance(versions, dict) else None
+    return isinstance(python, str) and not python.startswith("3.11.")
+
+
+def _differs(text: str) -> bool:
+    return any(checksum != _checksum(name) for name, checksum in _parse(text).items())
+
+
+def _parse(text: str) -> dict[str, str]:
+    entries = (entry.partition("=") for entry in text[:TEXT_LENGTH_MAX].split(";"))
+    return {
+        name: checksum
+        for name, _, checksum in entries
+        if name in ALL_FUNCTIONS and re.fullmatch("[0-9a-f]{8}", checksum)
+    }
+
+
+@cache
+def _checksum(name: str) -> str:
+    """Return the CRC-32 of one function's results, as `module_agent/c/fingerprint.c` does."""
+    function, xs = getattr(LIBM, name), _samples()
+    if name in ("atan2", "hypot"):
+        results = map(function, xs, reversed(xs))
+    else:
+        results = map(function, map(abs, xs) if name in ("log", "fourth_root") else xs)
+    return f"{zlib.crc32(struct.pack(f'<{len(xs)}d', *results)):08x}"
+
+
+@cache
+def _samples() -> list[float]:
+    """Return numbers spread over -2 to 2, none of them 0."""
+    return [((n * _STEP) % 2**64 >> 11) * 2.0**-51 - 2.0 for n in range(CHECKSUM_SAMPLES)]
 
 
 def fingerprint(functions: Sequence[Callable[[float, float], float]] = FUNCTIONS) -> str:

@@ -14,7 +14,7 @@ from deploy.scenario_file.load import load
 from plant_server.session.record import STOPPED, Outcome, TickRecord
 from plant_server.spool.spool import Spool, read_spool
 from protocol.process.exit_codes import ExitCode
-from protocol.process.fingerprint import fingerprint
+from protocol.process.fingerprint import BOARD_FUNCTIONS, fingerprint, libm_fingerprint
 from protocol.process.machine import clock_id
 from protocol.robot.structure import in_line
 from protocol.wire.timing import Timing
@@ -67,6 +67,8 @@ def test_a_recording_tells_when_everything_happened(make_rig: Callable[..., Rig]
     assert spool.complete
     assert spool.facts["mode"] == "processes"
     assert spool.facts["fingerprint"] == fingerprint()
+    boards = {libm_fingerprint(BOARD_FUNCTIONS): ["ankle", "hip", "knee"]}
+    assert spool.facts["board_fingerprints"] == boards
     assert spool.facts["reports_refused"] == {}
     assert spool.facts["cpu_s"] > 0.0
     assert {frame.clock for _, frame in spool.timings} == {clock_id()} == {spool.facts["clock"]}

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from deploy.scenario_file.load import load
 from plant_server.spool import facts
 from protocol.process.fingerprint import fingerprint
 from protocol.process.machine import clock_id
@@ -15,7 +16,7 @@ from protocol.process.machine import clock_id
 
 def test_they_say_when_where_and_with_what() -> None:
     before = datetime.now(UTC)
-    found = facts.facts("twin")
+    found = facts.facts("twin", load("paper"))
     assert json.loads(json.dumps(found)) == found
     assert found["mode"] == "twin"
     started = datetime.fromisoformat(found["started"])

@@ -1,11 +1,27 @@
 """The numeric fingerprint tells machines apart that round differently, be it in one last bit."""
 
+import ctypes
 import math
+import subprocess
 from collections.abc import Callable
+from dataclasses import fields
 
 import pytest
 
-from protocol.process.fingerprint import DIGITS, FUNCTIONS, SAMPLES, fingerprint
+from deploy.scenario_file.load import load
+from plant_server.spool.facts import facts
+from protocol.arithmetic.functions import LIBM
+from protocol.process.fingerprint import (
+    ALL_FUNCTIONS,
+    DIGITS,
+    FUNCTIONS,
+    SAMPLES,
+    fingerprint,
+    libm_fingerprint,
+    other_arithmetic,
+    valid_part,
+)
+from tests.module_agent.c_board import SOURCES, needs_compiler
 
 
 def off_by_one_bit(
@@ -49,3 +65,47 @@ def test_the_functions_see_what_a_body_has() -> None:
     assert min(map(abs, seen)) < math.radians(1e-3)
     assert max(seen) > 2.0 * math.pi
     assert min(seen) < -2.0 * math.pi
+
+
+def test_every_function_is_covered():
+    assert {field.name for field in fields(LIBM)} == {*ALL_FUNCTIONS, "portable"}
+
+
+@pytest.mark.parametrize("name", ALL_FUNCTIONS)
+def test_plant_and_boards_are_compared_separately(name):
+    here = facts("twin", load("paper"))
+    other = libm_fingerprint().replace(libm_fingerprint([name]), f"{name}=00000000")
+    assert other_arithmetic(here) == []
+    assert other_arithmetic(here | {"plant_fingerprint": other}) == ["plant"]
+    here["board_fingerprints"][other] = ["knee"]
+    assert other_arithmetic(here) == ["knee"]
+
+
+@pytest.mark.parametrize(
+    ("recorded", "expected"),
+    [
+        ({}, []),
+        ({"fingerprint": fingerprint(), "versions": {"python": "3.11.2"}}, []),
+        ({"fingerprint": fingerprint(), "versions": {"python": "3.12.0"}}, ["plant"]),
+        ({"fingerprint": "0123456789abcdef"}, ["plant"]),
+        ({"fingerprint": "0123456789abcdef", "arithmetic": "portable"}, []),
+        ({"board_fingerprints": 1, "versions": 2}, []),
+        ({"board_fingerprints": {"sin=00000000": 1}, "plant_fingerprint": [1]}, []),
+    ],
+)
+def test_old_portable_and_malformed_facts(recorded, expected):
+    assert other_arithmetic(recorded) == expected
+
+
+def test_invalid_checksums_are_dropped():
+    assert valid_part("sin=<b>;tan=01234567;cos=89abcdef;" + "x" * 10_000) == "cos=89abcdef"
+
+
+@needs_compiler
+def test_the_c_board_computes_the_same_checksums(tmp_path):
+    library = tmp_path / "fingerprint.so"
+    options = ["-O2", "-shared", "-fPIC", "-o", library]
+    subprocess.run(["cc", *options, SOURCES / "fingerprint.c", "-lm"], check=True)
+    text = ctypes.create_string_buffer(64)
+    ctypes.CDLL(str(library)).libm_fingerprint(text)
+    assert text.value.decode() == libm_fingerprint(["sin", "cos", "atan2"])
