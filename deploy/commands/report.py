@@ -1,4 +1,4 @@
-"""The command `decmesh report`: what came of one run, or of several side by side, as a page."""
+"""The `decmesh report` command: write an HTML report of one or more runs."""
 
 from collections.abc import Sequence
 from functools import partial
@@ -25,30 +25,31 @@ SENT_BYTES_MAX = 100_000_000
 def report(
     runs: Annotated[
         list[Path],
-        typer.Argument(metavar="DIR", help="Folders of runs, or their run.mcap."),
+        typer.Argument(metavar="DIR", help="Run folders or run.mcap files."),
     ],
     epoch: Annotated[
         int | None,
-        typer.Option(help="Draw this epoch frame by frame; default: the first that lost one."),
+        typer.Option(help="Epoch to draw frame by frame. Default: the first with a lost frame."),
     ] = None,
     out_folder: Annotated[
         Path | None,
         typer.Option(
-            "--out", help="Where to write; default: beside the run; of several: a new folder."
+            "--out",
+            help="Output folder. Default: the run folder, or a new folder for several runs.",
         ),
     ] = None,
     animation: Annotated[
-        bool, typer.Option("--animation", help="Write a film of the run, too: motion.mp4 or .gif.")
+        bool, typer.Option("--animation", help="Also write an animation: motion.mp4 or motion.gif.")
     ] = False,
     still: Annotated[
         list[str] | None,
-        typer.Option(metavar="TIME", help="Write the robot at that moment, too, as SVG: 1.5s."),
+        typer.Option(metavar="TIME", help="Also draw the robot at this time as SVG, e.g. 1.5s."),
     ] = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Write a page about a run, or about several side by side.
+    """Write an HTML report of a run, or compare several runs.
 
-    Writes report.html, which needs nothing else, and its figures beside it.
+    Writes a self-contained report.html and saves each figure as SVG and PNG.
 
     Example: decmesh report runs/storm-20260101-120000 --epoch 12
     """
@@ -57,7 +58,9 @@ def report(
 
     times_s = [quantity(time, "time") for time in still or []]
     if len(runs) > 1 and (animation or times_s):
-        raise typer.BadParameter("films and stills are of one run", param_hint="DIR")
+        raise typer.BadParameter(
+            f"--animation and --still take one run, but {len(runs)} were given", param_hint="DIR"
+        )
     forks = cores() if sum(map(_size, runs)) <= SENT_BYTES_MAX else 1
     recordings = begun(partial(read_runs, runs), forks)
     from deploy.report.compose import compose, write  # noqa: PLC0415
@@ -74,7 +77,7 @@ def report(
         print_json({"report": written, "figures": drawn, "animation": moving})
         return
     print_files([written, *moving])
-    print_dim(f"{len(drawn)} picture files in {drawn[0].parent}")
+    print_dim(f"{len(drawn)} figure files in {drawn[0].parent}")
 
 
 def _moving(
@@ -87,7 +90,9 @@ def _moving(
 
     files = write_stills(recording, times_s, folder) if times_s else []
     if animation:
-        with progress("drawing the film", len(frames(recording.trajectory)), "left") as advance:
+        with progress(
+            "rendering the animation", len(frames(recording.trajectory)), "left"
+        ) as advance:
             files.append(write_film(recording, folder, advance))
     return files
 

@@ -38,7 +38,9 @@ if TYPE_CHECKING:
 ENDED = {row.code for row in RUN_ENDS}
 """Exit codes of plants that have come to the end of a run."""
 SHOW_CURSOR = "\x1b[?25h"
-RECOVER = "decmesh recover {} makes run.mcap of what was recorded, also in another --out"
+RECOVER = (
+    "run decmesh recover {} to build run.mcap from the recorded data (--out selects another folder)"
+)
 
 
 ZenohConfigOption = Annotated[
@@ -46,7 +48,7 @@ ZenohConfigOption = Annotated[
     typer.Option(
         "--zenoh-config",
         metavar="FILE",
-        help="JSON5 with what else Zenoh is to do at the plant: a router to dial, say.",
+        help="JSON5 file with extra Zenoh settings for the plant, e.g. a router to connect to.",
     ),
 ]
 
@@ -60,21 +62,24 @@ def _checked_time(text: str | None) -> str | None:
     return text
 
 
-SeedOption = Annotated[int | None, typer.Option(help="Seed of everything random (run.seed).")]
+SeedOption = Annotated[int | None, typer.Option(help="Random seed; overrides run.seed.")]
 TwinOption = Annotated[
-    bool, typer.Option("--twin", help="In one process instead; the trajectory is bit-identical.")
+    bool, typer.Option("--twin", help="Run in a single process; the trajectory is bit-identical.")
 ]
 PatienceOption = Annotated[
     str | None,
     typer.Option(
         metavar="TIME",
         callback=_checked_time,
-        help="Go on without a board that is silent for so long, e.g. 200ms; default: wait.",
+        help=(
+            "Evict a board that does not respond within this timeout, e.g. 200ms. Default: wait "
+            "indefinitely."
+        ),
     ),
 ]
 RealtimeOption = Annotated[
     bool,
-    typer.Option("--realtime", help="By the wall clock: nobody waits; not repeatable."),
+    typer.Option("--realtime", help="Run on the wall clock without lockstep; not deterministic."),
 ]
 PaceOption = Annotated[
     float | None,
@@ -82,38 +87,42 @@ PaceOption = Annotated[
         min=PACE_MIN,
         max=PACE_MAX,
         metavar="FACTOR",
-        help="At most so many simulated seconds per second, e.g. 1 or 0.25.",
+        help="Speed limit in simulated seconds per wall-clock second, e.g. 1 or 0.25.",
     ),
 ]
 ByHandOption = Annotated[
-    bool, typer.Option("--by-hand", help="Start the plant alone; start each board yourself.")
+    bool, typer.Option("--by-hand", help="Start only the plant; start each board yourself.")
 ]
 LiveOption = Annotated[
     bool,
-    typer.Option("--live", help="Watch it in a browser, at --pace 1 unless you say another."),
+    typer.Option("--live", help="Show the run in a browser; --pace defaults to 1."),
 ]
 NamespacesOption = Annotated[
     bool,
     typer.Option(
         "--namespaces",
-        help="Each process on a host of its own, with cables to pull (Linux, root).",
+        help=(
+            "Run each process in its own network namespace, connected by virtual cables (needs "
+            "Linux and root)."
+        ),
     ),
 ]
 
 
 def paper(
     scenario: Annotated[
-        str, typer.Option(metavar="NAME", help="paper-b: another reading of the paper's text.")
+        str,
+        typer.Option(metavar="NAME", help="Interpretation of the paper to run: paper or paper-b."),
     ] = "paper",
     twin: TwinOption = False,
     settings: SetOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Run the paper's experiment: its Table II beside ours, and figures.
+    """Run the paper's experiment and compare the results with its Table II.
 
-    With both controllers: the original, where all boards move, and the
-    distributed, where they elect the one that moves.
+    Runs the original controller (all joints move at once) and the distributed
+    controller (the boards elect one joint to move), and writes the figures.
 
     Example: decmesh paper
     """
@@ -137,7 +146,7 @@ def paper(
     if as_json:
         print_json({**summaries, "files": files})
     else:
-        out.print(results.table(list(summaries.values())))
+        out.print(results.paper_output(first.summary, second.summary))
         print_files(files)
     raise typer.Exit(max(original.code, distributed.code))
 
@@ -157,10 +166,11 @@ def run(
     namespaces: NamespacesOption = False,
     zenoh_config: ZenohConfigOption = None,
 ) -> None:
-    """Run one scenario, in processes over Zenoh or in one process.
+    """Run a scenario, as separate processes over Zenoh or in a single process.
 
-    A plant and a board for each joint, in lockstep unless the scenario says
-    otherwise. The result is in summary.json.
+    Starts the plant and one board per joint, in lockstep by default. Prints how
+    the run ended, warnings, and consensus rounds and latency. Writes the
+    recording to run.mcap and all performance indices to summary.json.
 
     Example: decmesh run paper --set run.duration_s=2 --out short
     """
@@ -170,10 +180,9 @@ def run(
     overrides += ["run.mode=realtime"] if realtime else []
     resolved = load(scenario, overrides)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
-    if by_hand and namespaces:
-        raise typer.BadParameter("--namespaces starts all boards; leave --by-hand out")
-    if twin and (by_hand or namespaces or zenoh_config or live):
-        raise typer.BadParameter("the twin is one process: nothing to start, connect or watch")
+    _check_launch(
+        twin=twin, by_hand=by_hand, namespaces=namespaces, clients=bool(zenoh_config or live)
+    )
     name = resolved.name
     options = [] if patience is None else ["--patience", patience]
     options += [] if zenoh_config is None else _checked_zenoh(resolved, zenoh_config)
@@ -197,7 +206,7 @@ def run(
         else:
             from deploy.outcome import results  # noqa: PLC0415 - as above
 
-            out.print(results.table([ran.concluded.summary]))
+            out.print(results.run_output(ran.concluded.summary))
             print_files(ran.files)
         if page is not None:
             page.stay()
@@ -221,11 +230,27 @@ class _Ran(NamedTuple):
     files: list[Path]
 
 
+def _check_launch(*, twin: bool, by_hand: bool, namespaces: bool, clients: bool) -> None:
+    if by_hand and namespaces:
+        raise typer.BadParameter(
+            "--by-hand cannot be combined with --namespaces, which starts all boards"
+        )
+    if twin and (by_hand or namespaces or clients):
+        raise typer.BadParameter(
+            "--twin runs in one process and cannot be combined with --by-hand, --namespaces, "
+            "--zenoh-config or --live"
+        )
+
+
 def _check_clock(*, in_realtime: bool, twin: bool, pace: float | None) -> None:
     if twin and (in_realtime or pace is not None):
-        raise typer.BadParameter("the twin has no wall clock: neither realtime nor --pace")
+        raise typer.BadParameter(
+            "--twin has no wall clock and cannot be combined with realtime mode or --pace"
+        )
     if in_realtime and pace is not None:
-        raise typer.BadParameter("realtime goes at the pace of the wall clock; leave --pace out")
+        raise typer.BadParameter(
+            "--pace cannot be used in realtime mode, which follows the wall clock"
+        )
 
 
 def _run(
@@ -262,19 +287,19 @@ def _run(
     concluded, files = _conclude(folder, twin=twin)
     if code == ExitCode.STOPPED:
         for path in files:
-            say(f"{path}: the run until then")
+            say(f"{path}: partial run saved")
         raise StoppedError
     died = code < 0
     code = ExitCode.PEER_LOST if died else code
     ended = not died and code in ENDED
     if concluded is None:
-        line = "nothing of the run was recorded"
+        line = "the run ended before any data was recorded"
         raise RunFailedError(ExitCode.NO_OUTPUT if ended else code, line)
     if ended and not (files and concluded.spool.complete):
         code = ExitCode.NO_OUTPUT
     if died and not concluded.spool.complete:
-        who, ticks = "twin" if twin else "plant", concluded.trajectory.ticks
-        say(f"the {who} died; recorded are {ticks:,} ticks of the run")
+        who, ticks = "in-process run" if twin else "plant", concluded.trajectory.ticks
+        say(f"the {who} died; {ticks:,} ticks were recorded")
     for line in concluded.trajectory.lost.lines(scenario.run.tick_s):
         say(line)
     return _Ran(code, concluded, files)
@@ -311,7 +336,7 @@ def _conclude(folder: Path, *, twin: bool) -> "tuple[FinishedRun | None, list[Pa
     except OSError as error:
         say(f"cannot write to {folder}: {error.strerror}; {RECOVER.format(folder)}")
     except FailedError as error:
-        say(f"no run.mcap: {error}; {folder / SPOOL} stays")
+        say(f"cannot write run.mcap: {error}; the raw data remains in {folder / SPOOL}")
     return concluded, files
 
 

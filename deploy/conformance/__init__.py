@@ -1,1 +1,1 @@
-"""Whether a program is a board by the specification: what it has to say to what it is told."""
+"""Conformance tests: send scripted inputs to a board program and check its responses."""

@@ -20,7 +20,7 @@ STYLES = {
 
 def verdict_table(verdicts: Sequence[Verdict]) -> Table:
     """Show each clause, its section of the specification and what came out."""
-    table = Table("Clause", "Section", "", "", box=None, pad_edge=False)
+    table = Table("Clause", "Section", "Result", "Details", box=None, pad_edge=False)
     for clause, result, why, _sent in verdicts:
         section = str(clause.section or "")
         words = escape(why or clause.rule)
@@ -48,7 +48,7 @@ def summed_up(exam: Examination) -> str:
     if times is None:
         return counts
     p50_ms, p99_ms = (1e3 * time_s for time_s in times)
-    return f"{counts}; torques come after {p50_ms:.2f} ms, 99 of 100 within {p99_ms:.2f}"
+    return f"{counts}; torque response time: median {p50_ms:.2f} ms, p99 {p99_ms:.2f} ms"
 
 
 def write_junit(verdicts: Sequence[Verdict], path: Path, *, name: str) -> None:

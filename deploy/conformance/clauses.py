@@ -102,7 +102,7 @@ class Clause(NamedTuple):
 
 def _refused(verdict: EnrolmentVerdict) -> Clause:
     why = verdict.name.lower().replace("_", " ")
-    rule = "a board that is not let in stops"
+    rule = "the board exits when its enrolment is rejected"
     recipe = recipes.refused(verdict)
     return Clause(f"refused: {why}", 9, rule, recipe, Role.SMALLEST, cues=[Cue.ENROL])
 
@@ -113,149 +113,172 @@ def _useless(name: str, rule: str, counter: str) -> Clause:
 
 _SMALLEST = (
     Clause(
-        "enrolment", 9, "the request to be let in has all that is asked for",
+        "enrolment", 9, "the enrolment request contains all required fields",
         recipes.calm, Role.SMALLEST, cues=[Cue.ENROL], basic=True,
         request=tuple(name for name in EnrolmentRequest._fields if name not in OWN_AFFAIRS),
     ),
     Clause(
-        "frames", 5, "in each tick one link frame for each neighbour and one torque, of this run",
-        recipes.calm, Role.SMALLEST, basic=True,
+        "frames", 5,
+        "each tick, the board sends one link frame per neighbour and one torque frame, with "
+        "the current run ID", recipes.calm, Role.SMALLEST, basic=True,
         torque=("run_id", "incarnation", "tick"), links=("run_id", "incarnation", "tick"),
     ),
     Clause(
-        "end", 10, "a board leaves when the run is over", recipes.calm, Role.SMALLEST,
+        "end", 10, "the board exits when the run ends", recipes.calm, Role.SMALLEST,
         cues=[Cue.END],
     ),
     *(_refused(verdict) for verdict in EnrolmentVerdict if verdict),
     Clause(
-        "freeze", 10, "a process that was stopped goes on where it was", recipes.freeze,
+        "freeze", 10, "a suspended process resumes where it stopped", recipes.freeze,
         Role.SMALLEST, torque=("tick",),
     ),
 )  # fmt: skip
 _STANDING = (
     Clause(
-        "overtaken", 9, "an observation that comes before the answer is kept, and taken up",
+        "overtaken", 9,
+        "an observation that arrives before the enrolment reply is buffered and processed",
         recipes.overtaken, Role.STANDING, cues=LIVING, torque=("tick",),
     ),
     Clause(
-        "warm-up", 5, "until the release: no torque, state 1, enabled", recipes.calm,
-        Role.STANDING, torque=("torque_nm", "state", "enabled"), ticks=range(-(2**31), 0),
+        "warm-up", 5, "before the release, the board reports zero torque, state 1 and enabled",
+        recipes.calm, Role.STANDING, torque=("torque_nm", "state", "enabled"),
+        ticks=range(-(2**31), 0),
     ),
     Clause(
-        "said again", 5, "an observation that was answered is answered again, alike, and no other",
+        "said again", 5,
+        "a repeated observation gets the same response; an out-of-sequence one is ignored",
         recipes.said_again, Role.STANDING, torque=("tick",),
     ),
     Clause(
-        "early frames", 5, "what is said in a tick is heard in the next, however early it comes",
+        "early frames", 5,
+        "a frame is consumed in the tick after it was sent, even if it arrives early",
         recipes.early_frames, Role.STANDING, links=("heard_tick",),
     ),
     Clause(
-        "missing frame", 5, "a neighbour that is there is waited for, until the plant gives it up",
+        "missing frame", 5,
+        "the board waits for a present neighbour's frame until the plant excuses it",
         recipes.missing_frame, Role.STANDING, torque=("tick",),
     ),
     Clause(
-        "body", 7, "what is told of the body on the other side, from samples of one tick",
+        "body", 7, "body data forwarded to a neighbour combines samples from the same tick",
         recipes.calm, Role.STANDING, links=BODY,
     ),
     Clause(
-        "torque", 8, "the servo, from samples one lumped delay old", recipes.calm, Role.STANDING,
-        torque=("torque_nm",), ticks=RELEASED,
+        "torque", 8, "the servo torque is computed from samples that are one lumped delay old",
+        recipes.calm, Role.STANDING, torque=("torque_nm",), ticks=RELEASED,
     ),
     Clause(
-        "useless frames", 4, "what is refused is no data", recipes.refusals, Role.STANDING,
-        torque=("controlled_rad",), links=("lower_link_rad",),
+        "useless frames", 4, "rejected frames do not affect the output", recipes.refusals,
+        Role.STANDING, torque=("controlled_rad",), links=("lower_link_rad",),
     ),
     Clause(
-        "storm", 4, "frames by the thousand that are of no use change nothing", recipes.storm,
+        "storm", 4, "a flood of invalid frames does not affect the output", recipes.storm,
         Role.STANDING, torque=("tick", "controlled_rad"),
     ),
     Clause(
-        "replaced", 5, "a board leaves when the joint has another driver", recipes.replaced,
+        "replaced", 5, "the board exits when another board takes over its joint", recipes.replaced,
         Role.STANDING,
     ),
 )  # fmt: skip
 _WHOLE = (
     _useless("wrong size", "a frame of 4 bytes is counted as too short", "size"),
     _useless("wrong CRC", "a frame with a bit flipped is counted as corrupt", "corrupt"),
-    _useless("wrong version", "a frame of another version is counted as such", "version"),
-    _useless("malformed", "what is no frame of this kind is counted as malformed", "malformed"),
-    _useless("wrong run", "a frame of another run is counted as such", "run"),
-    _useless("old incarnation", "a frame of a board that is gone is counted", "incarnation"),
-    _useless("late frame", "a frame of a tick that has passed is counted as such", "tick"),
-    _useless("out of range", "a frame that says what cannot be is counted as such", "range"),
-    Clause(
-        "receipts", 3, "what was heard, and how long the neighbour has not heard this board",
-        recipes.calm, uses=("heard_mask", "unheard_ticks"),
+    _useless(
+        "wrong version", "a frame with another protocol version is counted as a version error",
+        "version",
+    ),
+    _useless(
+        "malformed", "an undecodable frame or one of the wrong kind is counted as malformed",
+        "malformed",
+    ),
+    _useless("wrong run", "a frame with another run ID is counted as a run error", "run"),
+    _useless(
+        "old incarnation", "a frame from a replaced board is counted as an incarnation error",
+        "incarnation",
+    ),
+    _useless("late frame", "a frame from an expired tick is counted as a tick error", "tick"),
+    _useless(
+        "out of range", "a frame with an out-of-range value is counted as a range error", "range",
     ),
     Clause(
-        "election", 6, "epochs, rounds, and whose urgency is the largest", recipes.elections,
-        torque=("epoch", "round", "candidate"), links=("epoch", "round", "candidate"),
+        "receipts", 3,
+        "receipts report the consumed frames and the ticks since each neighbour last "
+        "received from this board", recipes.calm, uses=("heard_mask", "unheard_ticks"),
     ),
     Clause(
-        "latch", 6, "y is 1 for the board whose urgency is the largest, from the last round on",
+        "election", 6, "the board reports the correct epoch, round and best candidate",
+        recipes.elections, torque=("epoch", "round", "candidate"),
+        links=("epoch", "round", "candidate"),
+    ),
+    Clause(
+        "latch", 6, "after the last round, the board with the largest urgency is enabled (y = 1)",
         recipes.elections, torque=("enabled",), ticks=RELEASED,
     ),
     Clause(
-        "keep-last", 6, "a board that has not heard from everybody keeps its y, and counts",
+        "keep-last", 6, "after an incomplete election, the board keeps its y and counts the epoch",
         recipes.keep_last, torque=("enabled",), counters=("incomplete_epochs",),
         ticks=range(20, 2**31),
     ),
     Clause(
-        "gaps", 7, "samples that are missing are held, then extrapolated, then reckoned",
+        "gaps", 7, "missing samples are held, then extrapolated, then estimated from the foot up",
         recipes.gaps, torque=("state", "controlled_rad"),
     ),
     Clause(
-        "memory", 7, "how long a sample is remembered", recipes.memory,
+        "memory", 7, "samples are retained for the specified number of ticks", recipes.memory,
         torque=("controlled_rad",), ticks=range(120, 2**31),
     ),
     Clause(
-        "sensors", 4, "readings that are none are held for 10 ticks; 50 good ones bring them back",
-        recipes.bad_sensors, torque=("state",), counters=("implausible_samples",),
+        "sensors", 4,
+        "the last valid reading replaces invalid ones for 10 ticks; 50 valid readings "
+        "restore the sensors", recipes.bad_sensors, torque=("state",),
+        counters=("implausible_samples",),
     ),
     Clause(
-        "given up", 5, "a board begins anew when the plant went on without it", recipes.given_up,
+        "given up", 5, "the board enrols again after the plant evicts it", recipes.given_up,
         cues=LIVING, torque=("incarnation", "tick"),
     ),
     Clause(
-        "another plant", 10, "a board asks to be let in by the plant that follows, and begins anew",
+        "another plant", 10, "the board resets and enrols again after the plant restarts",
         recipes.another_plant, cues=LIVING, request=("former_run",), torque=("run_id", "tick"),
     ),
     Clause(
-        "hot-plug", 5, "a board that comes later syncs for a lumped delay, then waits for an epoch",
-        recipes.hot_plug, torque=("state", "enabled"), ticks=range(32),
+        "hot-plug", 5,
+        "a board that joins late synchronises for one lumped delay, then waits for the next "
+        "epoch", recipes.hot_plug, torque=("state", "enabled"), ticks=range(32),
     ),
     Clause(
-        "successor", 5, "a neighbour's successor begins anew; what was heard last is still told",
+        "successor", 5,
+        "the link resets when a neighbour is replaced, but still reports the last tick received",
         recipes.successor, links=("heard_tick",),
     ),
     Clause(
-        "loss", 11, "frames are lost by the specified draws", recipes.loss,
+        "loss", 11, "packet loss follows the specified random sequence", recipes.loss,
         uses=("heard_mask",),
     ),
     Clause(
-        "in doubt", 6, "where frames are lost, a board latches the best that it knows",
+        "in doubt", 6, "under packet loss, the board decides on the best candidate it has received",
         recipes.elections_under_loss, torque=("enabled",), ticks=RELEASED,
         after=("latch", "loss"),
     ),
     Clause(
-        "bursts", 11, "Gilbert-Elliott: bursts begin, end and lose frames by their own draws",
+        "bursts", 11, "Gilbert-Elliott burst loss follows the specified random sequences",
         recipes.bursts, uses=("heard_mask",),
     ),
     Clause(
-        "delays", 11, "frames are delayed, doubled and overtaken by their own draws",
+        "delays", 11, "delay, duplication and reordering follow the specified random sequences",
         recipes.late_frames,
         uses=("heard_mask",),
     ),
     Clause(
-        "cut", 3, "a command for a link holds from the tick of its observation on", recipes.cut,
-        uses=("heard_mask",),
+        "cut", 3, "a link command takes effect in the tick of the observation that carries it",
+        recipes.cut, uses=("heard_mask",),
     ),
     Clause(
-        "reference", 3, "another reference holds from then on, also in the next election",
+        "reference", 3, "a new reference applies immediately and in the next election",
         recipes.reference, torque=("urgency",), ticks=range(15, 16),
     ),
     Clause(
-        "own link", 3, "another own link holds for all that is joined from then on",
+        "own link", 3, "new parameters of the board's segment apply to all later body estimates",
         recipes.own_link, torque=("controlled_rad",), links=("mass_kg",), ticks=range(12, 2**31),
     ),
 )  # fmt: skip
@@ -265,7 +288,7 @@ CLAUSES = (*_SMALLEST, *_STANDING, *_WHOLE)
 def run_clause(source: str, ticks: int) -> Clause:
     """All that is said in a scenario as it is; to be tried when nothing else is wrong."""
     return Clause(
-        f"run: {source}", 0, f"all that is said in the first {ticks} ticks of the scenario",
+        f"run: {source}", 0, f"all output matches the built-in board for the first {ticks} ticks",
         recipes.whole_run(source, ticks), torque=TorqueFrame._fields[3:11],
         links=LinkFrame._fields[3:], uses=("heard_mask", "unheard_ticks"),
     )  # fmt: skip

@@ -20,7 +20,7 @@ from protocol.wire.board_file import board_file
 
 ROLES = list(Role)
 TIMING = Clause(
-    "timing", 0, "99 of 100 torques come within --within", calm, Role.SMALLEST
+    "timing", 0, "the p99 torque response time is at most --within", calm, Role.SMALLEST
 )  # fmt: skip
 
 
@@ -74,8 +74,10 @@ class Examination:
                 for one in self.failed
                 if one.clause.basic or one.clause.name in clause.after
             ]
-            yield self._tried(clause, f"{broken[0]} comes first" if broken else "")
-        why = "something else is wrong" if self.failed else ""
+            yield self._tried(
+                clause, f"requires clause '{broken[0]}', which failed" if broken else ""
+            )
+        why = "skipped because an earlier clause failed" if self.failed else ""
         for clause in runs:
             yield self._tried(clause, why)
 
@@ -100,10 +102,15 @@ class Examination:
         verdict = Verdict(TIMING, ClauseResult.PASSED)
         if within_s is None or times is None:
             verdict = Verdict(
-                TIMING, ClauseResult.NOT_TRIED, "say how soon they have to, by --within"
+                TIMING,
+                ClauseResult.NOT_TRIED,
+                "needs a response time limit (--within) and at least one torque response",
             )
         elif times.slow_s > within_s:
-            why = f"99 of 100 come within {times.slow_s * 1e3:.2f} ms, due {within_s * 1e3:.2f}"
+            why = (
+                f"p99 response time is {times.slow_s * 1e3:.2f} ms; the limit is "
+                f"{within_s * 1e3:.2f} ms"
+            )
             verdict = Verdict(TIMING, ClauseResult.FAILED, why)
         self.verdicts.append(verdict)
         return verdict
@@ -115,7 +122,9 @@ class Examination:
                 script = clause.recipe(self.robot)
                 self._played[clause.recipe] = script and (script, self._play(script))
             played = self._played[clause.recipe]
-            verdict = Verdict(clause, ClauseResult.NOT_TRIED, f"{self.robot.joint} cannot show it")
+            verdict = Verdict(
+                clause, ClauseResult.NOT_TRIED, f"not applicable to joint {self.robot.joint}"
+            )
             if played is not None:
                 verdict = judged(clause, *played, tolerance=self._tolerance)
         self.verdicts.append(verdict)

@@ -15,6 +15,26 @@ from deploy.conformance.clauses import Clause, Said
 from deploy.conformance.script import Cue, Reaction, Reply, Script, Step
 from protocol.wire.frames import Observation, ProtocolError, decode
 
+INPUTS = {
+    Cue.ENROL: "enrolment",
+    Cue.HEAR: "a link frame",
+    Cue.OBSERVE: "an observation",
+    Cue.END: "the end of the run",
+    Cue.FREEZE: "suspension",
+    Cue.PLANT_GOES: "loss of the plant",
+}
+RESPONSES = {
+    Reaction.WAITS: "no response",
+    Reaction.ASKS: "an enrolment request",
+    Reaction.SAYS: "a torque frame",
+    Reaction.STALLS: "a stall report",
+    Reaction.SAYS_AGAIN: "a retransmission",
+    Reaction.IGNORES: "no response (input ignored)",
+    Reaction.LEAVES: "a process exit",
+    Reaction.BEGINS_ANEW: "a re-enrolment",
+}
+"""Names of the script's inputs and responses in failure messages."""
+
 
 class Performance(NamedTuple):
     """What a program made of a script."""
@@ -54,11 +74,13 @@ def judged(
             difference = _compared(clause, came, step.due, tolerance)
             if difference:
                 words = performance.last_words if came.reaction is Reaction.LEAVES else ""
-                why = f"{_where(step)}: {difference}" + (f"; it said: {words}" if words else "")
+                why = f"{_where(step)}: {difference}" + (f"; last output: {words}" if words else "")
                 return Verdict(clause, ClauseResult.FAILED, why, step.given.frame.hex())
     missed = script.steps[len(performance.replies) :]
     if any(step.given.cue in clause.cues for step in missed):
-        return Verdict(clause, ClauseResult.FAILED, "it did not come so far")
+        return Verdict(
+            clause, ClauseResult.FAILED, "the test ended at an earlier unexpected response"
+        )
     told = clause.counted(performance.replies)
     due = clause.counted([step.due for step in script.steps])
     why = _difference(told, due, tolerance)
@@ -69,24 +91,24 @@ def _where(step: Step) -> str:
     with suppress(ProtocolError):
         if step.given.cue is Cue.OBSERVE:
             return f"tick {decode(Observation, step.given.frame).tick}"
-    return f"on {step.given.cue}"
+    return f"on {INPUTS[step.given.cue]}"
 
 
 def _compared(clause: Clause, came: Reply, due: Reply, tolerance: float) -> str:
     if came.reaction is not due.reaction:
-        return f"it {came.reaction}, due: it {due.reaction}"
+        return f"got {RESPONSES[came.reaction]}, expected {RESPONSES[due.reaction]}"
     try:
         return _difference(clause.values(came), clause.values(due), tolerance)
     except ProtocolError as error:
-        return f"a frame that is no good: {error}"
+        return f"invalid frame: {error}"
 
 
 def _difference(came: Said, due: Said, tolerance: float) -> str:
     for name, value in due.items():
         if name not in came:
-            return f"no {name}, due {value}"
+            return f"{name} is missing, expected {value}"
         if not _same(came[name], value, tolerance):
-            return f"{name} is {came[name]}, due {value}"
+            return f"{name} is {came[name]}, expected {value}"
     return ""
 
 

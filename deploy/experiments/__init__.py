@@ -1,1 +1,1 @@
-"""Measurements over many runs."""
+"""Experiments that aggregate many runs: consensus, posture and parameter studies."""

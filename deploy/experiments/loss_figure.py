@@ -27,8 +27,8 @@ CLOSED_FORMS = (
     ("R = 2, middle: $1-(1-q^2)^2$", (0, (2, 1.5)), False),
 )
 """Label, dashes, and whether maximum and runner-up sit at the two ends."""
-STANDING = f"filled: from upright, {STANDING_FROM_S:g} s and later"
-ASTRAY = "hollow: from the motion without loss"
+STANDING = f"filled: from upright, after {STANDING_FROM_S:g} s"
+ASTRAY = "hollow: from the loss-free run"
 ASIDE = 0.004
 """Lines are moved apart by so much loss, where they would hide each other's ranges."""
 
@@ -43,7 +43,7 @@ def loss_figure(groups: Sequence[StudyGroup], stem: Path) -> list[Path]:
         draw_balance(balance, groups)
         for axes in (agreement, balance):
             last = float(LOSSES[-1])
-            axes.set(xlabel="Frames lost on every link", xlim=(-0.015, last + 0.015))
+            axes.set(xlabel="Packet loss on every link", xlim=(-0.015, last + 0.015))
             axes.xaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
         paths = [stem.with_name(f"{stem.name}.{ending}") for ending in ENDINGS]
         for path, ending in zip(paths, ENDINGS, strict=True):
@@ -61,7 +61,7 @@ def draw_agreement(axes: Axes, groups: Sequence[StudyGroup]) -> None:
         found = _spreads(line, "several_enabled")
         means = [spread.mean for spread in found.values()]
         axes.plot(list(found), means, label=f"R = {rounds}", **_look(order))
-    axes.set(ylabel="Epochs with several boards enabled", ylim=(-0.02, 0.82))
+    axes.set(ylabel="Elections with several winners", ylim=(-0.02, 0.82))
     axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
     axes.set_title(r"$\bf{A}$  Agreement", loc="left")
     axes.legend(loc="best", borderaxespad=0.2)
@@ -78,7 +78,7 @@ def draw_balance(axes: Axes, groups: Sequence[StudyGroup]) -> None:
             top = max([top, *(spread.most for spread in spreads.values())])
         fallen = [one.values[LOSS] + aside for one in line if one.complete < one.runs]
         axes.plot(fallen, [0.0] * len(fallen), "x", color=_look(order)["color"], markersize=6.0)
-    axes.set(ylabel="Farthest link, rms (°)", ylim=(-0.02 * top, 1.25 * top))
+    axes.set(ylabel="Largest segment deviation, RMS (°)", ylim=(-0.02 * top, 1.25 * top))
     for text, height in ((STANDING, 1.14), (ASTRAY, 0.8)):
         axes.text(0.0, height * top, text, color=INK, size=6.5, va="center")
     axes.set_title(r"$\bf{B}$  Balance", loc="left")

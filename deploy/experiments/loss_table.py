@@ -13,7 +13,9 @@ def loss_table(groups: Iterable[StudyGroup]) -> Table:
     """The means for a terminal."""
     table = Table(
         box=box.SIMPLE_HEAD,
-        title="Loss on every link",
+        title="Effect of packet loss on every link",
+        caption=_LEGEND,
+        caption_justify="left",
         title_style="bold",
         padding=(0, 1, 0, 0),
         show_edge=False,
@@ -30,17 +32,21 @@ def loss_table(groups: Iterable[StudyGroup]) -> Table:
     return table
 
 
+_LEGEND = (
+    "lean, vs. no loss: RMS segment angle from upright and from the loss-free run. held, extrapol.,"
+    " dead reck.: fraction of ticks in which a board replaced missing data by that method."
+)
 _HEADINGS = (
     "loss",
     "R",
-    "several\nenabled",
+    "several\nwinners",
     "agreed",
-    "stand\nrms, °",
-    "astray\nrms, °",
-    "settled",
+    "lean\nRMS °",
+    "vs. no\nloss °",
+    "settle\ntime",
     "held",
     "extra-\npol.",
-    "reck-\noned",
+    "dead\nreck.",
     "fell",
 )
 

@@ -1,6 +1,6 @@
-"""`python -m deploy.live FOLDER`: the page of a run that its launcher is about to begin.
+"""`python -m deploy.live FOLDER`: serve the live page for a run that is about to start.
 
-On standard output is the page's address. It ends with whoever holds its standard input.
+Prints the page's URL and exits when standard input is closed.
 """
 
 import sys
@@ -18,7 +18,7 @@ def main() -> None:
     stop_on_signals()
     stop_at_end_of_input()
     folder = str(Path(sys.argv[1]).resolve())
-    server = serve(0, NothingYet("The robot is getting ready."))
+    server = serve(0, NothingYet("The robot is starting."))
     while True:
         try:
             rig = find_rig(folder)

@@ -31,7 +31,7 @@ POINTS_MAX = 1000
 RUNNING, IMPAIRED, FAULT = (
     BOARD_COLOURS[state] for state in (State.RUNNING, State.HOLDING, State.FAULT)
 )
-KEY = "ring: may move · orange: without fresh frames · red: fault · white dot: centre of mass"
+KEY = "ring: enabled · orange: degraded · red: fault · white dot: centre of mass"
 LINKS = {"flowing": (RUNNING, "-"), "lossy": (IMPAIRED, "--"), "cut": (FAULT, ":")}
 ERROR_FLOOR_DEG, ERROR_TOP_DEG = 0.01, 100.0
 
@@ -73,8 +73,8 @@ class Film:
             look = {"color": board_colour(segment, len(run.joints)), "label": names[segment]}
             angles.plot(run.times_s[at], np.degrees(run.orientations_rad[at, segment]), **look)
             torques.plot(run.times_s[at], run.torques_nm[at, segment], **look)
-        angles.set_title("Links in space (°)", loc="left")
-        torques.set_title("Torques of their joints (N m)", loc="left")
+        angles.set_title("Segment angles (°)", loc="left")
+        torques.set_title("Joint torques (N m)", loc="left")
         torques.set_xlabel("Time (s)")
         torques.legend(loc="best", ncols=3)
         for axes in plots:
@@ -105,7 +105,7 @@ class Film:
         axes.clear()
         axes.set(ylim=(-0.6, len(places) - 0.4), xlim=(-0.6, 4.6))
         axes.set_axis_off()
-        axes.set_title("Who may move: the joint with the largest error", loc="left")
+        axes.set_title("Election: the joint with the largest error is enabled", loc="left")
         for link in robot.links:
             _draw_link(axes, link, places[link.sender], places[link.receiver])
         for i, board in enumerate(robot.boards):
@@ -140,7 +140,7 @@ def _draw_error(axes: Axes, row: int, board: BoardView) -> None:
     share = min(1.0, share / np.log(ERROR_TOP_DEG / ERROR_FLOOR_DEG))
     axes.barh(row, 1.3 * share, left=1.4, height=0.5, color=RUNNING if board.enabled else PALE)
     axes.text(2.8, row, f"{own:.2g}°", va="center")
-    axes.text(3.4, row, f"worst it knows: {last.joint}", va="center", color=INK)
+    axes.text(3.4, row, f"candidate: {last.joint}", va="center", color=INK)
 
 
 def frames(run: Trajectory) -> list[int]:

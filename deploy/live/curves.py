@@ -28,11 +28,11 @@ def curves(
     """Name every plot and its lines; in realtime no frame is owed, but deadlines are missed."""
     boards = [joints[place] for place in drawn(len(joints))]
     found = [
-        Curves("Links in space", "°", [segments[place] for place in drawn(len(segments))]),
-        Curves("Error of each board", "°", boards),
-        Curves("Torques", "N m", boards),
+        Curves("Segment angles", "°", [segments[place] for place in drawn(len(segments))]),
+        Curves("Control errors", "°", boards),
+        Curves("Joint torques", "N m", boards),
     ]
     if in_realtime:
         return [*found, Curves("Deadlines missed", "%", boards)]
     lost = [f"{links[place][0]} → {links[place][1]}" for place in drawn(len(links))]
-    return [*found, Curves("Link frames lost", "%", lost)]
+    return [*found, Curves("Packet loss", "%", lost)]

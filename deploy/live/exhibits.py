@@ -88,4 +88,6 @@ class RecordedExhibit:
 
     def obey(self, _words: str) -> str:
         """Refuse: what is over cannot be changed."""
-        raise FailedError(ExitCode.REFUSED, "a recording cannot be changed")
+        raise FailedError(
+            ExitCode.REFUSED, "a recording is read-only; commands need a running robot"
+        )

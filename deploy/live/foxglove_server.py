@@ -37,7 +37,7 @@ class FoxgloveServer:
             import foxglove  # noqa: PLC0415 - an extra: 19 MB that few need
             from foxglove.websocket import Capability  # noqa: PLC0415 - as above
         except ImportError as error:
-            line = "--foxglove needs foxglove-sdk: pip install 'decmesh[foxglove]'"
+            line = "--foxglove needs the foxglove-sdk package: pip install foxglove-sdk"
             raise FailedError(ExitCode.BAD_INPUT, line) from error
         # Kept, for channels are served as long as somebody holds it.
         context = self._context = foxglove.Context()

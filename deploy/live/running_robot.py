@@ -208,7 +208,7 @@ def view_of(status: dict[str, Any], tick_s: float) -> RobotView:
     """A robot as its plant sees it."""
     notes = [*status["to_do"]]
     if status["waits_for"] and status["late"]:
-        notes.append(f"tick {status['tick']} waits for {', '.join(status['late'])}")
+        notes.append(f"tick {status['tick']} is waiting for {', '.join(status['late'])}")
     return RobotView(
         tick=status["tick"],
         time_s=status["tick"] * tick_s,
@@ -236,7 +236,7 @@ def _board(status: dict[str, Any], board: dict[str, Any]) -> BoardView:
     if board["fault"]:
         notes.append(f"fault {board['fault']['code']}: {board['fault']['name']}")
     if board["plugging"]:
-        notes.append("is being plugged in")
+        notes.append("being plugged in")
     if board["plug_failure"]:
         notes.append(f"could not be plugged in: {board['plug_failure']}")
     return BoardView(
@@ -259,6 +259,6 @@ def _link(link: dict[str, Any], tick_s: float) -> LinkView:
     faults = link["faults"]
     words = faults_in_words(faults, tick_s) if faults else ""
     if link["one_way"] and not words:
-        words = "not heard"
+        words = "no frames received"
     look = "cut" if faults.get("cut") else "lossy" if words else "flowing"
     return LinkView(link["from"], link["to"], look, words)

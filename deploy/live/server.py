@@ -111,7 +111,7 @@ class PageRequest(BaseHTTPRequestHandler):
 
     def _refuse(self) -> None:
         self.close_connection = True
-        self._send(b"There is nothing here.", "text/plain", HTTPStatus.NOT_FOUND)
+        self._send(b"Not found.", "text/plain", HTTPStatus.NOT_FOUND)
 
     def _answer(self, found: Any) -> None:
         self._send(msgspec.json.encode(found), "application/json")

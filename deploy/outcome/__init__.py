@@ -1,1 +1,1 @@
-"""What came of a run: indices, tables, figures and the summary."""
+"""Results of a run: performance indices, tables, figures and `summary.json`."""

@@ -38,15 +38,15 @@ class Chatter(NamedTuple):
     """A joint that chatters."""
 
     joint: str
-    """Its name."""
+    """Joint name."""
     from_s: float
-    """The first regular swing began then, after the release."""
+    """Start of the oscillation, measured from the release of the body."""
     until_s: float
-    """The last one ended then."""
+    """End of the oscillation."""
     frequency_hz: float
-    """How often the torque swings there and back."""
+    """Frequency of the torque oscillation."""
     amplitude_nm: float
-    """Half of the median swing of the torque that was applied."""
+    """Half the median peak-to-peak value of the applied torque."""
 
 
 def chatter(trajectory: Trajectory) -> list[Chatter]:
@@ -82,11 +82,11 @@ def chatter_line(found: Sequence[Mapping[str, Any]], simulated_s: float) -> str:
     to_the_end = worst["until_s"] > simulated_s - 1.0 / worst["frequency_hz"]
     until = "the end" if to_the_end else f"{worst['until_s']:.2f} s"
     line = (
-        f"{worst['joint']} chatters from {worst['from_s']:.2f} s to {until}, at"
-        f" {worst['frequency_hz']:.3g} Hz, by {worst['amplitude_nm']:.3g} N m to either side"
+        f"{worst['joint']} chatters from {worst['from_s']:.2f} s to {until} "
+        f"({worst['frequency_hz']:.3g} Hz, ±{worst['amplitude_nm']:.3g} N m)"
     )
     others = [joint["joint"] for joint in found if joint is not worst]
-    return f"{line}; so do {', '.join(others)}" if others else line
+    return f"{line}; also affected: {', '.join(others)}" if others else line
 
 
 def turning_points(values: Floats, swing: float) -> Integers:

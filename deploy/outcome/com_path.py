@@ -23,18 +23,17 @@ CM_PER_M = 100.0
 
 
 class ComPath(NamedTuple):
-    """The way of the centre of mass in the sagittal plane, at 100 Hz as the paper draws it."""
+    """Shape of the centre-of-mass path in the sagittal plane, sampled at 100 Hz."""
 
     forward_cm: float
-    """How far it goes forward of the ankle, at the most."""
+    """Maximum distance forward of the ankle."""
     enclosed_cm2: float
-    """Area between the path and the straight line from its end to its start (its chord). What is
-    gone round one way counts against what is gone round the other way."""
+    """Area between the path and its chord (the straight line from start to end). Clockwise and
+    anticlockwise loops cancel."""
     path_over_chord: float | None
-    """Length of the path by that of its chord, 1 when it is straight; None if it ends where it
-    began."""
+    """Path length divided by chord length: 1 for a straight path, None for a closed one."""
     backtrack_cm: float | None
-    """The farthest that it ever goes back along its chord; None as above."""
+    """Largest backward movement along the chord; None for a closed path."""
 
 
 def com_path(trajectory: Trajectory) -> ComPath:

@@ -121,8 +121,8 @@ def draw_orientations(axes: Axes, motion: Motion, frame: Frame, legend: LegendPl
             linestyle=LINK_STYLES[link % len(LINK_STYLES)] if links <= len(LINK_STYLES) else "-",
             label=labels.get(link),
         )
-    axes.set(xlim=(0.0, frame.end_s), ylim=frame.orientations_deg, ylabel="Orientation (°)")
-    _title(axes, "A", "Links in space", raised_in=legend.height_in)
+    axes.set(xlim=(0.0, frame.end_s), ylim=frame.orientations_deg, ylabel="Angle from vertical (°)")
+    _title(axes, "A", "Segment angles", raised_in=legend.height_in)
     beside = legend.height_in == 0.0
     axes.legend(
         loc="lower right" if beside else "lower left",

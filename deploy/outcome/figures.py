@@ -1,4 +1,4 @@
-"""The paper's figures of a run: (A) links in space, (B) centre of mass, (C) body poses.
+"""The paper's figures of a run: (A) segment angles, (B) centre of mass, (C) body poses.
 
 Rule 1: nothing here decides what is true. Samples and geometry come from `deploy.outcome.indices`.
 Rule 2: the same trajectory gives the same file, byte for byte: no dates, no random ids, only the
@@ -35,7 +35,7 @@ STRIP_IN, STRIP_GAP_IN = 0.42, 0.07
 """Boxes in inches: every panel of a row is as high, so that B and C keep their scales."""
 LABEL_IN, TICKS_IN = 0.2, 0.3
 """What the label of an upright axis takes, and the numbers beside it."""
-TITLE_IN = 0.9
+TITLE_IN = 1.0
 """Of panel A, with its letter."""
 LEGEND_ROW_IN = 0.13
 HEADING_SIZE = 8.5
@@ -45,8 +45,8 @@ FORMATS = {"svg": {"Date": None}, "png": {}, "pdf": {"CreationDate": None}}
 
 COM_SPAN_MIN_M = 0.01
 CONTROLLERS = (
-    "Original: all boards move",
-    "Distributed: the boards elect the one that moves",
+    "Original: all joints move at once",
+    "Distributed: the boards elect one joint to move",
 )
 
 STYLE: dict[Any, Any] = {

@@ -27,9 +27,9 @@ class FootMargin(NamedTuple):
     """How close the body came to tipping over its foot."""
 
     margin_min_m: float | None
-    """Least distance of the centre of pressure from an edge; 0 while tipping."""
+    """Minimum distance from the centre of pressure to an edge of the sole; 0 if the foot tipped."""
     tipping_ticks: int
-    """Ticks in which the ankle asked for more than the sole can bear."""
+    """Ticks in which the ankle torque demand exceeded the tipping limit."""
 
 
 def cop_m(run: Trajectory) -> Floats:

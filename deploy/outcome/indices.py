@@ -60,19 +60,21 @@ class Indices(NamedTuple):
     """Dynamic performance of one controlled variable."""
 
     overshoot_deg: float | None
-    """Largest excursion past the reference; None if it was never reached, or the start."""
+    """Largest excursion past the reference; None if the variable starts at it or never reaches
+    it."""
     rise_s: float | None
-    """The first sample at or past the reference."""
+    """Time of the first sample at or past the reference."""
     rise_90_s: float | None
-    """The first sample that has nine tenths of the way behind it."""
+    """Time of the first sample that covers 90 % of the step."""
     settling_paper_s: float
-    """The sample after the last one that is more than 2 % of the last value away from it.
+    """Time from which the variable stays within 2 % of its final value.
 
-    This is the index code that the paper's first author has published, to the letter. Where the
-    last value is about 0 it gives the last sample, whatever the motion: 9.99 s of 10 s.
+    This follows the code published by the paper's first author. If the final
+    value is near 0, it returns the last sample for any motion: 9.99 s in a 10 s
+    run.
     """
     settling_band_s: float | None
-    """The last sample outside 2 % of the largest error; None if the run ends outside."""
+    """Last time the error exceeds 2 % of its peak; None if it still does when the run ends."""
 
 
 class Energy(NamedTuple):
@@ -87,19 +89,18 @@ class Energy(NamedTuple):
 
 
 class Elections(NamedTuple):
-    """What the boards agreed on, epoch by epoch."""
+    """Election statistics of a run."""
 
     epochs: int
-    """Elections whose last round was played before the run ended."""
+    """Number of elections completed before the run ended."""
     rounds_to_agreement: dict[str, int]
-    """How many epochs took so many rounds until all boards knew the maximum; `never`: not within R.
-    """
+    """Number of elections by rounds needed for agreement; `never`: no agreement within R rounds."""
     enabled_0: int
-    """Epochs after whose last round no board was enabled."""
+    """Elections that ended with no board enabled."""
     enabled_1: int
-    """Epochs after whose last round one board was enabled, as it should be."""
+    """Elections that ended with exactly one board enabled (the intended outcome)."""
     enabled_2_or_more: int
-    """Epochs after whose last round several boards were enabled."""
+    """Elections that ended with several boards enabled."""
 
 
 def samples(trajectory: Trajectory) -> Samples:

@@ -12,26 +12,26 @@ Spread = dict[str, float | None]
 
 
 class DeadlineKeys(TypedDict):
-    """What became of a board's deadlines; times as p50, p99 and max."""
+    """Deadline statistics of a board; times are given as p50, p99 and max."""
 
     rate_hz: float
-    """Of its loop."""
+    """Control loop rate."""
     periods: int
-    """Periods that there were; each is in time, late or skipped."""
+    """Number of loop periods: the sum of `in_time`, `late` and `skipped`."""
     in_time: int
-    """Its torque was sent before the end of the period."""
+    """Periods whose torque was sent before the deadline (the end of the period)."""
     late: int
-    """Its torque was sent after that, or the period was made up for."""
+    """Periods whose torque was sent after the deadline, including catch-up iterations."""
     skipped: int
-    """The period was left out, because the board was late for it."""
+    """Periods skipped because the board was behind schedule."""
     missed_share: float | None
-    """Late and skipped periods, of all."""
+    """Fraction of periods that were late or skipped."""
     period_ms: Spread
-    """From the beginning of one pass of the loop to the next."""
+    """Time between the starts of consecutive loop iterations."""
     wake_late_ms: Spread
-    """From the beginning of a period to that of the loop's pass."""
+    """Wake-up latency: from the start of a period to the start of its iteration."""
     busy_ms: Spread
-    """From then until the torque was sent: computing, interruptions included."""
+    """Compute time: from wake-up until the torque was sent, including preemption."""
     observation_age_ms: Spread
     """Age of the observation when it was used."""
 
@@ -40,39 +40,39 @@ class ElectionKeys(TypedDict):
     """How a board's elections went."""
 
     epochs_decided: int | None
-    """Epochs whose last round the board played; null without elections."""
+    """Elections that the board completed; null if elections are disabled."""
     epochs_missed: int | None
-    """The other epochs."""
+    """Elections that the board did not complete."""
     decision_ms: Spread
-    """From the beginning of an epoch, by the board's own clock, to its decision."""
+    """Time from the start of an election to the board's decision, on the board's clock."""
 
 
 class BoardKeys(DeadlineKeys, ElectionKeys):
-    """How one board kept its time, since the release of the body."""
+    """Timing statistics of one board since the release of the body."""
 
     torque_age_ms: Spread
     """Age of the torque that the plant applied, at each tick."""
     torque_stale_ticks: int
-    """Ticks in which it was too old, so that 0 N m were applied."""
+    """Ticks in which the torque command had expired and the plant applied 0 N m."""
     neighbour_age_ms: dict[str, Spread]
-    """By neighbour, while it was there: age of its newest link frame."""
+    """Age of the latest link frame from each neighbour, while that neighbour was present."""
 
 
 class RealtimeKeys(TypedDict):
-    """How a run in realtime kept its time."""
+    """Timing statistics of a realtime run."""
 
     missed_share: float | None
-    """Missed deadlines, of all deadlines of all boards."""
+    """Fraction of deadlines missed, over all boards."""
     missed: str
-    """What boards do about a missed deadline: `skip` or `catch-up`."""
+    """Policy for missed deadlines: `skip` or `catch-up`."""
     round_ms: float
-    """Length of a round of an election."""
+    """Duration of a consensus round."""
     behind_ms_max: float | None
-    """The most that the plant was late for a tick; null: the recording ends before the run."""
+    """Maximum lag of the plant behind the wall clock; null if the recording is incomplete."""
     slipped_s: float | None
-    """Wall time that the plant gave up, because it was more than 0.1 s late."""
+    """Wall time that the plant skipped because it lagged by more than 0.1 s."""
     boards: dict[str, BoardKeys]
-    """By joint."""
+    """Statistics of each board, by joint name."""
 
 
 def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:

@@ -25,7 +25,7 @@ def realtime_table(realtime: dict[str, Any]) -> Group:
         "missed",
         *COLUMNS,
         box=None,
-        title="Realtime; median / 99 % / largest, in ms",
+        title="Realtime timing in ms (median/p99/max)",
         title_justify="left",
         title_style="bold",
     )
@@ -45,13 +45,13 @@ def verdict(realtime: dict[str, Any]) -> str:
     }
     troubles = [f"{joint} missed {share:.1%} of its deadlines" for joint, share in slow.items()]
     if realtime["slipped_s"]:
-        troubles.append(f"the plant gave up {realtime['slipped_s']:.2f} s of wall time")
+        troubles.append(f"the plant slipped {realtime['slipped_s']:.2f} s behind the wall clock")
     stale = sum(board["torque_stale_ticks"] for board in boards.values())
     if stale:
-        troubles.append(f"in {stale} ticks a torque was too old to be applied")
+        troubles.append(f"a torque command had expired in {stale} ticks")
     if troubles:
-        return f"The host was too slow for this: {'; '.join(troubles)}."
-    return "The host was quick enough for this."
+        return f"The host was too slow for the configured rates: {'; '.join(troubles)}."
+    return "The host kept up with the configured rates."
 
 
 def _spread(spread: dict[str, float | None]) -> str:

@@ -5,7 +5,7 @@ disk or Ctrl-C, what was recorded is there, and `decmesh recover` makes the file
 a run whose recording was cut off stays as well: it may hold more than could be read.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -14,6 +14,7 @@ from rich.console import Group
 
 from deploy.launch.processes import SPOOL
 from deploy.launch.run import SUMMARY
+from deploy.outcome.overview import overview
 from deploy.outcome.realtime_table import realtime_table
 from deploy.outcome.summary import Mode, Summary, summary, write_summary
 from deploy.outcome.table_ii import report
@@ -80,11 +81,19 @@ def write(
     yield folder / MCAP
 
 
-def table(runs: Sequence[Summary]) -> Group:
-    """Table II for a run of either controller, or for both."""
-    by_controller = {run["controller"]: run for run in runs}
-    found = report(by_controller.get("original"), by_controller.get("distributed"))
-    for run in runs:
-        if run["realtime"] is not None:
-            found.renderables.append(realtime_table(run["realtime"]))
-    return found
+def run_output(run: Summary, title: str = "Result") -> Group:
+    """Render the result of a run, followed by its timing table in realtime mode."""
+    if run["realtime"] is None:
+        return Group(overview(run, title))
+    return Group(overview(run, title), "", realtime_table(run["realtime"]))
+
+
+def paper_output(original: Summary, distributed: Summary) -> Group:
+    """Render the results of both controllers, followed by Table II."""
+    return Group(
+        run_output(original, "Original"),
+        "",
+        run_output(distributed, "Distributed"),
+        "",
+        report(original, distributed),
+    )

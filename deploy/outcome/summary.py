@@ -35,50 +35,50 @@ class SummaryKeys(TypedDict):
     scenario: str
     """Name of the scenario."""
     papers: bool
-    """Whether this is the whole of the paper's experiment, so that its numbers compare."""
+    """True for a complete, unmodified run of the paper's experiment, comparable with Table II."""
     seed: int
-    """Seed of everything random."""
+    """Random seed."""
     mode: Mode
-    """`processes` or `twin`."""
+    """`processes`, or `twin` for an in-process run."""
     controller: Literal["distributed", "original"]
-    """`original`: all boards move; `distributed`: they elect the one that moves."""
+    """`original`: all joints move at once; `distributed`: the boards elect one joint to move."""
     ending: str
-    """`complete`, `fell`, `diverged`, `stopped`, or another reason; `cut off`: it is not known."""
+    """Termination reason, e.g. `complete`, `fell`, `diverged`, `stopped`; `cut off` if unknown."""
     ticks: int
     """Ticks after the release of the body."""
     simulated_s: float
-    """Their time."""
+    """Simulated duration of these ticks."""
     wall_s: float
-    """How long they took."""
+    """Wall-clock duration of these ticks."""
     ticks_per_s: float | None
     """Ticks per second of wall time."""
     state_sha256: str
-    """Digest of the motion: per tick angles, rates and applied torques, then the last state."""
+    """Hash of the trajectory: angles, rates and applied torques per tick, then the final state."""
     logical_sha256: str | None
-    """Digest of what processes and twin have in common: no wall time, no host."""
+    """Hash of the recording without wall times and host details; the same in either `mode`."""
     indices: dict[str, dict[str, Any]]
-    """Of each controlled variable, by name."""
+    """Performance indices of each controlled variable, by name."""
     energy_j: dict[str, Any]
     """Mechanical work of all joints over the run."""
     com_path: dict[str, Any]
-    """The way of the centre of mass, at 100 Hz, and how far from straight it is."""
+    """Shape of the centre-of-mass path, sampled at 100 Hz."""
     consensus: dict[str, Any] | None
-    """What the boards agreed on, epoch by epoch; null without elections."""
+    """Election statistics; null if elections are disabled."""
     realtime: RealtimeKeys | None
-    """How the boards kept their time; null in lockstep."""
+    """Timing statistics; null in lockstep."""
     deaths: list[dict[str, Any]]
-    """Boards that ended, or were silent for too long, without having been unplugged: joint, tick,
-    why (`died` or `silent`)."""
+    """Boards that exited or timed out without being unplugged: joint, tick, why (`died` or
+    `silent`)."""
     faults: list[dict[str, Any]]
     """Boards whose controller or election failed: joint, tick, code, text."""
     chatter: list[dict[str, Any]]
-    """Joints whose torque swings to and fro, regularly and without dying out."""
+    """Joints with a sustained, regular torque oscillation."""
     degraded: list[dict[str, Any]]
-    """Boards that asked for a torque that is not finite: joint, first tick, number of ticks."""
+    """Boards that commanded a non-finite torque: joint, first tick, number of ticks."""
     foot: dict[str, Any] | None
-    """How close the body came to tipping over its foot; null without one."""
+    """Tipping margin of the foot; null if the body has no foot."""
     versions: dict[str, str | None]
-    """Of Python, decmesh and the libraries that a trajectory depends on."""
+    """Versions of Python, decmesh and the libraries that affect the trajectory."""
 
 
 def summary(

@@ -1,6 +1,6 @@
-"""What happened to a robot, in words: an event of a recording as a clause.
+"""Short descriptions of recorded events, for reports and logs.
 
-Rule 1: every event has words; mypy says where one lacks them.
+Every event type has a description; mypy reports a missing case.
 """
 
 import math
@@ -45,7 +45,7 @@ from protocol.robot.sensors import ALL, OK
 from protocol.robot.stimuli import Points, Prts, RaisedCosine, Ramp, Sines, Stimulus
 from protocol.robot.structure import all_pairs
 
-ALL_LINKS, APART, NO_BOARD = "all links", "cut apart", "no board"
+ALL_LINKS, APART, NO_BOARD = "all links", "partitioned", "no board"
 Pair = tuple[int, int]
 Trouble = BoardFault | Departure | MidwayDeparture | Excuse | StaleTorque
 """What nobody has ordered, and somebody should know of."""
@@ -63,7 +63,7 @@ OfBoard = (
 
 
 class Wording:
-    """Says what happened, with the names of one robot."""
+    """Describes events using the joint and segment names of one robot."""
 
     def __init__(
         self,
@@ -123,7 +123,7 @@ class Wording:
             case LinkChange(_, changes):
                 return faults_in_words(changes, self.tick_s)
             case LinkRepair():
-                return "perfect again"
+                return "faults cleared"
             case _:
                 assert_never(event)
 
@@ -132,16 +132,16 @@ class Wording:
             case Push(_, force_n, ticks):
                 return f"pushed with {force_n:+g} N{self._during(ticks)}"
             case Wrench(_, at_m):
-                where = f"a wrench {at_m:g} m from its joint"
+                where = f"wrench applied {at_m:g} m from its joint"
                 return f"{where}, {_wrench(event)}, {in_words(event.stimulus)}"
             case Load(_, mass_kg, at_m):
-                done = "put on" if mass_kg >= 0.0 else "taken off"
+                done = "added" if mass_kg >= 0.0 else "removed"
                 return f"{abs(mass_kg):g} kg {done}, {at_m:g} m from its joint"
             case Swap(_, mass_kg):
-                return f"exchanged for one of {mass_kg:g} kg"
+                return f"replaced by a segment of {mass_kg:g} kg"
             case Refit(_, mass_kg, _, com_m, _, energy_j):
                 now = f"now {mass_kg:.4g} kg, centre of mass {com_m:.3g} m from its joint"
-                return f"{now}; {energy_j:+.3g} J came with that"
+                return f"{now}; energy change {energy_j:+.3g} J"
             case _:
                 assert_never(event)
 
@@ -158,7 +158,9 @@ class Wording:
     def _of_robot(self, event: Excuse | Sides | Tipping) -> str:
         match event:
             case Excuse(sender, receiver):
-                return f"{self.joints[receiver]}: goes on without a frame of {self.joints[sender]}"
+                return (
+                    f"{self.joints[receiver]}: continues without a frame from {self.joints[sender]}"
+                )
             case Sides(sides):
                 how = APART if len(sides) > 1 else "connected"
                 return f"{how}: {sides_in_words(sides, self.joints) or NO_BOARD}"
@@ -172,12 +174,12 @@ class Wording:
             case ReferenceChange(_, reference_rad):
                 return f"reference {math.degrees(reference_rad):g}°"
             case SensorFault(_, which, fault, _, ticks):
-                is_now = "whole again" if fault == OK else fault + self._during(ticks)
+                is_now = "restored" if fault == OK else fault + self._during(ticks)
                 return f"{'all sensors are' if which == ALL else f'sensor {which} is'} {is_now}"
             case Unplug():
-                return "command unplug"
+                return "unplug requested"
             case Plug():
-                return "command plug"
+                return "plug requested"
             case _:
                 assert_never(event)
 
@@ -192,21 +194,21 @@ class Wording:
 def _of_board(event: OfBoard) -> str:
     match event:
         case Ready():
-            words = "has started up"
+            words = "start-up complete"
         case Admission(_, incarnation):
             words = f"admitted, incarnation {incarnation}"
         case Departure(_, why):
-            words = f"gone: {why}"
+            words = f"disconnected: {why}"
         case MidwayDeparture(_, why):
-            words = f"gone in the middle of the tick: {why}"
+            words = f"disconnected during the tick: {why}"
         case EnergyLoss(_, energy_j):
-            words = f"joint brought to rest, which took {energy_j:.3g} J"
+            words = f"joint stopped, dissipating {energy_j:.3g} J"
         case BoardFault(_, code, text):
             words = f"fault {code} ({code.title}): {'; '.join(text.splitlines())}"
         case StaleTorque():
-            words = "its torque is too old, so 0 N m are applied"
+            words = "torque command expired; applying 0 N m"
         case FreshTorque():
-            words = "a new torque has come"
+            words = "torque commands resumed"
         case _:
             assert_never(event)
     return words
@@ -223,12 +225,12 @@ def faults_in_words(faults: dict[str, float], tick_s: float) -> str:
         if value != getattr(PERFECT, name)
     ]
     over = [name.removesuffix("_ticks").replace("_", " ") for name in faults]
-    return ", ".join(bad) or f"end of {', '.join(over)}"
+    return ", ".join(bad) or f"{', '.join(over)} cleared"
 
 
 def election_in_words(epoch: int, elected: Sequence[str]) -> str:
     """Say who may move after an election that did not elect one board."""
-    who = f"{', '.join(elected)} may move at once" if elected else "nobody may move"
+    who = f"several boards enabled ({', '.join(elected)})" if elected else "no board enabled"
     return f"epoch {epoch}: {who}"
 
 
@@ -266,7 +268,7 @@ def in_words(stimulus: Stimulus) -> str:
             span = f"{min(frequencies_hz):g} to {max(frequencies_hz):g} Hz"
             return f"as {len(frequencies_hz)} sines of {span} for {stimulus.length_s:g} s"
         case Points():
-            return f"as a file says for {stimulus.duration_s:g} s"
+            return f"following a profile from a file for {stimulus.duration_s:g} s"
         case _:
             assert_never(stimulus)
 

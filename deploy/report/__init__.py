@@ -1,1 +1,1 @@
-"""The page that tells of one or more runs."""
+"""The self-contained HTML report of one or more runs."""

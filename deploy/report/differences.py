@@ -75,7 +75,7 @@ def _traits(recording: Recording) -> Iterator[tuple[str, str]]:
     yield from _of_scenario(scenario)
     for name, version in facts.get("versions", {}).items():
         yield f"version of {name}", str(version)
-    yield "fingerprint of arithmetic", str(facts.get("fingerprint", NONE))
+    yield "arithmetic fingerprint", str(facts.get("fingerprint", NONE))
 
 
 def _of_scenario(scenario: Scenario) -> Iterator[tuple[str, str]]:

@@ -1,7 +1,7 @@
 """The page of a report: sections of figures and tables as one HTML file that needs nothing else.
 
 Rule 1: every name and number is escaped by the template; nothing is trusted to be harmless.
-Rule 2: every figure and table has a sentence that says how to read it.
+Rule 2: every figure and table has a caption.
 Rule 3: nothing is loaded: the style is in the page, pictures are `data:` addresses, no script.
 """
 
@@ -150,6 +150,6 @@ class Page:
 def _check(block: Block) -> None:
     if isinstance(block, Remark):
         return
-    assert block.reading.strip(), f"{block.title}: how is it read?"
+    assert block.reading.strip(), f"{block.title}: missing caption"
     if isinstance(block, PageTable):
         assert all(len(row) == len(block.header) for row in block.rows), block.title

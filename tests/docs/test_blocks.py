@@ -149,5 +149,5 @@ def test_the_tutorial_does_what_it_says(tmp_path: Path) -> None:
     everything = "\n".join(out)
     assert "cut" in everything
     assert "four.toml: fine; boards ankle, knee, hip, neck" in everything
-    assert "one board in 30, none in 0" in " ".join(everything.split())
+    assert "exactly one in 30 elections" in " ".join(everything.split())
     assert (tmp_path / "decmesh/cable/report.html").is_file()

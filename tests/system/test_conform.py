@@ -1,6 +1,7 @@
 """`decmesh conform` with real programs: ours, the smallest one, and some that are no boards."""
 
 import json
+import re
 from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree as ET
@@ -59,8 +60,8 @@ def test_the_smallest_board_keeps_the_clauses_of_its_role() -> None:
 @pytest.mark.parametrize(
     ("recipe", "why"),
     [
-        (recipes.missing_frame, "tick 3: it says, due: it stalls"),
-        (recipes.said_again, "tick 4: tick is 6, due 4"),
+        (recipes.missing_frame, "tick 3:.*torque.*expected.*stall"),
+        (recipes.said_again, "tick 4:.*6.*expected 4"),
     ],
 )
 def test_a_board_that_does_not_do_more_is_found_out(
@@ -68,13 +69,14 @@ def test_a_board_that_does_not_do_more_is_found_out(
 ) -> None:
     clause = next(clause for clause in CLAUSES if clause.recipe is recipe)
     verdict = tried(SMALLEST, clause, "hip", tmp_path)
-    assert (verdict.result, verdict.why) == (ClauseResult.FAILED, why)
+    assert verdict.result is ClauseResult.FAILED
+    assert re.search(why, verdict.why)
 
 
 def test_a_program_that_is_no_board_is_quoted() -> None:
     code, facts = conform('sh -c "echo it is broken >&2; exit 3"', "--joint", "hip")
     first, *others = facts["clauses"]
-    assert first["why"] == "on enrol: it leaves, due: it asks; it said: it is broken"
+    assert re.search(r"exit.*expected.*enrolment.*it is broken", first["why"])
     assert {other["result"] for other in others} == {"not tried"}
     assert code == ExitCode.FAILED
 

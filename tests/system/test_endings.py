@@ -89,7 +89,7 @@ def test_of_a_run_that_is_stopped_there_is_everything_until_then(launched: Launc
     launched.launcher.send_signal(signal.SIGINT)
     _, errors = launched.launcher.communicate(timeout=PATIENCE_S)
     summary_file, mcap = (launched.folder / name for name in ("summary.json", "run.mcap"))
-    told = [f"{file}: the run until then" for file in (summary_file, mcap)]
+    told = [f"{file}: partial run saved" for file in (summary_file, mcap)]
     assert errors.splitlines()[-3:] == [*told, "stopped"]
     assert not (launched.folder / "run.spool").exists()
     summary = json.loads(summary_file.read_text())
@@ -103,7 +103,7 @@ def test_a_killed_plant_leaves_what_it_had_recorded(launched: Launched) -> None:
     _, errors = launched.launcher.communicate(timeout=PATIENCE_S)
     summary = json.loads((launched.folder / "summary.json").read_text())
     assert summary["ending"] == CUT_OFF
-    told = f"the plant died; recorded are {summary['ticks']:,} ticks of the run"
+    told = f"the plant died; {summary['ticks']:,} ticks were recorded"
     assert errors.splitlines()[-1] == told
     assert (launched.folder / "run.spool").exists(), "it may hold more than could be read"
     replayed = decmesh("replay", str(launched.folder / "run.mcap"))
@@ -136,7 +136,7 @@ def test_ctrl_c_again_while_results_are_made_ends_it_without_a_traceback(
     assert "ignored" not in errors
     left = {path.name for path in launched.folder.iterdir()}
     assert left in ({"scenario.json", "run.spool"}, {"scenario.json", "run.spool", "summary.json"})
-    assert f"decmesh recover {launched.folder} makes run.mcap" in errors
+    assert f"decmesh recover {launched.folder} " in errors
 
 
 def test_a_killed_launcher_leaves_nobody_behind(launched: Launched) -> None:

@@ -62,7 +62,7 @@ def test_a_board_that_dies_ends_the_measurement_by_name_and_the_others_go() -> N
         assert len(children) == 3
         victim = next(pid for pid in children if _option(pid, "--board") == "1")
         os.kill(victim, signal.SIGKILL)
-        with pytest.raises(RunFailedError, match="board1 ended with code -9") as caught:
+        with pytest.raises(RunFailedError, match=r"board1 .*code -9") as caught:
             list(epochs)
     assert caught.value.code == ExitCode.PEER_LOST
     eventually(lambda: not any(map(alive, children)))

@@ -83,7 +83,7 @@ def test_the_account_is_right_and_the_run_can_be_played_again(
         done = decmesh("run", "paper", *options(*settings), "--out", str(tmp_path / "run"))
     assert done.returncode == ExitCode.OK, done.stderr
     assert "Traceback" not in done.stderr
-    assert "Realtime; median" in done.stdout
+    assert "median/p99/max" in done.stdout
     run = read_run(tmp_path / "run")
     assert run is not None
     assert (run.ticks, run.ending) == (2000, "complete")
@@ -114,7 +114,7 @@ def test_a_host_that_is_too_slow_says_by_how_much_and_finishes(tmp_path: Path) -
     done = decmesh("run", "paper", *options(*settings), "--out", str(tmp_path / "run"))
     assert done.returncode == ExitCode.OK, done.stderr
     assert "plant: the host is too slow for realtime: " in done.stderr
-    assert "The host was too slow for this: " in " ".join(done.stdout.split())
+    assert "too slow" in " ".join(done.stdout.split())
     summary = json.loads((tmp_path / "run" / "summary.json").read_text())
     assert (summary["ending"], summary["ticks"]) == ("complete", 200)
     assert summary["realtime"]["slipped_s"] > 0.1
@@ -191,7 +191,7 @@ def test_commands_deaths_and_a_frozen_board(launched: Launched) -> None:
     _, errors = run.launcher.communicate(timeout=PATIENCE_S)
     assert run.launcher.returncode == ExitCode.STOPPED
     assert "Traceback" not in errors
-    assert "run.mcap: the run until then" in errors
+    assert "run.mcap: partial run" in errors
     spool = read_spool_of(run.folder)
     gone = [
         event.board

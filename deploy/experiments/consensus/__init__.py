@@ -1,1 +1,1 @@
-"""How many rounds agreement takes, on any network, with boards alone."""
+"""Consensus rounds and latency on arbitrary network graphs, measured without a plant."""

@@ -13,7 +13,7 @@ from pathlib import Path
 from deploy.experiments.consensus.graphs import Arc, Topology
 from deploy.experiments.consensus.width import unheard
 
-FORM = "a line is LISTENER SPEAKER, and then, if it is not there always, ROUNDS such as 1,3-5"
+FORM = "expected RECEIVER SENDER [ROUNDS] on each line, e.g. 'knee hip 1,3-5'"
 ARCS_MAX, ROUNDS_MAX = 100_000, 1_000
 NAMED_MAX = 3
 
@@ -33,12 +33,14 @@ def read_arcs(path: Path) -> Topology:
             raise ValueError(f"{path}:{number}: {error}") from None
         hears, heard = (indices.setdefault(name, len(indices)) for name in (listener, speaker))
         if (hears, heard) in arcs:
-            raise ValueError(f"{path}:{number}: {listener} hears {speaker} in a line above already")
+            raise ValueError(
+                f"{path}:{number}: duplicate arc '{listener} {speaker}'; list each arc once"
+            )
         arcs[hears, heard] = Arc(heard, hears, rounds)
     if not arcs:
         raise ValueError(f"{path}: no arcs; {FORM}")
     if len(arcs) > ARCS_MAX:
-        raise ValueError(f"{path}: {len(arcs):,} arcs; up to {ARCS_MAX:,} can be measured")
+        raise ValueError(f"{path}: {len(arcs):,} arcs exceed the limit of {ARCS_MAX:,}")
     found = Topology(path.stem, len(indices), arcs=tuple(arcs.values()), labels=tuple(indices))
     _check_connected(path, found)
     return found
@@ -48,13 +50,15 @@ def _parts(words: list[str]) -> tuple[str, str, tuple[int, ...]]:
     """Take a line apart. Raises ValueError."""
     match words:
         case [listener]:
-            raise ValueError(f"{listener} hears nobody here; {FORM}")
+            raise ValueError(f"no sender given for {listener}; {FORM}")
         case [listener, speaker, *rest] if len(rest) <= 1:
             if listener == speaker:
-                raise ValueError(f"{listener} hears itself; that goes without saying, leave it out")
+                raise ValueError(
+                    f"arc from {listener} to itself; self-loops are implicit, so remove this line"
+                )
             return listener, speaker, tuple(_rounds(rest[0])) if rest else ()
         case _:
-            raise ValueError(f"{len(words)} words; {FORM}")
+            raise ValueError(f"too many fields ({len(words)}); {FORM}")
 
 
 def _rounds(text: str) -> Iterator[int]:
@@ -64,9 +68,11 @@ def _rounds(text: str) -> Iterator[int]:
         try:
             start, end = int(first), int(last or first)
         except ValueError:
-            raise ValueError(f"{text!r} are no rounds; {FORM}") from None
+            raise ValueError(f"invalid rounds {text!r}; {FORM}") from None
         if not 1 <= start <= end <= ROUNDS_MAX:
-            raise ValueError(f"{text!r}: rounds go up, from 1 to {ROUNDS_MAX:,} at most")
+            raise ValueError(
+                f"invalid rounds {text!r}; use ascending ranges within 1 to {ROUNDS_MAX:,}"
+            )
         yield from range(start, end + 1)
 
 
@@ -81,6 +87,6 @@ def _check_connected(path: Path, topology: Topology) -> None:
         names.append(f"{len(boards) - NAMED_MAX} more")
     who, label = ", ".join(names), topology.labels[speaker]
     raise ValueError(
-        f"{path}: not strongly connected: nothing that {label} says ever reaches {who}; add an arc,"
-        f" such as '{names[0]} {label}'"
+        f"{path}: not strongly connected: no path from {label} to {who}; add an arc such as "
+        f"'{names[0]} {label}'"
     )

@@ -38,7 +38,7 @@ TICKS_MAX = 7
 WIDE = 300.0
 """From here on an axis has a tick for each power of ten only."""
 DIAMETER: dict[str, Any] = {"color": PALE, "linewidth": 3.0, "zorder": 0}
-LABELS = ("Rounds to agreement", "Several enabled after R", "Wall time to agreement (ms)")
+LABELS = ("Rounds to agreement", "Several winners after R rounds", "Consensus latency (ms)")
 
 
 class Layout(NamedTuple):
@@ -91,7 +91,7 @@ def consensus_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
                 hops = [row.diameter for row in found]
                 column[0].plot([layout.at(row) for row in found], hops, **DIAMETER)
             column[0].set_title(name, loc="left", weight="bold")
-            column[-1].set_xlabel("Frames lost" if layout.over_loss else "Boards")
+            column[-1].set_xlabel("Packet loss" if layout.over_loss else "Boards")
         _axes(panels, rows, over_loss=layout.over_loss)
         figure.align_ylabels(panels[:, 0])
         _key(figure, lines)
@@ -118,7 +118,7 @@ def _network(row: ConsensusRow) -> str:
 
 
 def _loss(row: ConsensusRow) -> str:
-    return f"{row.loss:.0%} of frames lost"
+    return f"{row.loss:.0%} packet loss"
 
 
 def draw_rounds(axes: Axes, rows: Sequence[ConsensusRow], order: int, at: Sequence[float]) -> None:
@@ -186,7 +186,7 @@ def _key(figure: Figure, lines: Sequence[str]) -> None:
         [
             *lines,
             "diameter",
-            "up to the 99th percentile",
+            "median to p99",
         ],
         loc="upper left",
         bbox_to_anchor=(0.065, 1.0),

@@ -21,10 +21,15 @@ PATIENCE = 20
 def air(weakest: float, noise: float) -> Air:
     """Read how well the air carries, as shares of full strength. Raises ValueError."""
     if not 1 / FULL <= weakest <= 1.0:
-        raise ValueError(f"--weakest {weakest:g}: coefficients are positive, {1 / FULL:.3f} to 1")
+        raise ValueError(
+            f"--weakest {weakest:g} is out of range; use a channel gain from {1 / FULL:.3f} to 1"
+        )
     if not 0.0 <= noise < weakest / 2:
-        line = f"--noise {noise:g}: must be below half of --weakest, or silence sounds like a board"
-        raise ValueError(f"{line}; {weakest / 4:g} would do")
+        line = (
+            f"--noise {noise:g} must be at least 0 and below half of --weakest, so that noise "
+            "cannot be mistaken for a transmission"
+        )
+        raise ValueError(f"{line}; try {weakest / 4:g}")
     return Air(max(1, int(weakest * FULL)), int(noise * FULL))
 
 
@@ -32,10 +37,12 @@ def reaches(text: str) -> list[int]:
     """Read `1,5,all`: how many joints to both sides hear a board. Raises ValueError."""
     words = dict.fromkeys(text.replace(" ", "").split(","))
     if not all(word == ALL or word.isdecimal() for word in words):
-        raise ValueError(f"--range {text}: numbers of joints, or all, with commas between them")
+        raise ValueError(
+            f"invalid --range {text}; expected comma-separated joint counts or 'all', e.g. 1,5,all"
+        )
     found = [BOARDS_MAX if word == ALL else int(word) for word in words]
     if 0 in found:
-        raise ValueError("--range 0: nobody would hear anybody; 1 reaches the next joints")
+        raise ValueError("--range 0 reaches no other board; use 1 (adjacent joints) or more")
     return found
 
 
@@ -51,7 +58,9 @@ def air_grid(
 ) -> list[ConsensusCase]:
     """Every size and loss by wire, then over the air for each range. Raises ValueError."""
     if max(boards) > BOARDS_MAX:
-        raise ValueError(f"{max(boards)} boards: over the air up to {BOARDS_MAX} can be measured")
+        raise ValueError(
+            f"{max(boards)} boards exceed the wireless limit of {BOARDS_MAX}; reduce --boards"
+        )
     wired = grid(
         boards=boards, graphs=["line"], losses=losses, rounds=rounds, epochs=epochs, seed=seed
     )

@@ -154,7 +154,7 @@ class Electors:
         """A board without a word left may go, but not before it has done its part."""
         code = self.children[board].wait()
         if code != ExitCode.OK:
-            line = self._complaints.get(board, f"{joint(board)} ended with code {code}")
+            line = self._complaints.get(board, f"{joint(board)} exited with code {code}")
             raise RunFailedError(ExitCode.PEER_LOST if code < 0 else code, line)
 
 

@@ -125,29 +125,32 @@ def _topologies(graph: str, sizes: Sequence[int], seed: int) -> list[Topology]:
     if graph in GRAPHS:
         for size in sizes:
             if not BOARDS_MIN <= size <= BOARDS_MAX:
-                line = f"{size} boards: from {BOARDS_MIN} to {BOARDS_MAX} can be measured"
+                line = f"--boards {size} is out of range; use {BOARDS_MIN} to {BOARDS_MAX}"
                 raise ValueError(line)
         return [Topology(graph, size, seed) for size in sizes]
     try:
         return [read_arcs(Path(graph))]
     except FileNotFoundError:
-        line = f"there is no graph {graph!r}; there are {', '.join(GRAPHS)}, or a file of arcs"
+        line = f"unknown graph {graph!r}; use {', '.join(GRAPHS)}, or the path of an arc file"
         raise ValueError(line) from None
     except (OSError, UnicodeDecodeError) as error:
-        why = error.strerror if isinstance(error, OSError) else "it is no text"
-        raise ValueError(f"{graph}: {why}; --graph takes a file of arcs") from None
+        why = error.strerror if isinstance(error, OSError) else "not a UTF-8 text file"
+        raise ValueError(f"{graph}: {why}; --graph takes a graph name or an arc file") from None
 
 
 def _case(
     topology: Topology, loss: float, rounds: int | None, epochs: int, seed: int
 ) -> ConsensusCase:
     if not 0.0 <= loss <= LOSS_MAX:
-        raise ValueError(f"a loss of {loss:g}: from 0 to {LOSS_MAX:g} can be measured")
+        raise ValueError(f"--loss {loss:g} is out of range; use 0 to {LOSS_MAX:g}")
     hops = rounds_needed(topology)
     rounds = rounds or hops
     watched = max(rounds, rounds_to_watch(topology, loss))
     if epochs * (watched + 1) > TICK_MAX:
-        raise ValueError(f"{epochs} epochs of {watched + 1} ticks: ticks are numbers of 32 bits")
+        raise ValueError(
+            f"{epochs} epochs of {watched + 1} ticks overflow the 32-bit tick counter; reduce "
+            "--epochs"
+        )
     return ConsensusCase(topology, loss, rounds, epochs, seed, hops, watched)
 
 

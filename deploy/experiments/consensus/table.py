@@ -12,7 +12,7 @@ from deploy.experiments.tables import titled_table
 def rounds_table(rows: Iterable[ConsensusRow]) -> Table:
     """Rounds to agreement, and how many boards would be enabled after R rounds."""
     table = _table(
-        "Rounds until every board knows the maximum",
+        "Rounds to agreement",
         (
             *_CASE,
             "p50",
@@ -47,35 +47,35 @@ def rounds_table(rows: Iterable[ConsensusRow]) -> Table:
 def wall_table(rows: Iterable[ConsensusRow]) -> Table:
     """Wall time until every board knew the maximum, for processes."""
     columns = (*_CASE, "epochs", "p50", "p90", "p99", "max")
-    table = _table("Wall time until every board knows the maximum, in ms", columns)
+    table = _table("Consensus latency: wall time to agreement (ms)", columns)
     for above, row in _sections(table, rows):
         table.add_row(*_case(row, above), f"{row.epochs:,}", *map(_ms, row.wall_ms))
     return table
 
 
 LEGEND = """\
-A round is a tick. d: diameter, the hops from end to end. R: rounds until the
-boards latch. by d, by R: epochs in which all knew the maximum by then.
-none, one, more: epochs with so many boards enabled after R rounds.
+One round takes one tick. d: graph diameter in hops. R: rounds per election.
+by d, by R: elections that reached agreement within that many rounds.
+none, one, more: elections by number of winners after R rounds.
 """
 
 AIR_LEGEND = """\
-air N: over the air to N joints on both sides, where all speak at once and a
-round is a pair of slots.
+air N: wireless channel with a range of N joints in each direction. All boards
+transmit simultaneously, and one round takes two time slots.
 """
 
 
 def theory_table(found: Iterable[TheoryComparison]) -> Table:
     """The line of three at R = 2: measured beside theory."""
     table = _table(
-        "The line of three at R = 2: measured, and the closed form",
+        "Three boards in a line, R = 2: measurement and theory",
         (
             "loss",
-            "largest, second",
+            "top two at",
             "epochs",
-            "several\nenabled",
+            "several\nwinners",
             "theory",
-            "agreed\nin 2",
+            "agreed\nby R",
             "theory",
             "mean\nrounds",
             "theory",
@@ -104,7 +104,7 @@ _CASE = ("graph", "boards", "d", "R", "loss")
 def _table(title: str, headings: Sequence[str]) -> Table:
     table = titled_table(title)
     for heading in headings:
-        words = heading in ("graph", "largest, second")
+        words = heading in ("graph", "top two at")
         table.add_column(heading, justify="left" if words else "right", no_wrap=True)
     return table
 

@@ -1,1 +1,1 @@
-"""What the election period does to the motion."""
+"""Effect of the election period T_e on the motion."""

@@ -28,8 +28,8 @@ KEY_ROW_IN = 0.14
 ENDINGS = ("svg", "png")
 INDICES = (
     ("A", "Overshoot (°)", "overshoot_deg", False),
-    ("B", "Rise time: the reference is first reached (s)", "rise_s", True),
-    ("C", "Settling time: within 2 % of the largest error (s)", "settling_band_s", False),
+    ("B", "Rise time to the reference (s)", "rise_s", True),
+    ("C", "Settling time, 2 % of peak error (s)", "settling_band_s", False),
 )
 """Letter, title, key in a summary, and whether to scale logarithmically."""
 ENERGIES = {"positive": "energy_j", "absolute": "energy_absolute_j", "|net|": "energy_net_j"}

@@ -32,7 +32,7 @@ def periods_s(text: str, *, tick_s: float) -> list[float]:
         return sorted({_seconds(word) for word in text.split(",")})
     low, high = _seconds(first), _seconds(last)
     if not low < high:
-        raise ValueError(f"{text!r}: a range goes from the shorter to the longer time")
+        raise ValueError(f"invalid range {text!r}; give the shorter time first, e.g. 0.02:1")
     decades = range(floor(log10(low)), floor(log10(high)) + 1)
     steps = [float(f"{step}e{decade}") for decade in decades for step in STEPS]
     whole = [value for value in steps if low < value < high and _is_whole(value, tick_s)]
@@ -42,7 +42,9 @@ def periods_s(text: str, *, tick_s: float) -> list[float]:
 def points(values_s: Sequence[float], settings: Sequence[str]) -> list[Point]:
     """The run without elections, and one for each T_e. Raises `ScenarioError` with all mistakes."""
     if len(values_s) > VALUES_MAX:
-        raise ScenarioError(f"{len(values_s)} values of T_e; at most {VALUES_MAX} at a time")
+        raise ScenarioError(
+            f"{len(values_s)} values of T_e are too many; give at most {VALUES_MAX}"
+        )
     found = [{"election.enabled": "false"}, *({PERIOD: str(value_s)} for value_s in values_s)]
     complaints: dict[str, None] = {}
     for point in found:
@@ -67,7 +69,9 @@ def _seconds(word: str) -> float:
     except ValueError:
         value = 0.0
     if not 0.0 < value < float("inf"):
-        raise ValueError(f"{word.strip()!r} is no time in seconds; write it like 0.1")
+        raise ValueError(
+            f"invalid period {word.strip()!r}; expected a positive number of seconds, e.g. 0.1"
+        )
     return value
 
 

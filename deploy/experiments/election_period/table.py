@@ -14,16 +14,18 @@ WITHOUT = "none"
 _INDICES = {
     "overshoot_deg": ("over\n°", 2),
     "rise_s": ("rise\ns", 2),
-    "settling_band_s": ("in 2 %\ns", 2),
+    "settling_band_s": ("settle\ns", 2),
 }
 
 
 def te_table(rows: Sequence[Row]) -> Table:
     """Overshoot, rise and settling of each variable, and positive energy, over T_e."""
     names = variables(rows)
-    table = titled_table("Table II over the election period")
+    table = titled_table("Table II indices and positive energy by election period")
+    table.caption = "over: overshoot. rise: rise time. settle: settling time (2 % band)."
+    table.caption_justify = "left"
     headings = [f"{name}\n{heading}" for name in names for heading, _ in _INDICES.values()]
-    for heading in ("T_e\ns", *headings, "energy\n+, J", ""):
+    for heading in ("T_e\ns", *headings, "energy\nJ", ""):
         table.add_column(heading, justify="right", no_wrap=True)
     for row in rows:
         table.add_row(*_cells(row, names), end_section=PERIOD not in row)

@@ -1,1 +1,1 @@
-"""How a body answers a support that moves, judged as humans are."""
+"""Postural response to a moving support, measured with the methods used for humans."""

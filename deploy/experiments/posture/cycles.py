@@ -42,8 +42,8 @@ def cycle_of(stimulus: Prts | Sines, tick_s: float) -> StimulusCycle:
     if isinstance(stimulus, Prts):
         if whole_ticks(stimulus.period_s * 1e3, tick_s * 1e3) is None:
             raise ValueError(
-                f"a period of {stimulus.period_s:g} s is not a whole number of ticks, so there is"
-                " no frequency response; choose another stimulus.state_s"
+                "cannot compute a frequency response: the stimulus period of "
+                f"{stimulus.period_s:g} s is not a whole number of ticks; change stimulus.state_s"
             )
         bands = bands_of_long_cycle(stimulus.states * STATE_S)
         return StimulusCycle(stimulus.period_s, stimulus.cycles, 0.0, bands)
@@ -64,6 +64,6 @@ def common_cycle_s(frequencies_hz: Sequence[float], tick_s: float) -> float:
             return duration_s
     listed = ", ".join(f"{hz:g}" for hz in frequencies_hz)
     raise ValueError(
-        f"sines of {listed} Hz have no cycle in common within {LONGEST_S:g} s, so there is no"
-        " frequency response; choose rounder frequencies"
+        f"cannot compute a frequency response: sines of {listed} Hz have no common period within "
+        f"{LONGEST_S:g} s; choose rounder frequencies"
     )

@@ -25,9 +25,9 @@ ASIDE = 0.04
 ROOM = 1.15
 """Beside the shortest T_e and the longest."""
 PANELS: tuple[tuple[str, Callable[[ElectionSway], Spread | None], float], ...] = (
-    ("Sway (rms) over original", lambda row: row.rms_share, 1.0),
-    ("Response: distance from original", lambda row: row.apart, 0.0),
-    ("Coherence over original", lambda row: row.coherence_share, 1.0),
+    ("RMS sway relative to original", lambda row: row.rms_share, 1.0),
+    ("Relative response difference", lambda row: row.apart, 0.0),
+    ("Coherence relative to original", lambda row: row.coherence_share, 1.0),
 )
 """Title, what of a row, and what it would be for the original controller."""
 WITHOUT: dict[str, Any] = {"color": PALE, "linewidth": 3.0, "zorder": 0}
@@ -97,7 +97,7 @@ def _key(figure: Figure, losses: Sequence[float]) -> None:
     ]
     figure.legend(
         [*handles, Line2D([], [], **WITHOUT)],
-        [*(f"{loss:.0%} of frames lost" for loss in losses), "original, without elections"],
+        [*(f"{loss:.0%} packet loss" for loss in losses), "original, without elections"],
         loc="upper left",
         bbox_to_anchor=(0.082, 1.0),
         ncols=len(losses) + 1,

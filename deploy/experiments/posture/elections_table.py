@@ -9,16 +9,16 @@ from deploy.experiments.posture.run import BODY_SWAY, TRUNK
 from deploy.experiments.tables import titled_table
 
 LEGEND = """\
-rms: of the sway, over that without elections. apart: distance of the response
-from that without elections, over its size. coh: mean coherence over the bands,
-over that without elections.
+Values are relative to the run without elections. rms: ratio of RMS sway.
+diff: relative difference of the frequency response. coh: ratio of mean
+coherence.
 """
-HEADINGS = ("rms", "apart", "coh")
+HEADINGS = ("rms", "diff", "coh")
 
 
 def elections_table(rows: Sequence[ElectionSway]) -> Table:
     """Means of all runs of each T_e and loss, body sway and trunk beside each other."""
-    table = titled_table("A moving support, elections and loss")
+    table = titled_table("Effect of election period and packet loss on a moving support")
     angles = [f"{angle}\n{heading}" for angle in ("body", "trunk") for heading in HEADINGS]
     for heading in ("loss", "T_e\ns", *angles, "fell"):
         table.add_column(heading, justify="right", no_wrap=True)

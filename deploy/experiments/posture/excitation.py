@@ -25,7 +25,7 @@ UNITS = {TILT: "deg", TRANSLATION: "cm"}
 SIZE_KEYS = {TILT: "peak_to_peak_deg", TRANSLATION: "peak_to_peak_m"}
 CM = 0.01
 FADE_S = 1.0
-NO_MOTION = "no event tilts or translates the support; see the scenario tilt"
+NO_MOTION = "no event tilts or translates the support; add one as in the scenario 'tilt'"
 
 
 class AskedMotion(NamedTuple):
@@ -97,8 +97,8 @@ def excitation(scenario: Scenario) -> Excitation:
     motion = support_motion(scenario, Prts, Sines)
     if motion is None:
         raise ScenarioError(
-            f"{scenario.name}: no event tilts or translates the support in a PRTS or in sines, so"
-            " there is no frequency response; see the scenario tilt"
+            f"{scenario.name}: no event tilts or translates the support with a PRTS or sines, "
+            "which a frequency response needs; add one as in the scenario 'tilt'"
         )
     assert isinstance(motion.stimulus, Prts | Sines)
     try:

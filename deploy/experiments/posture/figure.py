@@ -140,6 +140,6 @@ def _key(figure: Figure, bodies: Sequence[PostureMean]) -> None:
 def _without(body: PostureMean) -> str:
     """Say why a line is not there, or is of fewer runs."""
     if body.fell:
-        return f" (fell, {body.fell} of {body.runs})"
+        return f" (fell in {body.fell} of {body.runs} runs)"
     answers = any((answer.gain_most >= GAIN_MIN).any() for answer in body.angles.values())
     return "" if answers else f" (gain below {GAIN_MIN:g})"

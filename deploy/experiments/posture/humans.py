@@ -112,13 +112,15 @@ def human_likeness(responses: Complexes) -> HumanLikeness:
     count, bands = responses.shape
     if bands != len(BANDS) or count < RESPONSES_MIN:
         raise ValueError(
-            f"{count} responses at {bands} frequencies; the score takes at least {RESPONSES_MIN}"
-            f" at {len(BANDS)}"
+            f"{count} responses at {bands} frequencies; the score needs at least {RESPONSES_MIN} "
+            f"responses at {len(BANDS)} frequencies"
         )
     parts = _parts(responses)
     covariance = np.cov(parts, rowvar=False)
     if np.linalg.matrix_rank(covariance) < len(covariance):
-        raise ValueError("the responses depend on each other, so that there is no score")
+        raise ValueError(
+            "the responses are linearly dependent (singular covariance); add independent responses"
+        )
     return HumanLikeness.of(parts.mean(axis=0), covariance)
 
 
@@ -135,12 +137,14 @@ def read_responses(path: Path) -> Complexes:
             raise ValueError(str(error)) from error
         matrices = [value for value in found.values() if _is_complex(value)]
         if len(matrices) != 1:
-            raise ValueError(f"{len(matrices)} complex matrices; it should hold one")
+            raise ValueError(f"found {len(matrices)} complex matrices; expected exactly one")
         return np.atleast_2d(np.asarray(matrices[0], dtype=np.complex128))
     with path.open(encoding="utf-8", newline="") as file:
         lines = [[float(cell) for cell in line] for line in csv.reader(file) if line]
     if len({*map(len, lines), 2 * len(BANDS)}) != 1:
-        raise ValueError(f"every line should have {2 * len(BANDS)} numbers")
+        raise ValueError(
+            f"expected {2 * len(BANDS)} numbers on every line: real parts, then imaginary parts"
+        )
     numbers = np.array(lines).reshape(-1, 2 * len(BANDS))
     return np.asarray(numbers[:, : len(BANDS)] + 1j * numbers[:, len(BANDS) :])
 

@@ -46,8 +46,8 @@ def raised_cosine_drawing(runs: Sequence[StepResult]) -> Figure:
         axes.plot(run.times_s, run.answer, label=f"{run.case.body}{_without(run)}", **look)
     tilts = longest.motion.axis == TILT
     axes.set_title(describe(longest), loc="left")
-    axes.set_xlabel("Time since the support began to move (s)")
-    axes.set_ylabel("Tilt less body sway (°)" if tilts else "Centre of mass (cm)")
+    axes.set_xlabel("Time since stimulus onset (s)")
+    axes.set_ylabel("Tilt minus body sway (°)" if tilts else "Centre of mass (cm)")
     axes.set_xlim(0.0, longest.times_s[-1])
     axes.legend(loc="lower right")
     return figure
@@ -57,4 +57,4 @@ def _without(run: StepResult) -> str:
     """Say why a body has no indicators."""
     if run.response:
         return ""
-    return " (goes with its support)" if run.ending == COMPLETE else " (fell)"
+    return " (follows the support)" if run.ending == COMPLETE else " (fell)"

@@ -11,13 +11,13 @@ from deploy.experiments.posture.table import NOT_KNOWN, SIGNS
 from deploy.experiments.tables import titled_table
 
 LEGEND = """\
-The answer to a tilt is the tilt less the body sway; to a translation, where the
-centre of mass is in space. end: its last value, of which 90 %, half and the
-overshoot are shares. settles: from then on within 2 % of it. most, least: at
-the peak, and after it. -: the body fell, or goes with its support.
+The response is tilt minus body sway (tilt) or the position of the centre of
+mass in space (translation). Settling (2 % band), 90 %, 50 % and overshoot
+refer to the final value. max: peak value. min: lowest value after the peak.
+-: the body fell or follows the support.
 """
 HEADINGS = (
-    "settles\ns", "90 %\ns", "half\ns", "peak\ns", "over-\nshoot", "most", "least", "end",
+    "settling\ns", "90 %\ns", "50 %\ns", "peak\ns", "over-\nshoot", "max", "min", "final",
 )  # fmt: skip
 
 
@@ -40,7 +40,7 @@ def describe(result: StepResult) -> str:
     motion = result.motion
     how = "tilt" if motion.axis == TILT else "translation"
     size = f"{motion.size:g}{SIGNS[motion.axis]}"
-    return f"{Path(result.case.scenario).stem}: {how} by {size} in a raised cosine"
+    return f"{Path(result.case.scenario).stem}: raised-cosine {how} of {size}"
 
 
 def _cells(result: StepResult) -> Iterator[str]:

@@ -18,10 +18,10 @@ from deploy.experiments.tables import titled_table
 from protocol.robot.stimuli import Prts
 
 LEGEND = """\
-gain and phase: of the angle over the stimulus. coh: coherence. rms: about the
-mean. p-p: peak to peak over that of the stimulus. power: mean square over that
-of the stimulus. path: way of the centre of mass. D: distance from humans, who
-have 1.8 +- 0.9 themselves; for tilts. -: not known, or no answer.
+gain, phase: angle relative to the stimulus. coh: coherence. rms: sway about
+the mean. p-p, power: peak-to-peak and mean-square ratios of sway to stimulus.
+path: mean speed of the centre of mass. D: distance from the mean human tilt
+response (humans score 1.8 +- 0.9). -: unavailable or negligible response.
 """
 NOT_KNOWN = "-"
 SIGNS = {TILT: "°", TRANSLATION: " cm"}

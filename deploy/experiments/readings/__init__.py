@@ -1,1 +1,1 @@
-"""What the paper's text may mean: its unprinted values, fitted to its printed figures."""
+"""Interpretations of the paper, with its missing parameters fitted to its published results."""

@@ -58,9 +58,9 @@ def readings_drawing(results: Sequence[ReadingResult]) -> Figure:
         energy.axvline(value, color=colour, linewidth=0.8, linestyle=(0, (4, 2)), zorder=0)
     _draw_pairs(area, results, lambda run: run["com_path"]["enclosed_cm2"])
     titles = (
-        (met, "A", f"Met, of {FIGURES} + {SHAPE} + {ENERGIES}"),
+        (met, "A", f"Criteria met, of {FIGURES} + {SHAPE} + {ENERGIES}"),
         (energy, "B", "Positive energy (J)"),
-        (area, "C", "The path encloses (cm²)"),
+        (area, "C", "Area of the CoM loop (cm²)"),
     )
     for axes, letter, title in titles:
         axes.set_title(rf"$\bf{{{letter}}}$  {title}", loc="left")
@@ -116,7 +116,7 @@ def _key(figure: Figure) -> None:
     }
     for label, colour in (("original", ORIGINAL), ("distributed", DISTRIBUTED)):
         handles[label] = Line2D([], [], color=colour, linestyle="none", marker="o", markersize=3.2)
-    handles["printed"] = Line2D([], [], color=INK, linewidth=0.8, linestyle=(0, (4, 2)))
+    handles["published"] = Line2D([], [], color=INK, linewidth=0.8, linestyle=(0, (4, 2)))
     figure.legend(
         list(handles.values()),
         list(handles),

@@ -72,7 +72,7 @@ def cases(names: Sequence[str], effort: SearchEffort, seed: int) -> list[Reading
     known = {reading.name: reading for reading in readings()}
     unknown = [name for name in names if name not in known]
     if unknown:
-        raise ValueError(f"no reading {unknown[0]!r}; there are {', '.join(known)}")
+        raise ValueError(f"unknown interpretation {unknown[0]!r}; choose from {', '.join(known)}")
     chosen = [known[name] for name in dict.fromkeys(names or known)]
     shipped = ReadingCase(known[EQUATION], None, seed)
     return [shipped, *(ReadingCase(reading, effort, seed) for reading in chosen)]

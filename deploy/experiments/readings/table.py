@@ -19,17 +19,18 @@ HEADINGS = (
     f"energy\nof {ENERGIES}",
 )
 LEGEND = (
-    "A fit: each reading's values were chosen so that the printed figures come out.\n"
-    "posture: shank/thigh/trunk at the start; w: gravity weight; Table: overshoots\n"
-    "and rise times within 10 % or 0.05 s, and less than 0.05° of KNEE for the\n"
-    "printed 0°; path: smaller with elections; energy: within 10 %.\n"
+    "The parameters of each interpretation were fitted to the published results.\n"
+    "posture: initial shank/thigh/trunk angles. w: gravity weight.\n"
+    "Table: overshoots and rise times within 10 % or 0.05 s (below 0.05° for the\n"
+    "published KNEE overshoot of 0°). path: CoM path measures that elections reduce.\n"
+    "energy: energies within 10 %.\n"
 )
 
 
 def readings_table(results: Sequence[ReadingResult]) -> Table:
     """How much each reading meets, and with which values."""
-    table = titled_table("What readings of the paper meet")
-    table.add_column("reading", no_wrap=True)
+    table = titled_table("Criteria met by each interpretation of the paper")
+    table.add_column("interpretation", no_wrap=True)
     for heading in HEADINGS:
         table.add_column(heading, justify="right", no_wrap=True)
     most = best(results)
@@ -41,9 +42,9 @@ def readings_table(results: Sequence[ReadingResult]) -> Table:
 def in_words(result: ReadingResult) -> str:
     """The one that meets most, and what it does not meet."""
     return (
-        f"{result.name} meets most: {result.score.met} of {FIGURES + SHAPE + ENERGIES}."
-        f" Its energies are {_energy(result.original)} and {_energy(result.distributed)} J\n"
-        "(printed: 196.72 and 68.25)."
+        f"Best fit: {result.name} meets {result.score.met} of {FIGURES + SHAPE + ENERGIES} "
+        f"criteria.\nIts energies are {_energy(result.original)} and "
+        f"{_energy(result.distributed)} J (published: 196.72 and 68.25 J)."
     )
 
 

@@ -1,1 +1,1 @@
-"""Studies of your own: many runs of a scenario, each with other values."""
+"""Parameter studies: sweep, sample or optimise the values of a scenario."""

@@ -90,7 +90,7 @@ def ranges_of(given: Sequence[Together]) -> dict[str, ValueRange]:
     """All ranges, by their keys. Raises `DesignError` if there is none."""
     found = {one.key: one.values for one in chain(*given) if isinstance(one.values, ValueRange)}
     if not found:
-        raise DesignError("there is no range to draw from; give one as KEY=LOW:HIGH")
+        raise DesignError("no range to sample from; add --vary KEY=LOW:HIGH")
     return found
 
 
@@ -99,7 +99,9 @@ def searched(given: Sequence[Together]) -> dict[str, ValueRange]:
     _insist_on_once(given)
     found = ranges_of(given)
     if lists := [one.key for one in chain(*given) if one.key not in found]:
-        raise DesignError(f"{lists[0]}: a search goes through ranges, given as KEY=LOW:HIGH")
+        raise DesignError(
+            f"{lists[0]}: optimisation needs a range instead of a list; use KEY=LOW:HIGH"
+        )
     return found
 
 
@@ -116,7 +118,7 @@ def axes(given: Sequence[Together], *, in_samples: bool) -> list[str]:
 def _insist_on_once(given: Sequence[Together]) -> None:
     keys = [one.key for one in chain(*given)]
     if twice := [key for key in keys if keys.count(key) > 1]:
-        raise DesignError(f"{twice[0]} is given twice")
+        raise DesignError(f"{twice[0]} is given twice; vary each key only once")
 
 
 def _varied(text: str) -> VariedKey:
@@ -132,17 +134,17 @@ def _varied(text: str) -> VariedKey:
 def _range(text: str, first: str, last: str, times: str | None, by: str | None) -> ValueRange:
     low, high = Decimal(first), Decimal(last)
     if not low < high:
-        raise DesignError(f"{text!r}: a range goes from the lower to the higher number")
+        raise DesignError(f"{text!r}: invalid range; LOW must be less than HIGH in LOW:HIGH")
     if by is None:
         return ValueRange(float(low), float(high), ())
     step = Decimal(by)
     if times and not (low > 0 and step > 1):
-        raise DesignError(f"{text!r}: factors are above 1, and begin above 0")
+        raise DesignError(f"{text!r}: a geometric range needs a factor above 1 and a start above 0")
     if not times and step <= 0:
-        raise DesignError(f"{text!r}: a step is above 0")
+        raise DesignError(f"{text!r}: the step must be positive")
     count = log(high / low) / log(step) if times else (high - low) / step
     if count > RUNS_MAX:
-        raise DesignError(f"{text!r}: more than {RUNS_MAX:,} values")
+        raise DesignError(f"{text!r}: more than {RUNS_MAX:,} values; use a larger step")
     numbers = range(int(float(count) + 1e-9) + 1)
     values = [low * step**i if times else low + i * step for i in numbers]
     written = tuple(
@@ -157,13 +159,17 @@ def _in_step(keys: Together) -> list[Point]:
     for key, values in keys:
         if isinstance(values, ValueRange):
             if not values.steps:
-                raise DesignError(f"{key}: give a step, as in LOW:HIGH:STEP, or --samples")
+                raise DesignError(
+                    f"{key}: the range has no step; use LOW:HIGH:STEP or add --samples"
+                )
             values = values.steps  # noqa: PLW2901 - from here on it is a list
         columns[key] = values
     counts = {key: len(values) for key, values in columns.items()}
     if len(set(counts.values())) > 1:
         told = ", ".join(f"{key} has {count}" for key, count in counts.items())
-        raise DesignError(f"keys that go in step have as many values each; {told}")
+        raise DesignError(
+            f"keys within one --vary change together and need the same number of values; {told}"
+        )
     return [
         dict(zip(columns, values, strict=True)) for values in zip(*columns.values(), strict=True)
     ]
@@ -189,7 +195,7 @@ def _crossed(parts: Sequence[list[Point]]) -> list[Point]:
     """Each of one with each of the others, the last changing fastest. Raises `DesignError`."""
     runs = prod(map(len, parts))
     if runs > RUNS_MAX:
-        raise DesignError(f"{runs:,} runs are more than {RUNS_MAX:,}")
+        raise DesignError(f"{runs:,} runs exceed the limit of {RUNS_MAX:,}; vary fewer values")
     return [
         {key: value for one in points for key, value in one.items()} for points in product(*parts)
     ]

@@ -97,7 +97,7 @@ def _of_lines(
         x.label(axes)
         if all(row.get(name) is None for row in rows):
             axes.set(xticks=[], yticks=[])
-            axes.text(0.5, 0.5, "never", ha="center", transform=axes.transAxes)
+            axes.text(0.5, 0.5, "undefined", ha="center", transform=axes.transAxes)
     for axes in panels[len(measured) :]:
         axes.remove()
     if series:

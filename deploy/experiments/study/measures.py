@@ -1,4 +1,4 @@
-"""What the runs of a study are measured by: a number each, or None where it never happened."""
+"""Scalar measures of each run in a study; None where a measure is undefined."""
 
 from collections.abc import Sequence
 from functools import lru_cache
@@ -28,51 +28,51 @@ STANDING_FROM_S = 2.0
 
 
 class RunMeasures(NamedTuple):
-    """A run in numbers. What is said of variables is of the worst of them."""
+    """Measures of one run. Indices refer to the worst controlled variable."""
 
     overshoot_deg: float | None
     """Largest excursion of a controlled variable past its reference."""
     rise_s: float | None
-    """When the last controlled variable was first at its reference; None if one never was."""
+    """Longest rise time of the controlled variables; None if one never reached its reference."""
     settling_band_s: float | None
-    """When all had come within 2 % of their largest error for good; None if one never had."""
+    """Time until all variables stay within 2 % of their peak error; None if one did not settle."""
     energy_j: float
     """Positive mechanical work of all joints."""
     energy_absolute_j: float
-    """Their absolute work."""
+    """Absolute mechanical work of all joints."""
     energy_net_j: float
-    """Their work, with its sign."""
+    """Net (signed) mechanical work of all joints."""
     lean_deg: float
-    """Rms over the run of the link that is farthest from the vertical."""
+    """RMS over the run of the largest segment angle from the vertical."""
     standing_deg: float | None
-    """The same from 2 s on; None if the run was over."""
+    """As `lean_deg`, but from 2 s onward; None for a shorter run."""
     chatter_nm: float
-    """Largest amplitude of a torque that swings to and fro without dying out; 0 if none does."""
+    """Largest amplitude of a sustained torque oscillation; 0 without chatter."""
     forward_cm: float
-    """How far the centre of mass goes forward of the ankle."""
+    """Maximum distance of the centre of mass forward of the ankle."""
     enclosed_cm2: float
     """Area between the path of the centre of mass and the straight line between its ends."""
     epochs: int | None
-    """Elections; None, as of all below, without any."""
+    """Number of elections. This and the next three measures are None if elections are disabled."""
     agreed: float | None
-    """Share of the epochs after whose rounds all boards knew the maximum."""
+    """Fraction of elections that reached agreement."""
     several_enabled: float | None
-    """Share of the epochs after whose rounds more than one board was enabled."""
+    """Fraction of elections that enabled more than one board."""
     none_enabled: float | None
-    """Share of the epochs after whose rounds no board was enabled."""
+    """Fraction of elections that enabled no board."""
     holding: float
-    """Share of all boards' ticks in which they held their last sample, as frames were missing."""
+    """Fraction of board ticks that reused the last sample because frames were missing."""
     extrapolating: float
-    """The same of ticks in which they extrapolated it."""
+    """Fraction of board ticks that extrapolated the last sample."""
     reckoning: float
-    """The same of ticks in which they reckoned from the foot upwards."""
+    """Fraction of board ticks that estimated the orientation from the foot up (dead reckoning)."""
 
 
 class FurtherMeasures(NamedTuple):
-    """What takes another run, and is there only where it is asked for."""
+    """Measures that need a second run and are computed only on request."""
 
     astray_deg: float
-    """Rms distance of the farthest link from where it is when no `[[link]]` is bad."""
+    """RMS of the largest segment angle difference from the same run without `[[link]]` faults."""
 
 
 def names_for(scenario: Scenario) -> list[str]:

@@ -35,4 +35,4 @@ def _shown(spread: MeasureSpread | None) -> str:
     shown = f"{spread.mean:.3g}"
     if f"{spread.least:.3g}" != f"{spread.most:.3g}":
         shown += f" ({spread.least:.3g} to {spread.most:.3g})"
-    return shown + (f", {spread.never} never" if spread.never else "")
+    return shown + (f", {spread.never} undefined" if spread.never else "")

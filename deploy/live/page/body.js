@@ -4,7 +4,10 @@
 const SVG = "http://www.w3.org/2000/svg";
 const LOOKS = { running: "running", syncing: "syncing", enrolling: "syncing", boot: "syncing", holding: "impaired",
   extrapolating: "impaired", reckoning: "impaired", safe: "fault", fault: "fault", absent: "absent" };
+const LABELS = { syncing: "starting (syncing)", enrolling: "starting (enrolling)", boot: "starting (boot)", holding: "degraded (holding)",
+  extrapolating: "degraded (extrapolating)", reckoning: "degraded (reckoning)", safe: "shut down (safe)", fault: "failed", absent: "no board" };
 
+export const stateLabel = (board) => LABELS[board.state] ?? board.state;
 export const lookOf = (board) => LOOKS[board.state] ?? "fault";
 
 function piece(parent, kind, key, attributes) {
@@ -47,19 +50,19 @@ function drawLinks(svg, robot, size, places) {
     const middle = bow(from, to, up ? 0.62 : -0.42);
     const path = `M${from}Q${middle} ${to}`;
     const key = `${link.sender}>${link.receiver}`;
-    const words = `${link.sender} to ${link.receiver}: ${link.faults || "all frames come"}`;
+    const words = `${link.sender} to ${link.receiver}: ${link.faults || "no faults"}`;
     const flow = link.look === "cut" ? 0 : -((robot.time_s * 0.1) % 11); // It flows with the robot's time.
     piece(svg, "path", key, { d: path, class: `cable ${link.look}`, "stroke-width": 0.008 * size, "stroke-dashoffset": flow.toFixed(4) });
     const grip = piece(svg, "path", `grip ${key}`, { d: path, class: "grip", "stroke-width": 0.05 * size, role: "button",
       tabindex: 0, "aria-label": words, "data-link": `${link.sender}-${link.receiver}`, "data-cut": link.look === "cut" });
-    titled(grip, `${words}. Click to ${link.look === "cut" ? "mend" : "cut"} the cable.`);
+    titled(grip, `${words}. Click to ${link.look === "cut" ? "heal" : "cut"} the link.`);
   }
 }
 
 function drawBoards(svg, robot, size, places) {
   robot.boards.forEach((board) => {
     const [x, y] = places[board.joint];
-    const words = `${board.joint}: ${board.state}${board.enabled ? ", may move" : ""}`;
+    const words = `${board.joint}: ${stateLabel(board)}${board.enabled ? ", enabled" : ""}`;
     piece(svg, "circle", `ring ${board.joint}`, { cx: x, cy: y, r: 0.038 * size, class: board.enabled ? "ring on" : "ring" });
     const sphere = piece(svg, "circle", `board ${board.joint}`, { cx: x, cy: y, r: 0.024 * size, class: `board ${lookOf(board)}`,
       role: "button", tabindex: 0, "aria-label": words, "data-board": board.joint, "data-absent": board.state === "absent" });
@@ -84,7 +87,7 @@ export function drawBody(svg, robot) {
     const [[x1, y1], [x2, y2]] = [at(segment.start_m), at(segment.end_m)];
     const limb = piece(svg, "line", `segment ${segment.name}`, { x1, y1, x2, y2, class: "segment", "stroke-width": 0.035 * size,
       "data-segment": segment.name });
-    titled(limb, `${segment.name}: pull it sideways to push the body`);
+    titled(limb, `${segment.name}: drag sideways to push the body`);
   }
   const places = {};
   robot.boards.forEach((board, i) => { places[board.joint] = at(robot.segments[i].start_m); });

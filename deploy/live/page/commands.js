@@ -13,7 +13,7 @@ export async function command(words) {
     said.textContent = `decmesh ${words}: ${answer.said ?? answer.refused}`;
     said.className = answer.refused ? "refused" : "";
   } catch {
-    said.textContent = "The page has lost its server.";
+    said.textContent = "Connection to the server lost.";
     said.className = "refused";
   }
 }

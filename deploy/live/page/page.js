@@ -15,7 +15,7 @@ const wait = (ms) => new Promise((resolve) => { setTimeout(resolve, ms); });
 const frame = () => new Promise((resolve) => { requestAnimationFrame(resolve); });
 
 function tellNow(now) {
-  $("clock").textContent = `${now.time_s.toFixed(3)} s, tick ${now.tick}${now.held ? ", held" : ""}`.replace("-", "−");
+  $("clock").textContent = `${now.time_s.toFixed(3)} s, tick ${now.tick}${now.held ? ", paused" : ""}`.replace("-", "−");
   document.body.classList.toggle("held", now.held);
 }
 
@@ -97,4 +97,4 @@ async function show() {
 }
 
 listen();
-show().catch(() => { $("clock").textContent = "The page has lost its server."; });
+show().catch(() => { $("clock").textContent = "Connection to the server lost."; });

@@ -1,6 +1,6 @@
 // One robot: its body, a table of its boards, plots over time, and what happened to it.
 
-import { drawBody, lookOf } from "./body.js";
+import { drawBody, lookOf, stateLabel } from "./body.js";
 import { plotsOf } from "./plots.js";
 
 const EVENTS_SHOWN = 500;
@@ -32,7 +32,7 @@ export class Robot {
       const row = body.rows[i] ?? body.insertRow();
       row.className = board.enabled ? "enabled" : "";
       cell(row, 0, board.joint);
-      cell(row, 1, [board.state, ...(board.enabled ? ["may move"] : []), ...board.notes].join(", "), lookOf(board));
+      cell(row, 1, [stateLabel(board), ...(board.enabled ? ["enabled"] : []), ...board.notes].join(", "), lookOf(board));
       const [own, ...rounds] = board.rounds;
       cell(row, 2, own ? degrees(own.error_deg) : "–", "n");
       cell(row, 3, rounds.map((one) => `${one.joint} ${degrees(one.error_deg)}`).join(" → ") || "–");

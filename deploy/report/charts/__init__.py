@@ -1,1 +1,1 @@
-"""Charts of the report, one each."""
+"""Matplotlib charts for the report."""

@@ -23,6 +23,7 @@ from deploy.recording.epochs import NOT_KNOWN, Epochs
 from deploy.recording.frame_fate import FrameFate
 from deploy.recording.link_counts import MISSED
 from deploy.recording.trajectory import Floats
+from deploy.report.delivery import delivery_label
 
 LEFT_IN, RIGHT_IN, TOP_IN, BOTTOM_IN = 0.98, 0.78, 0.3, 0.62
 HEIGHT_IN_MAX = 11.0
@@ -89,9 +90,9 @@ def outcome(scene: Scene) -> str:
     epochs, row = scene.epochs, scene.row
     rounds = int(epochs.agreed_after[row])
     agreed = (
-        "the boards never agreed"
+        "no agreement"
         if rounds == NOT_KNOWN
-        else f"all knew the maximum after {rounds} round{'s' * (rounds != 1)}"
+        else f"agreement after {rounds} round{'s' * (rounds != 1)}"
     )
     enabled = [scene.joints[board] for board in np.flatnonzero(epochs.enabled[row])]
     return f"{agreed}; enabled: {', '.join(enabled) or 'none'}"
@@ -246,7 +247,7 @@ def _names(scene: Scene) -> list[str]:
     return [
         f"{joint}\nw = {np.degrees(epochs.w_rad[row, board]):.3g}°"
         if epochs.members[row, board]
-        else f"{joint}\ntakes no part"
+        else f"{joint}\nnot voting"
         for board, joint in enumerate(scene.joints)
     ]
 
@@ -259,7 +260,7 @@ def _name_axes(axes: Axes, scene: Scene) -> None:
         axes.text(
             1.01,
             board,
-            "enabled" if enabled else "holds",
+            "enabled" if enabled else "disabled",
             va="center",
             transform=axes.get_yaxis_transform(),
             size=7.0,
@@ -284,14 +285,14 @@ def _legend(scene: Scene) -> list[Line2D]:
     """What explains the arrows and marks that are there."""
     rounds = slice(scene.first_tick, scene.first_tick + scene.rounds)
     used = {int(fate) for link in scene.recording.links.values() for fate in link.fate[rounds]}
-    lines = [Line2D([], [], color=INK, linewidth=1.7, label="heard, and news")]
-    lines.append(Line2D([], [], color=INK, linewidth=0.8, label="heard, known already"))
+    lines = [Line2D([], [], color=INK, linewidth=1.7, label="received, new maximum")]
+    lines.append(Line2D([], [], color=INK, linewidth=0.8, label="received, no change"))
     if FrameFate.LATE in used:
         lines.append(Line2D([], [], color=INK, linewidth=0.8, linestyle=(0, (4, 2)), label="late"))
     for fate, marker in MARKS.items():
         if fate in used:
             lines.append(Line2D([], [], color=INK, linestyle="none", marker=marker, markersize=4.2))
-            lines[-1].set_label(fate.name.lower())
+            lines[-1].set_label(delivery_label(fate))
     return lines
 
 

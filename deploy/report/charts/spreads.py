@@ -25,6 +25,7 @@ from deploy.recording.latency import Distribution, spread
 from deploy.recording.link_counts import FATES, LinkCounts
 from deploy.recording.trajectory import Floats, Integers
 from deploy.report.charts.strips import MISSED
+from deploy.report.delivery import delivery_label
 
 WIDTH_IN, HEIGHT_IN = 3.5, 1.9
 ROW_IN, TWO_LINES_IN = 0.18, 0.27
@@ -151,7 +152,7 @@ def _explain_times(
     assert found is not None, "limits come from values, so there are some"
     _mark_percentiles(axes, found)
     _log_ms(axes, limits_ms)
-    axes.set(xlabel=label, ylabel="How often")
+    axes.set(xlabel=label, ylabel="Count")
 
 
 def over_time(share: Floats, bin_s: float, end_s: float, names: Sequence[str]) -> Figure:
@@ -222,7 +223,7 @@ def rounds_matrix(epochs: Epochs, joints: Sequence[str], rounds: int) -> Figure:
     last_fits = step == 1 and width_in("never", ROW_SIZE) < 1.4 * column_in
     shown = list(range(0, rounds + last_fits, step))
     axes.set_xticks([*shown, rounds + 1], [*map(str, shown), "never"])
-    axes.set_xlabel("Rounds until it knew the maximum (epochs)")
+    axes.set_xlabel("Rounds to receive the maximum")
     return figure
 
 
@@ -264,7 +265,7 @@ def fates(links: Sequence[LinkCounts], joints: Sequence[str]) -> Figure:
     left = np.zeros(len(links))
     for fate in used:
         share = np.array([link.fates[fate] / max(link.sent, 1) for link in links])
-        name, look = fate.name.lower(), FATE_LOOKS[fate]
+        name, look = delivery_label(fate), FATE_LOOKS[fate]
         axes.barh(range(len(links)), share, 0.74, left, label=name, linewidth=0.0, **look)
         left += share
     axes.set_xlim(0.0, 1.0)
@@ -286,7 +287,7 @@ def waited_for(last: Integers, joints: Sequence[str]) -> Figure:
     axes.barh(range(len(joints)), share, 0.74, color=colours, linewidth=0.0)
     axes.set_xlim(0.0, max(1.05 * float(share.max()), 0.05))
     axes.xaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
-    axes.set_xlabel("Ticks in which it answered last")
+    axes.set_xlabel("Ticks in which the board responded last")
     return figure
 
 

@@ -161,7 +161,7 @@ def _draw_enabled(axes: Axes, run: Strips) -> None:
         named = named or bool(gone)
     top, names = len(joints), [*joints]
     if run.epochs is not None:
-        names.append("not one")
+        names.append("winners ≠ 1")
         times_s, enabled = run.epochs.latch_tick * tick_s, run.epochs.enabled_boards
         for wrong, marker, label in ((enabled == 0, "o", "none"), (enabled > 1, "^", "several")):
             axes.plot(
@@ -212,7 +212,9 @@ def _draw_w(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> None:
     axes.yaxis.set_major_formatter(FuncFormatter(lambda value, _position: f"{value:g}°"))
     axes.grid(visible=True, axis="y", color=PALE, linewidth=0.4)
     axes.set_axisbelow(True)
-    _title(axes, "w: size of each board's error when the epoch began, in the colours above")
+    _title(
+        axes, "Urgency w: each board's error magnitude at the start of the epoch (colours as above)"
+    )
 
 
 def _draw_rounds(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> None:
@@ -237,7 +239,7 @@ def _draw_rounds(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> Non
     axes.tick_params(axis="y", labelsize=6.0)
     axes.grid(visible=True, axis="y", color=PALE, linewidth=0.4)
     axes.set_axisbelow(True)
-    _title(axes, "Rounds until all agreed")
+    _title(axes, "Rounds to agreement")
 
 
 def _draw_missed(axes: Axes, run: Strips, shared_end_s: float) -> None:
@@ -261,7 +263,7 @@ def _draw_missed(axes: Axes, run: Strips, shared_end_s: float) -> None:
     axes.set_xlim(0.0, shared_end_s)
     _name_rows(axes, [*map(_link_name(run), pairs)])
     axes.set_ylim(-0.5, len(pairs) - 0.5)
-    _title(axes, "Frames lost on their way: light none, black all, white nobody there")
+    _title(axes, "Packet loss (light grey: 0 %, black: 100 %, white: board absent)")
 
 
 def _draw_support(axes: Axes, support: Floats, tick_s: float) -> None:
@@ -283,7 +285,7 @@ def _draw_support(axes: Axes, support: Floats, tick_s: float) -> None:
             borderaxespad=0.1,
             fontsize=ROW_SIZE,
         )
-    _title(axes, "The support: forward is positive, of its tilt toes down")
+    _title(axes, "Support motion (positive: forward, toes down)")
 
 
 def _bars(true: NDArray[np.bool_], tick_s: float) -> list[tuple[float, float]]:

@@ -1,1 +1,1 @@
-"""Sections of the report, one each."""
+"""Sections of the report; each builds its figures and tables from the runs."""

@@ -34,10 +34,12 @@ def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
             "rounds",
             electing,
             _rounds_matrix,
-            title="Rounds until each board knew the maximum",
-            reading="A row is a board, a column the round (one each tick) after which it knew the"
-            " largest w, and the darker a cell the more epochs: the farther a board is from the"
-            " winner, the farther to the right it is.",
+            title="Consensus rounds per board",
+            reading=(
+                "Each cell counts the elections in which a board (row) had the largest urgency w "
+                "after that many rounds (column). A round takes one tick. Boards farther from "
+                "the winner need more rounds."
+            ),
         ),
         *_decision_figures(timed, pictures),
     ]
@@ -47,9 +49,9 @@ def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         blocks.append(_decision_table(runs, timed))
     blocks += remarks(runs, [run for run in electing if not run.timed], NO_WALL_TIME)
     silent = [run for run in ticking if run not in electing]
-    blocks += remarks(runs, silent, "No epochs, so no agreement.")
+    blocks += remarks(runs, silent, "This run has no completed elections.")
     blocks += remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER)
-    return Section("agreement", "Agreement", blocks)
+    return Section("agreement", "Consensus rounds and latency", blocks)
 
 
 def _rounds_matrix(run: ReportedRun) -> Drawing:
@@ -70,15 +72,17 @@ def _decision_figures(timed: Sequence[ReportedRun], pictures: Pictures) -> list[
             Group(joint, board_colour(board, boards), taken_ms[run.number][:, board])
             for board, joint in enumerate(run.joints)
         ]
-        return charts.histogram(groups, shared, "From the epoch's start to the decision (ms)")
+        return charts.histogram(groups, shared, "Consensus latency (ms)")
 
     return pictures.each(
         "decisions",
         timed,
         draw,
-        title="Wall time from an epoch's start to each board's decision",
-        reading="How often (up) a decision took how long (right, logarithmic), one colour for each"
-        " board; half of all lie left of p50, one in a hundred right of p99.",
+        title="Consensus latency",
+        reading=(
+            "Histogram of the wall time from the start of an election to each board's decision "
+            "(log scale). Dashed lines mark percentiles."
+        ),
     )
 
 
@@ -102,9 +106,10 @@ def _ticks_table(runs: Sequence[ReportedRun], electing: Sequence[ReportedRun]) -
             rows.append((run, cells))
     return run_table(
         runs,
-        "Ticks until the maximum was known",
-        "Ticks from an epoch's start until a board, or all of them, knew the largest w (known: in"
-        " so many epochs); the same in every run of this scenario and seed.",
+        "Ticks to agreement",
+        "Ticks from the start of an election until a board, or every board, had the largest "
+        "urgency w. The last column counts elections in which it never did. These values are "
+        "deterministic for a given scenario and seed.",
         ["board", *SPREAD_HEADER, "never"],
         rows,
     )
@@ -119,9 +124,9 @@ def _decision_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -
             rows.append((run, [name, *spread_cells(values, ".3f")]))
     return run_table(
         runs,
-        "Wall time from an epoch's start to the decision, in ms",
-        "From the opening of the epoch's first tick until the board had thought the last round"
-        " through; where clocks are not shared, until the plant had its answer.",
+        "Consensus latency (ms)",
+        "Wall time from the start of an election to the board's decision. Without a shared "
+        "clock, it is measured until the plant received the board's response.",
         ["board", *SPREAD_HEADER],
         rows,
     )

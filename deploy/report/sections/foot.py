@@ -29,24 +29,27 @@ def foot(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Block]:
         found = run.summary["foot"]
         least_m = found["margin_min_m"]
         least = NONE if least_m is None else f"{1e3 * least_m:.1f}"
-        rows.append((run, ["the sole", least, f"{found['tipping_ticks']:,}"]))
+        rows.append((run, ["sole", least, f"{found['tipping_ticks']:,}"]))
     return [
         *pictures.each(
             "foot",
             standing,
             draw_foot,
-            title="Pressure under the foot",
-            reading="The line is the centre of pressure, forward of the ankle; the pale band is the"
-            " sole. At an edge the foot begins to tip, and the ankle gets no more torque: such"
-            " ticks are marked.",
+            title="Centre of pressure",
+            reading=(
+                "Position of the centre of pressure forward of the ankle; the shaded band is the "
+                "sole. Red marks show ticks at an edge, where the foot starts to tip and the "
+                "ankle torque saturates."
+            ),
             wide=True,
         ),
         run_table(
             runs,
-            "Margin of the foot",
-            "How close the centre of pressure came to an edge of the sole, 0 where the foot tipped,"
-            " and in how many ticks the ankle was asked for more than the sole can bear.",
-            ["", "least margin (mm)", "ticks tipping"],
+            "Tipping margin",
+            "Minimum distance from the centre of pressure to an edge of the sole (0 if the foot "
+            "tipped), and the number of ticks in which the ankle torque demand exceeded the "
+            "tipping limit.",
+            ["", "minimum margin (mm)", "ticks tipping"],
             rows,
         ),
     ]

@@ -5,6 +5,7 @@ from collections.abc import Callable, Sequence
 import numpy as np
 
 from deploy.outcome.chatter import chatter_line
+from deploy.outcome.overview import MODES
 from deploy.recording.epochs import NOT_KNOWN
 from deploy.recording.frame_fate import FrameFate
 from deploy.recording.latency import Distribution, decisions_ns, spread, ticks_ns
@@ -24,9 +25,9 @@ def glance(runs: Sequence[ReportedRun]) -> Section:
     """Facts and outcomes, one column for each run."""
     header = ["", *(run.label for run in runs)]
     facts = PageTable(
-        "Facts and outcomes",
-        "One row for each fact, one column for each run; equal digests of the motion mean equal"
-        " motion to the last bit.",
+        "Summary",
+        "Settings and main results of each run. Runs with the same trajectory hash have "
+        "bit-identical motion.",
         header,
         [[name, *map(tell, runs)] for name, tell in FACTS.items()],
         texts=frozenset(range(len(header))),
@@ -43,9 +44,9 @@ def differing(runs: Sequence[ReportedRun]) -> Section:
     shown, more = rows[: SHOWN_MAX + 1], rows[SHOWN_MAX + 1 :]
     blocks: list[Block] = [
         PageTable(
-            "What was not the same",
-            "One row for each value of the resolved scenario, version or event that is not the same"
-            " in all runs, one column for each run; what the runs are called comes from here.",
+            "Differences",
+            "Scenario values, versions and events that differ between the runs. The run labels "
+            "in this report are derived from them.",
             header,
             shown,
             texts=frozenset(range(len(header))),
@@ -54,8 +55,8 @@ def differing(runs: Sequence[ReportedRun]) -> Section:
     if more:
         blocks.append(
             PageTable(
-                f"{len(more)} more that was not the same",
-                "The same for the values that follow.",
+                f"{len(more)} more differences",
+                "Continuation of the table above.",
                 header,
                 more,
                 texts=frozenset(range(len(header))),
@@ -152,26 +153,26 @@ def _versions(run: ReportedRun) -> str:
 
 FACTS: dict[str, Callable[[ReportedRun], str]] = {
     "scenario": lambda run: f"{run.summary['scenario']}, seed {run.summary['seed']}",
-    "controller": lambda run: f"{run.summary['controller']}, in {run.mode}",
+    "controller": lambda run: f"{run.summary['controller']} ({MODES.get(run.mode, run.mode)})",
     "boards": lambda run: ", ".join(run.joints),
-    "ended": _ended,
-    "length": _length,
+    "result": _ended,
+    "duration": _length,
     "wall time": _speed,
     "chatter": _chatter,
     "energy, positive": lambda run: f"{run.summary['energy_j']['positive']:.2f} J",
     "rounds to agreement": _rounds,
-    "epochs that never agreed": lambda run: _seldom(run, _never),
-    "epochs with none enabled": lambda run: _seldom(run, lambda of: _enabled(of, 0, 0)),
-    "epochs with several enabled": lambda run: _seldom(run, lambda of: _enabled(of, 2, 10**6)),
-    "epoch start to decision": _decision,
+    "elections without agreement": lambda run: _seldom(run, _never),
+    "elections with no winner": lambda run: _seldom(run, lambda of: _enabled(of, 0, 0)),
+    "elections with several winners": lambda run: _seldom(run, lambda of: _enabled(of, 2, 10**6)),
+    "consensus latency (wall time)": _decision,
     "frames sent": lambda run: NONE if run.in_realtime else f"{total(run.links)[0]:,}",
-    "heard in the next tick": lambda run: _frames(run, FrameFate.HEARD),
-    "heard late": lambda run: _frames(run, FrameFate.LATE),
-    "lost on their way": lambda run: _frames(run, *MISSED),
-    "tick": _tick,
+    "frames on time": lambda run: _frames(run, FrameFate.HEARD),
+    "frames late": lambda run: _frames(run, FrameFate.LATE),
+    "frames lost": lambda run: _frames(run, *MISSED),
+    "wall time per tick": _tick,
     "deadlines missed": _missed,
-    "digest of the motion": lambda run: run.summary["state_sha256"][:DIGITS],
-    "digest of all logic": lambda run: run.recording.logical_sha256[:DIGITS],
+    "trajectory hash": lambda run: run.summary["state_sha256"][:DIGITS],
+    "logical hash": lambda run: run.recording.logical_sha256[:DIGITS],
     "started": lambda run: str(run.recording.facts.get("started", NONE)),
     "versions": _versions,
 }

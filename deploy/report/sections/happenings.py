@@ -53,11 +53,11 @@ class HappeningKind(StrEnum):
     FAULTS = "faults"
     AWAY = "no board"
     SYNCING = "filling its delay line"
-    SAFE = "sensors say nothing plausible"
+    SAFE = "implausible sensor readings"
     FAULT = "fault"
     PUSH = "push"
     SUPPORT = "moving support"
-    APART = "cut apart"
+    APART = "partitioned"
     MOMENT = "moment"
     """At one tick: it ends when it begins."""
 
@@ -189,7 +189,7 @@ def _sensor_spans(trajectory: Trajectory) -> Iterator[Span]:
             and (sensor == later.sensor or ALL in (sensor, later.sensor))
         ]
         if event.fault != OK:
-            label = f"{'all of them' if sensor == ALL else sensor} {event.fault}"
+            label = f"{'all sensors' if sensor == ALL else sensor} {event.fault}"
             end = min([*ends, trajectory.ticks])
             yield Span(
                 f"{joints[event.board]} sensors", max(tick, 0), end, HappeningKind.FAULTS, label

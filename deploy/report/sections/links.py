@@ -10,6 +10,7 @@ from deploy.recording.link_counts import FATES
 from deploy.recording.trajectory import Floats
 from deploy.report.charts import spreads as charts
 from deploy.report.charts.spreads import log_limits
+from deploy.report.delivery import delivery_label
 from deploy.report.page import Block, Figure, PageTable, Section
 from deploy.report.pictures import Pictures
 from deploy.report.runs import ReportedRun, remarks
@@ -24,23 +25,25 @@ from deploy.report.sections.run_table import (
 )
 
 MEANINGS = {
-    FrameFate.HEARD: "used in the tick after it was said",
-    FrameFate.LATE: "used later",
-    FrameFate.LOST: "dropped by a fault of the link",
-    FrameFate.CORRUPT: "a bit was flipped on the way, and the receiver refused it",
+    FrameFate.HEARD: "consumed in the tick after it was sent ('heard' in exported data)",
+    FrameFate.LATE: "consumed in a later tick",
+    FrameFate.LOST: "dropped by a link fault",
+    FrameFate.CORRUPT: "corrupted in transit and rejected by the receiver",
     FrameFate.CUT: "the link was cut",
-    FrameFate.NOBODY: "there was no board at the other end, or a new one",
-    FrameFate.VOID: "its sender died in that tick or right after it, or its receiver was sent"
-    " on without it",
+    FrameFate.NOBODY: "the receiving board was absent or had restarted ('nobody' in exported data)",
+    FrameFate.VOID: (
+        "the sender died during or just after that tick, or the plant instructed the receiver to "
+        "continue without the frame"
+    ),
     FrameFate.PENDING: "the recording ends before it was due",
 }
 ALWAYS_COUNTED = {FrameFate.HEARD, FrameFate.LATE, FrameFate.LOST}
 """Also where no frame has come to that."""
 NO_SHARED_CLOCK = (
-    "No one-way times: the processes do not read one clock, as far as they say, so what a frame"
-    " took from one to another does not follow from their stamps."
+    "One-way latency is unavailable: the processes do not report a shared clock, so their "
+    "timestamps cannot be compared."
 )
-NOT_TIMED = "No one-way times: the boards reported none."
+NOT_TIMED = "One-way latency is unavailable: the boards reported no timestamps."
 
 
 def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
@@ -52,9 +55,11 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
             "fates",
             linked,
             lambda run: charts.fates(run.links, run.joints),
-            title="What became of the frames",
-            reading="A bar is all frames that one board sent to another, divided by what became of"
-            " them; a frame is heard when it is used in the tick after it was said.",
+            title="Frame delivery",
+            reading=(
+                "Frames sent on each directed link, by delivery status. A frame is on time if it "
+                "is consumed in the tick after it was sent."
+            ),
         ),
         *_way_figures(linked, ways, pictures),
     ]
@@ -64,9 +69,9 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         blocks.append(_ways_table(runs, ways))
     blocks += remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER)
     alone = [run for run in runs if not run.links and not run.in_realtime]
-    blocks += remarks(runs, alone, "One board has no links.")
+    blocks += remarks(runs, alone, "A robot with one board has no links.")
     quiet = [run for run in runs if run.links and run not in linked]
-    blocks += remarks(runs, quiet, "It ended before the first frame.")
+    blocks += remarks(runs, quiet, "The run ended before the first frame was sent.")
     silent = [run for run in linked if run.number not in ways]
     for why in (NO_WALL_TIME, NO_SHARED_CLOCK, NOT_TIMED):
         blocks += remarks(runs, [run for run in silent if _why_untimed(run) == why], why)
@@ -104,10 +109,12 @@ def _way_figures(
     return pictures.each(
         "ways",
         [run for run in runs if run.number in rows],
-        lambda run: charts.ranges(rows[run.number], shared, "One way (ms, logarithmic)"),
-        title="How long frames were on their way",
-        reading="A row is a directed link; its marks say within which time half, 90 % and 99 % of"
-        " the frames were there, from when the sender began to speak until they came in.",
+        lambda run: charts.ranges(rows[run.number], shared, "One-way latency (ms, log scale)"),
+        title="Link latency",
+        reading=(
+            "Percentiles of the time from the start of transmission to arrival, for each "
+            "directed link."
+        ),
     )
 
 
@@ -130,13 +137,13 @@ def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> 
     ]
     return run_table(
         runs,
-        "Frames of each directed link",
-        "Each frame sent has one fate, so those columns add up to sent; refused, by reason, are"
-        " frames that the receiver checked and did not take, warm-up included.",
-        ["link", "sent", *(fate.name.lower() for fate in used), "bytes", "refused"],
+        "Frames per directed link",
+        "The delivery status columns add up to the frames sent. The last column counts frames "
+        "that failed the receiver's checks, by reason, including during warm-up.",
+        ["link", "sent", *(delivery_label(fate) for fate in used), "bytes", "rejected"],
         rows,
         last_is_text=True,
-        notes=[(fate.name.lower(), MEANINGS[fate]) for fate in used],
+        notes=[(delivery_label(fate), MEANINGS[fate]) for fate in used],
     )
 
 
@@ -151,11 +158,11 @@ def _refused_table(runs: Sequence[ReportedRun]) -> list[PageTable]:
     if not rows:
         return []
     reading = (
-        "Frames that no fault of the scenario explains, by the reason why the board refused them:"
-        " strangers on the network, or real trouble."
+        "Rejected frames that no injected fault explains, by reason. They indicate an unknown "
+        "sender or a real network problem."
     )
-    header = ["board", "refused"]
-    return [run_table(runs, "Refused from the network", reading, header, rows, last_is_text=True)]
+    header = ["board", "rejected"]
+    return [run_table(runs, "Unexpected rejected frames", reading, header, rows, last_is_text=True)]
 
 
 def _ways_table(
@@ -168,8 +175,8 @@ def _ways_table(
     ]
     return run_table(
         runs,
-        "One way, in ms",
-        "The same times as numbers; known: how many frames were timed.",
+        "One-way latency (ms)",
+        "Latency percentiles of each directed link, over the frames that have timestamps.",
         ["link", *SPREAD_HEADER],
         rows,
     )

@@ -22,7 +22,7 @@ from protocol.process.exit_codes import ExitCode
 
 FOLDED_FROM = 25
 """A table with more rows is shown when asked for."""
-NOBODY_ELECTED = "All boards move all the time: nobody is elected."
+NOBODY_ELECTED = "Elections are disabled: all joints move at once."
 
 
 def motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
@@ -31,9 +31,9 @@ def motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     strip = any(run.epochs is not None for run in runs)
     panels = Figure(
         "Motion",
-        "A: each link's angle from the vertical over time and, below, a bar while a board is"
-        " enabled; B: the way of the centre of mass, a dot each 10 ms; C: the body at even"
-        " distances along its way; B and C are light at the start and dark at the end.",
+        "A: segment angles from the vertical; with elections, bars below show when each board is "
+        "enabled. B: path of the centre of mass, one dot per 10 ms. C: body poses, evenly spaced "
+        "along the motion. In B and C, time runs from light to dark.",
         [pictures.add("motion", partial(figures.stacked, motions, strip=strip))],
         wide=True,
     )
@@ -47,7 +47,6 @@ def _indices(runs: Sequence[ReportedRun]) -> PageTable:
         for run in runs
     ]
     papers = [run for run in columns if run.summary["papers"]]
-    letters = table.letters_of(papers)
     header = ["variable", "index"]
     for run, column in zip(runs, columns, strict=True):
         header += [f"published, {run.summary['controller']}"] * (column in papers) + [run.label]
@@ -57,16 +56,15 @@ def _indices(runs: Sequence[ReportedRun]) -> PageTable:
             cells = [name or "energy", index.label.removeprefix("energy, ")]
             for column in columns:
                 if column in papers:
-                    cells += [cell.plain for cell in table.cells(name, index, column, letters)]
+                    cells += [cell.plain for cell in table.cells(name, index, column)]
                 else:
-                    ours = table.value_of(name, index.key, column)
-                    cells.append(table.written(index, ours))
+                    cells.append(table.measured(name, index, column))
             rows.append(cells)
     return PageTable(
         "Dynamic performance",
-        "Each controlled variable's overshoot past its goal, rise and settling, and the work of all"
-        " joints, as in the paper's Table II, and the shape of the centre of mass's (CoM's) path:"
-        " smaller is better.",
+        "Overshoot, rise time and settling time of each controlled variable and the work of all "
+        "joints, as in the paper's Table II, followed by the shape of the centre-of-mass (CoM) "
+        "path. Smaller is better.",
         header,
         rows,
         notes=table.notes_on(columns),
@@ -84,9 +82,11 @@ def elections(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         runs,
         lambda run: strips(drawn[run.number], shared),
         title="Elections over time",
-        reading="All strips share one time axis: from a mark in the top row (an epoch with none or"
-        " several boards enabled) look down to the errors w that were compared, to the rounds that"
-        " agreement took, to the links that were silent, and to what was done to them.",
+        reading=(
+            "All panels share the time axis. A mark in the top row is an election with no winner "
+            "or several. To find its cause, look at the urgencies w, rounds, packet loss and "
+            "injected faults below it."
+        ),
         wide=True,
     )
     without = remarks(runs, [run for run in runs if run.epochs is None], NOBODY_ELECTED)
@@ -102,14 +102,16 @@ def one_epoch(runs: Sequence[ReportedRun], pictures: Pictures, number: int | Non
         [run for run in runs if run.number in scenes],
         lambda run: spacetime(scenes[run.number]),
         title="One epoch, frame by frame",
-        reading="Boards are lines, ticks go from left to right, and an arrow is a frame from the"
-        " tick it was said in to the tick it was heard in; a dot has the colour of the board whose"
-        " w is the largest that is known there, so agreement is a column of one colour.",
+        reading=(
+            "Each horizontal line is a board. Each arrow is a frame, from the tick it was sent "
+            "to the tick it was consumed. A dot has the colour of the best candidate (largest w) "
+            "known to that board, so a column of one colour means agreement."
+        ),
         wide=True,
     )
     return Section(
         "epoch",
-        "A round of max-consensus",
+        "Max-consensus in detail",
         [
             *drawn,
             *remarks(runs, [run for run in ticking if run.epochs is None], NOBODY_ELECTED),
@@ -117,7 +119,7 @@ def one_epoch(runs: Sequence[ReportedRun], pictures: Pictures, number: int | Non
             *remarks(
                 runs,
                 [run for run in ticking if run.epochs is not None and run.number not in scenes],
-                "It ended before the last round of its first epoch.",
+                "The run ended before the first election was completed.",
             ),
         ],
     )
@@ -132,7 +134,7 @@ def _scene(run: ReportedRun, number: int | None) -> Scene | None:
     found = np.flatnonzero(epochs.number == number)
     if not len(found):
         known = f"{epochs.number[0]} to {epochs.number[-1]}"
-        line = f"{run.label} has no epoch {number}; it has {known}"
+        line = f"{run.label} has no epoch {number}; choose --epoch from {known}"
         raise FailedError(ExitCode.BAD_INPUT, line)
     return Scene(run.recording, epochs, int(found[0]))
 
@@ -146,16 +148,16 @@ def happenings(runs: Sequence[ReportedRun]) -> Section:
         if rows:
             blocks.append(
                 PageTable(
-                    titled("What happened", run, runs),
-                    "Commands, boards that came, went and failed, and verdicts of the plant, each"
-                    " with the tick from which it holds; the timeline under the elections draws"
-                    " them.",
-                    ["time (s)", "tick", "what"],
+                    titled("Event log", run, runs),
+                    "Commands, board connections and failures, and events detected by the plant, "
+                    "with the tick at which each took effect. The timeline under Elections shows "
+                    "the same events.",
+                    ["time (s)", "tick", "event"],
                     rows,
                     texts=frozenset({2}),
                     folded=len(rows) > FOLDED_FROM,
                 )
             )
-    quiet = "Nothing was done to the robot, and no board came, went or failed."
+    quiet = "No commands or faults occurred, and no board joined or left."
     blocks += remarks(runs, [run for run in runs if not run.happenings], quiet)
     return Section("happenings", "Faults and commands", blocks)

@@ -18,7 +18,7 @@ from deploy.report.pictures import Pictures
 from deploy.report.runs import ReportedRun, remarks
 from deploy.report.sections.run_table import NONE, SPREAD_HEADER, run_table, spread_cells
 
-POLICIES = {"skip": "left out", "catch-up": "made up for, up to 10 at a time"}
+POLICIES = {"skip": "skip", "catch-up": "catch up (at most 10 periods)"}
 BIN_S = 0.1
 """Missed deadlines are counted in stretches of this length."""
 Of = Callable[[OwnTimeBoardTimes], Floats]
@@ -35,21 +35,25 @@ def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
             kept,
             pictures,
             lambda board: board.period_ms,
-            label="From one turn of a loop to the next (ms)",
-            title="Period of each board's loop",
-            reading="How often (up, logarithmic) a period had which length (right, logarithmic): a"
-            " loop that keeps its time is one peak at its period, and what lies to the right of it"
-            " are turns that began late or were left out.",
+            label="Loop period (ms)",
+            title="Control loop period",
+            reading=(
+                "Histogram of the time between loop iterations (log-log). A loop that keeps its "
+                "rate has one peak at the nominal period; values to the right are late or "
+                "skipped iterations."
+            ),
         ),
         *_histograms(
             "computing",
             kept,
             pictures,
             lambda board: board.busy_ms,
-            label="From waking up to the torque (ms)",
-            title="Computing time of a turn",
-            reading="How often (up, logarithmic) a turn took how long until its torque was on the"
-            " way, interruptions included: what is longer than a period misses its deadline.",
+            label="Wake-up to torque command (ms)",
+            title="Compute time per iteration",
+            reading=(
+                "Histogram of the time from wake-up until the torque was sent, including "
+                "preemption (log-log). An iteration longer than the period misses its deadline."
+            ),
         ),
         *_age_figures(kept, pictures),
         *_histograms(
@@ -57,18 +61,22 @@ def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
             [run for run in kept if run.epochs is not None],
             pictures,
             lambda board: board.decision_ms,
-            label="From the epoch's start to the decision (ms)",
-            title="Wall time from an epoch's start to each decision",
-            reading="How often (up, logarithmic) a decision took how long, by the board's own"
-            " reckoning of when the epoch began: R rounds, the wait for the board's next turn, and"
-            " its computing.",
+            label="Consensus latency (ms)",
+            title="Consensus latency in realtime",
+            reading=(
+                "Histogram of the time from the start of an election to the decision, on each "
+                "board's clock (log-log). It includes R rounds, the wait for the next iteration "
+                "and the compute time."
+            ),
         ),
         _deadline_table(runs, kept),
         _loop_table(runs, kept),
         _age_table(runs, kept),
         *_election_tables(runs, kept),
     ]
-    blocks += remarks(runs, [run for run in runs if not run.in_realtime], "It ran in lockstep.")
+    blocks += remarks(
+        runs, [run for run in runs if not run.in_realtime], "This run used lockstep mode."
+    )
     return Section("realtime", "Realtime", blocks)
 
 
@@ -99,9 +107,10 @@ def _missed_figures(kept: Sequence[ReportedRun], pictures: Pictures) -> list[Fig
         kept,
         draw,
         title="Deadlines missed over time",
-        reading="A row is a board, and the darker a stretch of 0.1 s the more of its deadlines were"
-        " missed (white none, black all): dark in all rows at once is the host, in a single row it"
-        " is that board.",
+        reading=(
+            "Fraction of deadlines that each board missed per 0.1 s (white: none, black: all). A "
+            "dark column points to a host stall; a single dark row points to that board."
+        ),
     )
 
 
@@ -145,9 +154,9 @@ def _ages(run: ReportedRun) -> Iterator[tuple[str, Floats]]:
     for joint, board in _boards(run):
         yield f"{joint}: observation", board.observation_age_ms
         for other, ages_ms in board.neighbour_age_ms.items():
-            yield f"{joint}: frame of {run.joints[other]}", ages_ms
+            yield f"{joint}: frame from {run.joints[other]}", ages_ms
     for joint, board in _boards(run):
-        yield f"plant: torque of {joint}", board.torque_age_ms
+        yield f"plant: torque from {joint}", board.torque_age_ms
 
 
 def _age_figures(kept: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:
@@ -163,10 +172,12 @@ def _age_figures(kept: Sequence[ReportedRun], pictures: Pictures) -> list[Figure
         "ages",
         [run for run in kept if rows[run.number]],
         lambda run: charts.ranges(rows[run.number][::-1], shared, "Age when used (ms)"),
-        title="How old what was used was",
-        reading="A row is what somebody uses, from its median age to its largest: observations and"
-        " frames at the beginning of a turn, torques at each tick; none can be younger than the"
-        " network and the phases of the loops make it.",
+        title="Data age",
+        reading=(
+            "Age of each input when used, from median to maximum: observations and frames at the "
+            "start of an iteration, torques at each plant tick. Network latency and loop phases "
+            "set the lower bound."
+        ),
     )
 
 
@@ -183,10 +194,20 @@ def _deadline_table(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) ->
     return run_table(
         runs,
         "Deadlines",
-        "Each period of a loop is in time, late (its torque came after its end) or skipped, the"
-        " latter two being missed; stale are ticks of the plant in which the torque was too old to"
-        " be applied.",
-        ["board", "Hz", "periods", "in time", "late", "skipped", "missed", "stale", "missed ones"],
+        "Each loop period is on time, late (torque sent after the period ended) or skipped. Late "
+        "and skipped periods count as missed. The stale column counts plant ticks in which the "
+        "torque command had expired.",
+        [
+            "board",
+            "Hz",
+            "periods",
+            "on time",
+            "late",
+            "skipped",
+            "missed",
+            "stale",
+            "overrun policy",
+        ],
         rows,
         last_is_text=True,
     )
@@ -198,16 +219,16 @@ def _loop_table(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) -> Pag
         for joint, board in _boards(run):
             for name, values_ms in (
                 ("period", board.period_ms),
-                ("woke up late", board.wake_late_ms),
-                ("computing", board.busy_ms),
+                ("wake-up latency", board.wake_late_ms),
+                ("compute time", board.busy_ms),
             ):
                 rows.append((run, [f"{joint}: {name}", *spread_cells(values_ms, ".3f")]))
     return run_table(
         runs,
-        "The loops, in ms",
-        "From one turn to the next; from when a turn was due until it began; and from then until"
-        " its torque was on the way, interruptions included.",
-        ["what", *SPREAD_HEADER],
+        "Loop timing (ms)",
+        "Period: time between iterations. Wake-up latency: from the scheduled to the actual "
+        "start. Compute time: from wake-up until the torque was sent, including preemption.",
+        ["quantity", *SPREAD_HEADER],
         rows,
     )
 
@@ -218,10 +239,10 @@ def _age_table(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) -> Page
     ]
     return run_table(
         runs,
-        "Age of what was used, in ms",
-        "How long ago an observation had been taken and a neighbour's newest frame said when a"
-        " turn began, and how long ago the torque in force had been said at each tick.",
-        ["what", *SPREAD_HEADER],
+        "Data age (ms)",
+        "Age of the observation and of each neighbour's latest frame at the start of an "
+        "iteration, and age of the applied torque command at each plant tick.",
+        ["input", *SPREAD_HEADER],
         rows,
     )
 
@@ -245,10 +266,9 @@ def _election_tables(
     if rows:
         yield run_table(
             runs,
-            "Elections, decisions in ms",
-            "Epochs that a board decided and epochs whose last round it did not play; after how"
-            " many rounds it knew the largest w (median / most); and how long after the epoch's"
-            " start it decided.",
+            "Elections and consensus latency (ms)",
+            "Elections that each board completed or missed, rounds until it had the largest "
+            "urgency w (median / max), and time from the start of the election to its decision.",
             ["board", "decided", "missed", "rounds", *SPREAD_HEADER[1:]],
             rows,
         )

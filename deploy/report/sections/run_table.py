@@ -8,10 +8,10 @@ from deploy.report.page import PageTable
 from deploy.report.runs import ReportedRun
 
 NONE = "-"
-SPREAD_HEADER = ["known", "p50", "p90", "p99", "max"]
+SPREAD_HEADER = ["samples", "p50", "p90", "p99", "max"]
 NS_PER_MS = 1e6
-NO_WALL_TIME = "A twin has no wall time: its boards and its plant take turns in one process."
-NO_BARRIER = "In realtime nobody waits for a frame or a tick: see Realtime for the times."
+NO_WALL_TIME = "Wall-clock timing is not recorded for an in-process run (--twin)."
+NO_BARRIER = "This section applies to lockstep runs. See the Realtime section instead."
 
 Row = tuple[ReportedRun, Sequence[str]]
 

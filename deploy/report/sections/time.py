@@ -31,25 +31,29 @@ def effort(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
             "ticks",
             timed,
             lambda run: charts.histogram(
-                [Group("", "0.6", taken_ms[run.number])], shared, "Tick (ms, logarithmic)"
+                [Group("", "0.6", taken_ms[run.number])], shared, "Tick duration (ms, log scale)"
             ),
-            title="Wall time of a tick",
-            reading="How often (up) a tick took how long (right), from its opening by the plant"
-            " until the last answer was in.",
+            title="Wall time per tick",
+            reading=(
+                "Histogram of the time from the start of a tick until the plant received the "
+                "last response."
+            ),
         )
         blocks += pictures.each(
             "waits",
             timed,
             lambda run: charts.waited_for(waits(run.recording).last, run.joints),
-            title="For whom the plant waited",
-            reading="A bar is the share of ticks in which that board was the last to answer: with"
-            " boards that are equally fast, all are about as long.",
+            title="Slowest board per tick",
+            reading=(
+                "Fraction of ticks in which each board responded last. Equally fast boards have "
+                "bars of similar length."
+            ),
         )
         blocks += [_time_table(runs, timed), _waits_table(runs, timed)]
         blocks += _effort_table(runs, timed)
     blocks += remarks(runs, [run for run in ticking if not run.timed], NO_WALL_TIME)
     blocks += remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER)
-    return Section("time", "Time and effort", blocks)
+    return Section("time", "Timing and resources", blocks)
 
 
 def _time_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> PageTable:
@@ -57,16 +61,16 @@ def _time_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> Pa
         (run, [name, *spread_cells(values_ns / NS_PER_MS, ".3f")])
         for run in timed
         for name, values_ns in (
-            ("a tick", ticks_ns(run.recording)),
-            ("between two ticks", gaps_ns(run.recording)),
+            ("tick", ticks_ns(run.recording)),
+            ("between ticks", gaps_ns(run.recording)),
         )
     ]
     return run_table(
         runs,
-        "Wall time of ticks, in ms",
-        "A tick is open while boards think and speak; between two ticks the plant moves the body"
-        " on, and waits where a board is to be put in or taken away.",
-        ["what", *SPREAD_HEADER],
+        "Wall time per tick (ms)",
+        "During a tick, the boards compute and send. Between ticks, the plant integrates the "
+        "body and waits for any board that is being plugged or unplugged.",
+        ["interval", *SPREAD_HEADER],
         rows,
     )
 
@@ -81,9 +85,9 @@ def _waits_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> P
             rows.append((run, [joint, f"{found.last[board]:,}", f"{share:.1f} %", *alone]))
     return run_table(
         runs,
-        "Who answered last",
-        "In how many ticks each board was the last, and for how many ms the plant then waited for"
-        " it alone.",
+        "Wait for the slowest board (ms)",
+        "Ticks in which each board responded last, and how long the plant waited for it after "
+        "all other boards had responded.",
         ["board", "ticks", "share", *SPREAD_HEADER[1:]],
         rows,
     )
@@ -101,10 +105,10 @@ def _effort_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> 
     return [
         run_table(
             runs,
-            "What the processes used",
-            "Processor seconds of each process, start-up included, beside the wall time from the"
-            " release of the body to the end; and the most memory that it held.",
-            ["process", "CPU (s)", "of the wall time", "memory (MB)"],
+            "CPU and memory per process",
+            "CPU time including start-up, its ratio to the wall time since the release of the "
+            "body, and peak memory.",
+            ["process", "CPU (s)", "CPU / wall time", "memory (MB)"],
             rows,
         )
     ]

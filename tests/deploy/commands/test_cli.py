@@ -146,7 +146,8 @@ def test_a_piped_run_prints_its_table_without_colours_or_bars(tmp_path: Path) ->
     assert done.returncode == ExitCode.OK
     assert done.stderr == ""
     assert "\x1b" not in done.stdout
-    assert "overshoot" in done.stdout
+    assert done.stdout.split()[:2] == ["Result", "complete"]
+    assert "Latency" in done.stdout
     files = [str(tmp_path / "run" / name) for name in ("summary.json", "run.mcap")]
     assert done.stdout.splitlines()[-2:] == files
 

@@ -46,7 +46,7 @@ def test_without_the_token_there_is_nothing(client: Client) -> None:
     answers = {client.ask("GET", path) for path in paths}
     commands = ["/command", f"/{wrong}/command"]
     answers |= {client.ask("POST", path, "unplug knee") for path in commands}
-    assert answers == {(404, b"There is nothing here.")}
+    assert answers == {(404, b"Not found.")}
 
 
 @pytest.mark.parametrize("name", ["../server.py", "page/../../server.py", "none.js", "%2e%2e/a.js"])

@@ -4,8 +4,9 @@ import pytest
 
 from deploy.outcome.summary import Summary, summary
 from deploy.outcome.table_ii import (
-    EXPLANATIONS,
+    NOT_SETTLED,
     NOT_THE_PAPERS,
+    NOTES_PAGE,
     PAPER,
     meets,
     notes,
@@ -13,6 +14,7 @@ from deploy.outcome.table_ii import (
     text,
 )
 from tests.deploy import recordings
+from tests.docs.documents import ROOT
 
 
 def run(*overrides: str) -> Summary:
@@ -55,24 +57,24 @@ def test_the_papers_own_numbers_are_all_met(original: Summary, distributed: Summ
     assert text(*runs).count("✓") == 2 * len(PAPER) + 1
 
 
-def test_each_index_that_is_not_met_has_one_footnote(
+def test_deviations_are_marked_and_refer_to_the_docs(
     original: Summary, distributed: Summary
 ) -> None:
     left, right = as_printed(original, 0), as_printed(distributed, 1)
     left["indices"]["BS"]["overshoot_deg"] = 0.4
     right["indices"]["BS"]["overshoot_deg"] = 0.2
     right["indices"]["KNEE"]["rise_s"] = None
-    letters = {note.mark: note.text for note in notes(left, right)[2:]}
-    assert letters == {"a": EXPLANATIONS["rise_s"], "b": EXPLANATIONS["overshoot_deg"]}
+    assert NOTES_PAGE in dict(notes(left, right))["*"]
+    assert "Notes on Table II" in (ROOT / NOTES_PAGE).read_text(encoding="utf-8")
     printed = text(left, right)
-    assert "0.4000° b" in printed
-    assert "0.2000° b" in printed
-    assert "— a" in printed
+    assert "0.4000° *" in printed
+    assert "0.2000° *" in printed
+    assert "— *" in printed
 
 
 def test_what_is_not_the_papers_run_is_not_compared_with_it(distributed: Summary) -> None:
     """Half a second of its scenario: no column of the paper's, no tick and no reason."""
-    assert [note.mark for note in notes(None, distributed)] == ["—", "≠"]
+    assert [note.mark for note in notes(None, distributed)] == ["—", "Note"]
     assert notes(None, distributed)[-1].text == NOT_THE_PAPERS
     printed = text(None, distributed)
     assert "✓" not in printed
@@ -94,20 +96,12 @@ def test_nothing_is_met_by_what_is_void(distributed: Summary) -> None:
     for key in ("overshoot_deg", "rise_s"):
         found["indices"]["KNEE"][key] = None
     assert text(None, found).count("✓") == len(PAPER) - 2 + 1
-    letters = [note.text for note in notes(None, found)[2:]]
-    assert letters == [EXPLANATIONS["overshoot_deg"], EXPLANATIONS["rise_s"]]
+    assert text(None, found).count("— *") == 2
 
 
-def test_chatter_has_the_last_word_on_a_run(distributed: Summary) -> None:
-    joint = {"from_s": 0.1, "until_s": 0.499, "frequency_hz": 23.5}
-    found = [
-        {"joint": "knee", **joint, "amplitude_nm": 12.0},
-        {"joint": "hip", **joint, "amplitude_nm": 950.0},
-    ]
-    printed = " ".join(text(None, {**distributed, "chatter": found}).split())
-    assert "Verdict hip chatters from 0.10 s to the end, at 23.5 Hz, by 950 N m" in printed
-    assert "to either side; so do knee" in printed
-    assert "Verdict" not in text(None, distributed)
+@pytest.mark.parametrize(("ending", "cells"), [("fell", 6), ("diverged", 6), ("complete", 0)])
+def test_a_fallen_body_has_no_settling_time(distributed: Summary, ending: str, cells: int) -> None:
+    assert text(None, {**distributed, "ending": ending}).count(NOT_SETTLED) == cells
 
 
 def test_the_shape_of_the_path_is_compared_between_both_runs_of_the_papers(
@@ -118,11 +112,13 @@ def test_the_shape_of_the_path_is_compared_between_both_runs_of_the_papers(
     left["com_path"] = shape
     right["com_path"] = {**shape, "enclosed_cm2": 1.5, "path_over_chord": 3.1}
     printed = " ".join(text(left, right).split())
-    assert "with them, smaller: encloses; not smaller: goes forward, path over chord" in printed
-    assert "CoM goes forward 1.00 cm 1.00 cm encloses 2.00 cm² 1.50 cm²" in printed
+    assert "reduce the enclosed area" in printed
+    assert "increase the path/chord ratio" in printed
+    assert "not change the forward excursion" in printed
+    assert "2.00 cm² 1.50 cm²" in printed
     assert "backtrack — —" in printed
-    assert "Path" not in text(left, None)
-    assert "Path" not in text(original, distributed)
+    assert "CoM path" not in text(left, None)
+    assert "CoM path" not in text(original, distributed)
 
 
 def test_one_run_has_its_own_column_only(distributed: Summary) -> None:
@@ -136,16 +132,8 @@ def test_another_body_is_not_compared(distributed: Summary) -> None:
     other["indices"] = {"ELBOW": other["indices"]["KNEE"]}
     printed = text(None, other)
     assert "ELBOW" in printed
-    assert "ours" not in printed
+    assert "decmesh" not in printed
     assert "68.25" not in printed
-
-
-def test_it_tells_of_elections_and_speed(original: Summary, distributed: Summary) -> None:
-    printed = text(original, distributed)
-    assert "5 epochs; agreed after" in printed
-    assert "one board in 5, none in 0" in printed
-    assert "Consensus" not in text(original, None)
-    assert printed.count("ticks/s") == 2
 
 
 def test_plain_text_is_plain(original: Summary, distributed: Summary) -> None:

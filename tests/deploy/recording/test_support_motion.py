@@ -95,7 +95,7 @@ def test_it_is_told_and_drawn() -> None:
     words = " | ".join(happening.words for happening in happenings(found))
     assert "the support begins to tilt, 2°, a cycle of a PRTS of 80 states in 1.6 s" in words
     assert "the support begins to move forward, 2 cm, as a ramp of 0.3 s" in words
-    assert "trunk: a wrench 0.25 m from its joint, +20 N up, as a ramp of 0.1 s" in words
+    assert "trunk: wrench applied 0.25 m from its joint, +20 N up, as a ramp of 0.1 s" in words
     lanes = [(span.lane, span.first_tick, span.end_tick) for span in timeline(found)]
     assert ("support", 100, 1500) in lanes
     assert ("pushed", 1000, 1110) in lanes

@@ -39,7 +39,7 @@ def test_the_page_needs_nothing_but_itself() -> None:
 
 def test_a_figure_or_table_without_a_sentence_is_refused() -> None:
     for block in (Figure("A", " ", [IMAGE]), replace(TABLE, reading="")):
-        with pytest.raises(AssertionError, match="how is it read"):
+        with pytest.raises(AssertionError, match="missing caption"):
             page(block)
 
 

@@ -87,9 +87,9 @@ def test_wires_stand_beside_the_air_with_as_many_rounds() -> None:
 @pytest.mark.parametrize(
     ("weakest", "noise", "complaint"),
     [
-        (0.0, 0.0, "--weakest 0: coefficients are positive"),
+        (0.0, 0.0, "--weakest 0 .*to 1"),
         (2.0, 0.0, "0.001 to 1"),
-        (0.1, 0.05, "--noise 0.05: must be below half of --weakest.* 0.025 would do"),
+        (0.1, 0.05, "--noise 0.05 .*--weakest.* 0.025"),
         (0.1, -1.0, "--noise -1"),
     ],
 )

@@ -28,20 +28,20 @@ def test_a_line_says_who_hears_whom_and_when(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "complaint"),
     [
-        ("", "leg.arcs: no arcs; a line is LISTENER SPEAKER"),
-        ("ankle\n", "leg.arcs:1: ankle hears nobody here; a line is LISTENER SPEAKER"),
-        ("# leg\nankle ankle\n", "leg.arcs:2: ankle hears itself"),
-        ("a b\nb a\na b\n", "leg.arcs:3: a hears b in a line above already"),
-        ("a b 1 2\n", "leg.arcs:1: 4 words; a line is"),
-        ("a b often\n", "leg.arcs:1: 'often' are no rounds"),
-        ("a b 3-1\n", "rounds go up, from 1"),
-        ("a b 0\n", "rounds go up, from 1"),
-        ("a b 1-2000\n", "rounds go up, from 1 to 1,000 at most"),
+        ("", "leg.arcs: no arcs"),
+        ("ankle\n", "leg.arcs:1: no sender"),
+        ("# leg\nankle ankle\n", "leg.arcs:2: arc from ankle to itself"),
+        ("a b\nb a\na b\n", "leg.arcs:3: duplicate arc 'a b'"),
+        ("a b 1 2\n", "leg.arcs:1: too many fields"),
+        ("a b often\n", "leg.arcs:1: invalid rounds 'often'"),
+        ("a b 3-1\n", "invalid rounds"),
+        ("a b 0\n", "invalid rounds"),
+        ("a b 1-2000\n", "1 to 1,000"),
         (
             "ankle knee\nknee ankle\nhip knee\n",
-            "nothing that hip says ever reaches ankle, knee; add an arc, such as 'ankle hip'",
+            "hip to ankle, knee; add an arc such as 'ankle hip'",
         ),
-        ("b a\nc a\nd a\ne a\nf a\na b\n", "that f says ever reaches b, a, c, 2 more; add"),
+        ("b a\nc a\nd a\ne a\nf a\na b\n", "f to b, a, c, 2 more"),
     ],
 )
 def test_a_slip_is_one_line_that_says_what_would_do(

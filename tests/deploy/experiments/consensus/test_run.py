@@ -46,13 +46,13 @@ def test_the_grid_is_every_loss_of_every_size_of_every_graph_with_the_diameter_a
 @pytest.mark.parametrize(
     ("boards", "graph", "loss", "epochs", "complaint"),
     [
-        (1, "line", 0.0, 1, "1 boards: from 2"),
-        (100_001, "line", 0.0, 1, "to 100000 can be measured"),
-        (3, "star", 0.0, 1, "there is no graph 'star'"),
-        (3, "line", 0.95, 1, "from 0 to 0.9"),
-        (3, "line", -0.1, 1, "from 0 to 0.9"),
-        (3, "line", float("nan"), 1, "from 0 to 0.9"),
-        (1000, "line", 0.9, 10**6, "numbers of 32 bits"),
+        (1, "line", 0.0, 1, "--boards 1 .*2 to"),
+        (100_001, "line", 0.0, 1, "to 100000"),
+        (3, "star", 0.0, 1, "unknown graph 'star'"),
+        (3, "line", 0.95, 1, "0 to 0.9"),
+        (3, "line", -0.1, 1, "0 to 0.9"),
+        (3, "line", float("nan"), 1, "0 to 0.9"),
+        (1000, "line", 0.9, 10**6, "32-bit"),
     ],
 )
 def test_what_cannot_be_measured_is_refused(
@@ -158,9 +158,9 @@ def test_many_losses_of_few_bodies_are_drawn_over_the_loss(
         consensus_figure(which, tmp_path / name)[0].read_text(encoding="utf-8")
         for name, which in (("a", some), ("b", found))
     )
-    assert "<!-- Frames lost -->" in over_loss
+    assert "<!-- Packet loss -->" in over_loss
     assert f"<!-- {size} boards -->" in over_loss
-    assert "<!-- Frames lost -->" not in over_boards
+    assert "<!-- Packet loss -->" not in over_boards
 
 
 def test_one_case_that_never_agreed_can_be_drawn(tmp_path: Path) -> None:
@@ -176,7 +176,7 @@ def test_the_command_leaves_tables_file_and_figure(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
     assert done.stderr == ""
     assert "\x1b" not in done.stdout
-    assert "closed form" in done.stdout
+    assert "theory" in done.stdout
     names = ["consensus.csv", "consensus.svg", "consensus.png"]
     assert {path.name for path in tmp_path.iterdir()} == {*names, "runs.jsonl"}
     assert done.stdout.splitlines()[-3:] == [str(tmp_path / name) for name in names]
@@ -206,9 +206,9 @@ def test_json_has_the_same_facts_and_is_all_there_is(tmp_path: Path) -> None:
     ("arguments", "complaint"),
     [
         (["--boards", "three"], "write numbers with commas between them, like 3,5,10"),
-        (["--boards", "1"], "from 2 to 100000"),
-        (["--graph", "star"], "there are line, ring, tree, random, small-world, or a file of arcs"),
-        (["--loss", "2"], "from 0 to 0.9"),
+        (["--boards", "1"], "2 to 100000"),
+        (["--graph", "star"], "line, ring, tree, random, small-world"),
+        (["--loss", "2"], "0 to 0.9"),
     ],
 )
 def test_a_slip_is_one_line(arguments: list[str], complaint: str, tmp_path: Path) -> None:

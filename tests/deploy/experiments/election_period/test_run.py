@@ -61,7 +61,7 @@ def test_a_range_is_filled_with_whole_ticks_about_evenly_on_a_logarithmic_scale(
 
 @pytest.mark.parametrize("text", ["", "x", "0.1,", "0", "-1", "nan", "inf", "1:0.1", "0.1:", "1:1"])
 def test_what_is_no_value_is_refused(text: str) -> None:
-    with pytest.raises(ValueError, match=r"write it like 0\.1|from the shorter"):
+    with pytest.raises(ValueError, match=r"invalid (period|range)"):
         periods_s(text, tick_s=1e-3)
 
 

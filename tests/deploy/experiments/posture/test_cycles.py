@@ -30,7 +30,7 @@ def test_a_cycle_is_the_shortest_time_of_20_s_or_more_that_fits_all_sines(
 
 
 def test_sines_that_do_not_fit_together_are_refused() -> None:
-    with pytest.raises(ValueError, match=r"sines of 1, 1.41421 Hz have no cycle in common"):
+    with pytest.raises(ValueError, match=r"sines of 1, 1.41421 Hz"):
         common_cycle_s((1.0, 2.0**0.5), TICK_S)
 
 

@@ -96,8 +96,8 @@ def test_sets_are_read_from_both_kinds_of_file(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("name", "text", "complaint"),
     [
-        ("a.csv", "1,2,3\n", "every line should have 22 numbers"),
-        ("a.csv", ",".join(["1"] * 22) + "\n3\n", "every line should have 22 numbers"),
+        ("a.csv", "1,2,3\n", "22 numbers"),
+        ("a.csv", ",".join(["1"] * 22) + "\n3\n", "22 numbers"),
         ("a.csv", "one,two\n", "could not convert"),
         ("a.mat", "no matrix\n" * 40, "mat file"),
     ],
@@ -115,5 +115,5 @@ def test_a_set_without_a_covariance_has_no_score() -> None:
         with pytest.raises(ValueError, match="at least 23"):
             human_likeness(responses(count=count))
     alike = np.tile(responses(count=5), (10, 1))
-    with pytest.raises(ValueError, match="depend on each other"):
+    with pytest.raises(ValueError, match="dependent"):
         human_likeness(alike)

@@ -143,7 +143,7 @@ def test_readings_are_chosen_by_name_and_the_shipped_scenario_stands_beside_them
     chosen = cases(["empty", EQUATION, "empty"], LITTLE, 1)
     assert [case.name for case in chosen] == [AS_SHIPPED, "empty", EQUATION]
     assert [case.name for case in cases([], LITTLE, 1)] == [AS_SHIPPED, *NAMES]
-    with pytest.raises(ValueError, match="no reading 'full'; there are equation, space"):
+    with pytest.raises(ValueError, match=r"'full'.*equation, space"):
         cases(["full"], LITTLE, 1)
 
 

@@ -63,14 +63,14 @@ def test_a_latin_hypercube_has_one_point_in_each_part_of_each_range() -> None:
     [
         (["a"], "expected KEY=VALUES"),
         (["a="], "expected KEY=VALUES"),
-        (["a=1:0:1"], "from the lower to the higher"),
-        (["a=0:1"], "give a step"),
-        (["a=0:1:0"], "a step is above 0"),
-        (["a=0:1:x2"], "factors are above 1, and begin above 0"),
+        (["a=1:0:1"], "invalid range"),
+        (["a=0:1"], "LOW:HIGH:STEP"),
+        (["a=0:1:0"], "positive"),
+        (["a=0:1:x2"], "start above 0"),
         (["a=0:1:1e-9"], "more than 1,000,000 values"),
         (["a=1,2 b=1,2,3"], "a has 2, b has 3"),
         (["a=1,2", "a=3"], "a is given twice"),
-        (["a=0:1999:1", "b=0:1999:1"], "4,000,000 runs are more than"),
+        (["a=0:1999:1", "b=0:1999:1"], "4,000,000 runs"),
     ],
 )
 def test_what_cannot_be_is_said(given: list[str], complaint: str) -> None:
@@ -79,5 +79,5 @@ def test_what_cannot_be_is_said(given: list[str], complaint: str) -> None:
 
 
 def test_without_a_range_there_is_nothing_to_draw_from() -> None:
-    with pytest.raises(DesignError, match="no range to draw from"):
+    with pytest.raises(DesignError, match="KEY=LOW:HIGH"):
         points([read("a=1,2")], 5)

@@ -136,7 +136,8 @@ def test_a_study_that_is_killed_goes_on_where_it_was(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "deploy", "study", pole(tmp_path), "--vary", vary]
     command += ["--measure", "lean_deg", "--out", str(folder)]
     first = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-    eventually(lambda: folder.exists() and (folder / JOURNAL).read_bytes().count(b"\n") > 50)
+    eventually((folder / JOURNAL).exists)
+    eventually(lambda: (folder / JOURNAL).read_bytes().count(b"\n") > 50)
     first.kill()
     first.communicate()
     known = (folder / JOURNAL).read_bytes().count(b"\n")

@@ -85,11 +85,11 @@ def test_without_a_lost_frame_it_is_the_first_epoch(stormy: Recording) -> None:
 
 def test_the_outcome_of_an_epoch_in_words(stormy: Recording) -> None:
     found = elected(stormy)
-    assert outcome(Scene(stormy, found, 0)) == ("all knew the maximum after 7 rounds; enabled: hip")
+    assert outcome(Scene(stormy, found, 0)).endswith("7 rounds; enabled: hip")
     several = int(np.flatnonzero(found.enabled_boards > 1)[0])
     assert outcome(Scene(stormy, found, several)).count(",") == found.enabled_boards[several] - 1
     never = int(np.flatnonzero(found.agreed_after == NOT_KNOWN)[0])
-    assert outcome(Scene(stormy, found, never)).startswith("the boards never agreed; ")
+    assert outcome(Scene(stormy, found, never)).startswith("no agreement")
     none = replace(found, enabled=np.zeros_like(found.enabled))
     assert outcome(Scene(stormy, none, 0)).endswith("enabled: none")
 
@@ -98,6 +98,6 @@ def test_a_joint_without_a_board_is_drawn_as_such() -> None:
     """Board 2 is away from tick 3000 on: no knot on its line, and nothing that it says."""
     of = recording(run("hotplug"))
     axes = spacetime(Scene(of, elected(of), 35)).axes[0]
-    assert axes.get_yticklabels()[2].get_text() == "hip\ntakes no part"
+    assert axes.get_yticklabels()[2].get_text() == "hip\nnot voting"
     knots = [line for line in axes.lines if line.get_marker() == "o"]
     assert {float(np.asarray(knot.get_ydata())[0]) for knot in knots} == {0.0, 1.0}

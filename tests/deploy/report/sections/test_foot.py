@@ -35,7 +35,7 @@ def test_the_margin_is_that_of_the_summary(tipping: ReportedRun) -> None:
     assert isinstance(table, PageTable)
     assert found is not None
     assert found.tipping_ticks > 0
-    assert table.rows == [["the sole", "0.0", str(found.tipping_ticks)]]
+    assert table.rows == [["sole", "0.0", str(found.tipping_ticks)]]
 
 
 def test_a_body_without_a_foot_has_no_word_of_it(tipping: ReportedRun) -> None:

@@ -76,7 +76,7 @@ def test_a_joint_without_a_board_and_the_sides_that_it_leaves() -> None:
     away, syncing = found["knee"]
     assert (away.kind, away.first_tick, away.end_tick) == (HappeningKind.AWAY, 2000, 4000)
     assert (syncing.kind, syncing.first_tick) == (HappeningKind.SYNCING, 4000)
-    (apart,) = found["cut apart"]
+    (apart,) = found["partitioned"]
     assert (apart.first_tick, apart.end_tick, apart.label) == (2000, 4000, "ankle | hip")
 
 
@@ -141,7 +141,7 @@ def test_a_sensor_fails_until_its_time_is_over_or_another_command_comes() -> Non
     assert [(span.lane, span.first_tick, span.end_tick, span.label) for span in spans] == [
         ("knee sensors", 100, 150, "encoder stuck"),
         ("ankle sensors", 200, 300, "encoder off"),
-        ("ankle sensors", 300, 400, "all of them garbage"),
+        ("ankle sensors", 300, 400, "all sensors garbage"),
         ("hip sensors", 450, 500, "imu slow"),
     ]
 
@@ -150,36 +150,36 @@ def test_a_sensor_fails_until_its_time_is_over_or_another_command_comes() -> Non
     ("event", "words"),
     [
         (LinkChange(((0, 1), (1, 0)), {"cut": 1.0}), "ankle-knee: cut"),
-        (LinkChange(((2, 1),), {"cut": 0.0}), "hip → knee: end of cut"),
+        (LinkChange(((2, 1),), {"cut": 0.0}), "hip → knee: cut cleared"),
         (LinkChange((), {"loss": 0.2, "jitter_ticks": 2.0}), "all links: loss 0.2, jitter 2 ms"),
-        (LinkRepair(()), "all links: perfect again"),
+        (LinkRepair(()), "all links: faults cleared"),
         (Push(2, -40.0, 100), "trunk: pushed with -40 N for 100 ms"),
-        (Load(2, 15.0, 0.35, 0.0), "trunk: 15 kg put on, 0.35 m from its joint"),
-        (Load(2, -15.0, 0.35, 0.0), "trunk: 15 kg taken off, 0.35 m from its joint"),
-        (Swap(2, 40.0, 0.5, 0.25, 0.8), "trunk: exchanged for one of 40 kg"),
+        (Load(2, 15.0, 0.35, 0.0), "trunk: 15 kg added, 0.35 m from its joint"),
+        (Load(2, -15.0, 0.35, 0.0), "trunk: 15 kg removed, 0.35 m from its joint"),
+        (Swap(2, 40.0, 0.5, 0.25, 0.8), "trunk: replaced by a segment of 40 kg"),
         (
             Refit(2, 45.0, 0.5, 0.2833, 0.7, 198.55),
-            "trunk: now 45 kg, centre of mass 0.283 m from its joint; +199 J came with that",
+            "trunk: now 45 kg, centre of mass 0.283 m from its joint; energy change +199 J",
         ),
         (ReferenceChange(1, 0.05235987755982988), "knee: reference 3°"),
-        (Unplug(1), "knee: command unplug"),
-        (Departure(1, "died"), "knee: gone: died"),
-        (MidwayDeparture(1, "died"), "knee: gone in the middle of the tick: died"),
+        (Unplug(1), "knee: unplug requested"),
+        (Departure(1, "died"), "knee: disconnected: died"),
+        (MidwayDeparture(1, "died"), "knee: disconnected during the tick: died"),
         (Admission(1, 2), "knee: admitted, incarnation 2"),
-        (EnergyLoss(1, 0.125), "knee: joint brought to rest, which took 0.125 J"),
-        (Sides(((0,), (2,))), "cut apart: ankle | hip"),
+        (EnergyLoss(1, 0.125), "knee: joint stopped, dissipating 0.125 J"),
+        (Sides(((0,), (2,))), "partitioned: ankle | hip"),
         (Sides(()), "connected: no board"),
         (Sides(((0, 1, 2),)), "connected: ankle, knee, hip"),
-        (Ready(1), "knee: has started up"),
+        (Ready(1), "knee: start-up complete"),
         (SensorFault(1, "encoder", "stuck", 0.0, 60), "knee: sensor encoder is stuck for 60 ms"),
         (SensorFault(1, "imu", "off", 0.0, 0), "knee: sensor imu is off"),
         (SensorFault(1, "all", "off", 0.0, 60), "knee: all sensors are off for 60 ms"),
-        (StaleTorque(1), "knee: its torque is too old, so 0 N m are applied"),
-        (FreshTorque(1), "knee: a new torque has come"),
-        (SensorFault(1, "encoder", "ok", 0.0, 0), "knee: sensor encoder is whole again"),
+        (StaleTorque(1), "knee: torque command expired; applying 0 N m"),
+        (FreshTorque(1), "knee: torque commands resumed"),
+        (SensorFault(1, "encoder", "ok", 0.0, 0), "knee: sensor encoder is restored"),
         (Tipping(begins=True), "the foot begins to tip"),
         (Tipping(begins=False), "the foot is flat again"),
-        (Excuse(0, 1), "knee: goes on without a frame of ankle"),
+        (Excuse(0, 1), "knee: continues without a frame from ankle"),
         (
             BoardFault(1, FaultCode.CONTROLLER_RAISED, "ValueError: no\nmine.py:5 in torque_nm"),
             "knee: fault 1 (controller raised): ValueError: no; mine.py:5 in torque_nm",

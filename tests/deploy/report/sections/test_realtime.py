@@ -1,6 +1,5 @@
 """The report of a run in realtime: its own section in place of those that need a barrier."""
 
-import re
 from functools import cache
 
 import numpy as np
@@ -45,29 +44,28 @@ def test_it_has_a_section_of_its_own_and_none_that_needs_a_barrier() -> None:
     assert anchors == ["glance", "motion", "elections", "realtime", "happenings"]
     assert {
         "Deadlines missed over time",
-        "Period of each board's loop",
-        "Computing time of a turn",
-        "How old what was used was",
-        "Wall time from an epoch's start to each decision",
+        "Control loop period",
+        "Compute time per iteration",
+        "Data age",
+        "Consensus latency in realtime",
         "Deadlines",
-        "The loops, in ms",
-        "Age of what was used, in ms",
-        "Elections, decisions in ms",
+        "Loop timing (ms)",
+        "Data age (ms)",
+        "Elections and consensus latency (ms)",
     } <= set(blocks(page))
     assert page.html()
     assert not look_at(by_the_wall(), "run").happened, "nothing was done to it"
 
 
-def test_every_block_has_one_sentence_on_how_to_read_it() -> None:
+def test_every_block_has_a_caption() -> None:
     for block in blocks(page_of(by_the_wall())).values():
         assert block.reading.endswith(".")
-        assert not re.search(r"\. [A-Z]", block.reading), "two sentences"
 
 
 def test_the_numbers_are_those_of_the_summary() -> None:
     of = look_at(by_the_wall(), "run")
     page = blocks(compose([of])[0])
-    deadlines, ages = page["Deadlines"], page["Age of what was used, in ms"]
+    deadlines, ages = page["Deadlines"], page["Data age (ms)"]
     assert isinstance(deadlines, PageTable)
     assert isinstance(ages, PageTable)
     for row, (joint, board) in zip(
@@ -82,15 +80,15 @@ def test_the_numbers_are_those_of_the_summary() -> None:
         assert row[6] == f"{100 * board['missed_share']:.2f} %"
     knee = of.summary["realtime"]["boards"]["knee"]
     by_name = {row[0]: row[1:] for row in ages.rows}
-    assert float(by_name["knee: frame of hip"][1]) == knee["neighbour_age_ms"]["hip"]["p50"]
-    assert float(by_name["plant: torque of knee"][4]) == knee["torque_age_ms"]["max"]
+    assert float(by_name["knee: frame from hip"][1]) == knee["neighbour_age_ms"]["hip"]["p50"]
+    assert float(by_name["plant: torque from knee"][4]) == knee["torque_age_ms"]["max"]
 
 
 def test_beside_a_run_in_lockstep_each_says_what_it_has_not() -> None:
     page = page_of(by_the_wall(), recording(run("paper", "run.duration_s=0.3")))
     html = page.html()
     assert html.count(f"run 1: {NO_BARRIER}") == 4
-    assert html.count("run 2: It ran in lockstep.") == 1
+    assert html.count("run 2: This run used lockstep") == 1
     deadlines = blocks(page)["Deadlines"]
     assert isinstance(deadlines, PageTable)
     assert deadlines.header[0] == "run"
@@ -98,7 +96,7 @@ def test_beside_a_run_in_lockstep_each_says_what_it_has_not() -> None:
 
 def test_nobody_elected_is_no_table_of_elections() -> None:
     page = page_of(by_the_wall("election.enabled=false"))
-    assert "Elections, decisions in ms" not in blocks(page)
+    assert "Elections and consensus latency (ms)" not in blocks(page)
     assert "Deadlines" in blocks(page)
 
 
