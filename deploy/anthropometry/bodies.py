@@ -105,6 +105,7 @@ def scenario(
     `damping_s` has K_d/K_p of joints for which the default will not do.
     """
     head = f"""\
+format = 2
 description = "A body of {mass_kg:g} kg and {stature_m:g} m, by segment tables, rises from a bow."
 
 # Segments are from the table "{source}" (see decmesh new --help); the feet are fixed. K_p is not

@@ -69,7 +69,7 @@ def scenario(robot: StandingRobot, source: str, remarks: Iterable[str]) -> str:
     head = [about, *(["Import notes:", *said] if said else [])]
     lines = "".join(f"{_comment(one_line(line))}\n" for line in head)
     description = f"The robot of {one_line(source)} stands up from a lean of {LEAN_DEG:g}°."
-    return f"{lines}\n{toml({'description': description, **_tables(robot)})}"
+    return f"{lines}\n{toml({'format': 2, 'description': description, **_tables(robot)})}"
 
 
 def _comment(line: str) -> str:

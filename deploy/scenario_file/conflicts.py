@@ -31,13 +31,12 @@ from deploy.scenario_file.tables import (
     StrictTable,
 )
 from deploy.scenario_file.ticks import MeaningError, whole_ticks
+from protocol.process.certificates import certificate_name_conflicts
 from protocol.robot.body_changes import BodyCommand, LoadError, refitted
 from protocol.robot.events import Command
 from protocol.robot.hardware import Link
-from protocol.wire.access import ROLES
+from protocol.wire.access import PLANT
 
-RESERVED = frozenset(ROLES)
-"""Names that stand for somebody else where a key has the name of a joint."""
 AnyTable = TypeVar("AnyTable", bound=StrictTable)
 
 
@@ -128,6 +127,8 @@ def _rig_misfits(rig: RigTable, boards: list[BoardTable]) -> Iterator[str]:
     yield from address_misfits(rig.host, rig.base_port, rig.board_host, boards)
     if rig.security == "secret":
         yield from exposure_misfits(rig.host, rig.listen, rig.board_host, boards)
+    if rig.security == "mtls":
+        yield from certificate_name_conflicts(board.joint for board in boards)
     if rig.security == "mtls" and rig.keys is None:
         yield "rig.keys: required with mtls; set it to the folder created by decmesh keys"
 
@@ -242,7 +243,7 @@ def _joint_misfits(entries: list[Any]) -> Iterator[str]:
         joint = entry.get("joint") if isinstance(entry, dict) else None
         if not isinstance(joint, str):
             continue
-        if joint in RESERVED:
+        if joint == PLANT:
             yield f"board.{i}.joint: {joint!r} is reserved; choose another name"
         elif taken.setdefault(joint, i) != i:
             yield (

@@ -32,6 +32,7 @@ from deploy.scenario_file.board_tables import (
 )
 from deploy.scenario_file.conflicts import body_of, misfits
 from deploy.scenario_file.event_tables import LINK_PATTERN, commands, merged_links
+from deploy.scenario_file.formats import FIRST_FORMAT
 from deploy.scenario_file.parents import structure_from
 from deploy.scenario_file.programs import settle
 from deploy.scenario_file.reading import WrittenScenario, written
@@ -319,7 +320,7 @@ def _board(
         imu=board.imu,
         force_plate=board.force_plate,
         controller=_outside(controller, sources),
-        servo=_gains(board.servo),
+        servo=_gains(board.servo, table.format),
         unattended=UnattendedJoint(
             unattended.how, unattended.stiffness_nm_rad, unattended.damping_nm_s_rad
         ),
@@ -335,9 +336,11 @@ def _board(
     )
 
 
-def _gains(servo: ServoTable) -> ServoGains:
+def _gains(servo: ServoTable, file_format: int) -> ServoGains:
     kp_nm_rad = 1.0 if servo.kp_nm_rad is None else servo.kp_nm_rad
     kd_nm_s_rad, load_nm_rad = servo.kd_nm_s_rad, servo.load_stiffness_nm_rad
+    if file_format == FIRST_FORMAT:
+        load_nm_rad = kp_nm_rad
     hears = load_nm_rad is None and servo.gravity_weight > 0.0
     heard: Literal["nothing", "load", "gains"] = "load" if hears else "nothing"
     return ServoGains(

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from deploy.scenario_file.addresses import settle_keys
+from deploy.scenario_file.formats import CURRENT_FORMAT, inherited_format, supported_format
 from deploy.scenario_file.programs import settle
 from deploy.scenario_file.settings import change, hint
 from protocol.robot.scenario import ScenarioError
@@ -64,6 +65,10 @@ def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
         raise ScenarioError(f"{path}: cannot be read: {error}") from error
     except ValueError as error:  # Also of a number with digits by the thousand.
         raise ScenarioError(f"{path}: invalid TOML: {error}") from error
+    try:
+        supported_format(tree.get("format", CURRENT_FORMAT))
+    except ValueError as error:
+        raise ScenarioError(f"{path}: format: {error}") from error
     settle(tree, path.parent)
     settle_keys(tree, path.parent)
     below, election = tree.get("extends"), tree.get("election")
@@ -77,9 +82,11 @@ def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
         )
     try:
         found = find(below, beside=path.parent)
+        if found.samefile(path) and Path(below).is_file():
+            found = Path(below)  # A file of the same name in the working folder.
     except ScenarioError as error:
         raise ScenarioError(f"{path}: extends: {error}") from error
-    return merged(_read(found, folders), tree)
+    return extended(_read(found, folders), tree)
 
 
 def _text(path: Path) -> str:
@@ -95,6 +102,15 @@ def _text(path: Path) -> str:
     return text
 
 
+def extended(base: dict[str, Any], extension: dict[str, Any]) -> dict[str, Any]:
+    """Merge a file into the one it extends, keeping the format that applies to the boards."""
+    tree = merged(base, extension)
+    tree["format"] = inherited_format(base, extension)
+    if tree["format"] is None:
+        del tree["format"]
+    return tree
+
+
 def merged(below: dict[str, Any], above: dict[str, Any]) -> dict[str, Any]:
     """Put one tree over another: tables are merged, anything else is replaced."""
     both = dict(below)
@@ -106,9 +122,11 @@ def merged(below: dict[str, Any], above: dict[str, Any]) -> dict[str, Any]:
 
 
 def find(source: str, beside: Path = Path()) -> Path:
-    """A scenario by name, or by path; a file names another one from its own folder on."""
+    """Find a scenario by name, or by a path relative to `beside` or else the working folder."""
     if source.endswith(".toml") or "/" in source:
         path = beside / source
+        if not path.is_file() and Path(source).is_file():
+            return Path(source)
         if path.is_dir():
             raise ScenarioError(f"{path}: is a folder; expected a TOML file")
         if not path.is_file():

@@ -10,6 +10,7 @@ from typing import Annotated, Literal, Self
 from pydantic import (
     AfterValidator,
     BaseModel,
+    BeforeValidator,
     ConfigDict,
     Field,
     StringConstraints,
@@ -26,6 +27,7 @@ from deploy.scenario_file.event_tables import (
     AnyEvent,
     StandingLink,
 )
+from deploy.scenario_file.formats import supported_format
 from deploy.scenario_file.link_tables import BodyLinkTable
 from deploy.scenario_file.programs import checked
 from deploy.scenario_file.realtime_tables import Rate, RealtimeTable
@@ -243,8 +245,11 @@ class BoardTable(StrictTable, BoardHardware):
 class ScenarioTable(StrictTable):
     """Keys that precede the first table."""
 
+    format: Annotated[Literal[1, 2], BeforeValidator(supported_format)] = 2
+    """Version of the file format. In format 1, gravity_weight multiplies K_p instead of m g h."""
     extends: str = ""
-    """Base scenario: a name, or a path relative to this file. Tables are merged, lists replaced."""
+    """Base scenario: a name, or a path relative to this file or else to the working folder. Tables
+    are merged, lists replaced."""
     description: str = ""
     """One-line description, shown by `decmesh scenarios`."""
     run: RunTable = RunTable()

@@ -8,7 +8,8 @@ from math import isfinite
 from pathlib import Path
 from typing import Any
 
-from deploy.scenario_file.reading import SCENARIOS, merged, tree_of
+from deploy.scenario_file.formats import CURRENT_FORMAT
+from deploy.scenario_file.reading import SCENARIOS, extended, tree_of
 
 EXTENDS = "extends"
 _BARE_KEY = re.compile(r"[A-Za-z0-9_-]+")
@@ -20,12 +21,13 @@ def scenario_text(tables: Mapping[str, Any], below: Path | None, folder: Path) -
     Then it extends that one, and says only what differs. Raises `ScenarioError`, or ValueError for
     what TOML does not have.
     """
-    whole = _without_extends(tables)
+    version = {"format": tables.get("format", CURRENT_FORMAT)}
+    whole = version | _without_extends(tables)
     if below is None:
         return toml(whole)
     old = _without_extends(tree_of(str(below)))
-    changed = differences(whole, old)
-    if merged(old, changed) != whole:  # What is gone cannot be said by a file above.
+    changed = version | differences(whole, old)
+    if extended(old, changed) != whole:  # What is gone cannot be said by a file above.
         return toml(whole)
     return toml({EXTENDS: _named(below, folder), **changed})
 

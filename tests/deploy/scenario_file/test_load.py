@@ -226,7 +226,7 @@ def test_a_file_names_another_from_its_own_folder_on(
 @pytest.mark.parametrize(
     ("named", "complaint"),
     [
-        ("below.toml", "{folder}/below.toml: no such file"),
+        ("absent.toml", "{folder}/absent.toml: no such file"),
         ("./", "{folder}: is a folder; expected a TOML file"),
         ("papr", "papr: no such scenario; did you mean 'paper'?"),
     ],

@@ -44,7 +44,7 @@ def test_a_saved_scenario_is_the_one_that_was_changed(name: str, tmp_path: Path)
 
 def test_a_file_says_only_what_differs(tmp_path: Path) -> None:
     file = decmesh.Scenario("paper", {"run.duration_s": 7}).save(tmp_path / "mine.toml")
-    assert file.read_text("utf-8") == 'extends = "paper"\n\n[run]\nduration_s = 7\n'
+    assert file.read_text("utf-8") == 'extends = "paper"\nformat = 2\n\n[run]\nduration_s = 7\n'
     above = decmesh.Scenario(file, {"run.seed": 2}).save(tmp_path / "above.toml")
     assert above.read_text("utf-8").startswith('extends = "mine.toml"\n')
     assert load(str(above)).run.ticks == 7000
