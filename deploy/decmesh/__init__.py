@@ -10,6 +10,8 @@
     Robot         step a simulation tick by tick and inject events
     Result        the data of a run, as arrays
 
+Custom servos and election rules import their types from here too, such as `BoardConfig`.
+
 An invalid scenario raises `ScenarioError`, an invalid event `EventError`, and a failed launch or
 unreadable recording `FailedError`.
 
@@ -20,7 +22,8 @@ decmesh's four packages, that first use raises `ImportError`.
 
 from typing import TYPE_CHECKING, Any
 
-from .packages import complaint, strangers  # Relative: in a checkout it has a longer name.
+# Relative imports: in a checkout this package is `deploy.decmesh`.
+from .packages import BOARD_NAMES, NAMES, complaint, strangers
 
 if TYPE_CHECKING:
     from deploy.scripting.names import (
@@ -34,28 +37,59 @@ if TYPE_CHECKING:
         run,
     )
 
+    from .controller import (
+        BoardConfig,
+        Candidate,
+        Controller,
+        Controls,
+        ElectionRule,
+        Round,
+        ServoInput,
+        State,
+        Vote,
+    )
+
 __all__ = [
+    "BoardConfig",
+    "Candidate",
+    "Controller",
+    "Controls",
+    "ElectionRule",
     "EventError",
     "FailedError",
     "Result",
     "Robot",
+    "Round",
     "Scenario",
     "ScenarioError",
+    "ServoInput",
+    "State",
+    "Vote",
     "load",
     "run",
 ]
 
 
 def __getattr__(name: str) -> Any:
-    """Import what is asked for. Raises ImportError if a stranger has the name of our packages."""
+    """Import a public name on first use. Raises ImportError if a package is shadowed."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    for package, place in strangers().items():
-        raise ImportError(complaint(package, place))
+    # A deployed board has neither the other packages nor their dependencies.
+    _require(BOARD_NAMES)
+    from . import controller  # noqa: PLC0415 - only after the check
+
+    if name in controller.__all__:
+        return getattr(controller, name)
+    _require(NAMES)
     from deploy.scripting import names  # noqa: PLC0415 - whose it is had to be known first
 
     found = globals()[name] = getattr(names, name)
     return found
+
+
+def _require(packages: tuple[str, ...]) -> None:
+    for package, place in strangers(packages).items():
+        raise ImportError(complaint(package, place))
 
 
 def __dir__() -> list[str]:

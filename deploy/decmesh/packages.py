@@ -7,16 +7,17 @@ import sys
 from importlib.util import find_spec
 from pathlib import Path
 
-NAMES = ("protocol", "module_agent", "plant_server", "deploy")
+BOARD_NAMES = ("protocol", "module_agent")
+NAMES = (*BOARD_NAMES, "plant_server", "deploy")
 OURS = "decmesh"
 """A word that stands in the first lines of each of our packages."""
 UNFIT = 9
 """`ExitCode.UNFIT`, which cannot be imported from a package that may be a stranger's."""
 
 
-def strangers() -> dict[str, str]:
+def strangers(names: tuple[str, ...] = NAMES) -> dict[str, str]:
     """Of each of our names that somebody else's package has, or nobody's: where that lies."""
-    found = {name: _place(name) for name in NAMES}
+    found = {name: _place(name) for name in names}
     return {name: place for name, place in found.items() if not _is_ours(place)}
 
 

@@ -17,7 +17,7 @@ from msgspec import structs
 
 from deploy.failure import FailedError
 from deploy.launch import rigs
-from deploy.launch.certificates import key_files
+from deploy.launch.certificates import holders, key_files
 from module_agent.firmware.config import BoardConfig, Source, board_config
 from module_agent.process import configuration
 from protocol.process.addresses import is_loopback
@@ -30,7 +30,7 @@ from protocol.wire.wiring import rig_of
 PLANT = "plant"
 KEYS = "keys"
 ALL_ADDRESSES = "0.0.0.0"  # noqa: S104 - in a container, whose networks are the cables
-BOARD_PACKAGES = ("protocol", "module_agent")
+BOARD_PACKAGES = ("protocol", "module_agent", "decmesh")
 BOARD_LIBRARIES = ("eclipse-zenoh", "msgspec")
 PACKAGES = (*BOARD_PACKAGES, "plant_server", "deploy")
 _NAME = re.compile(r"[A-Za-z0-9._-]+")
@@ -75,7 +75,7 @@ def keys_of(scenario: Scenario, *, now: datetime, valid_days: int) -> dict[str, 
         return {}
     if rig.keys is None:
         return key_files(scenario, now=now, valid_days=valid_days)
-    names = [pem_file("", name).name for name in (CA, *ROLES, *scenario.joints)]
+    names = [pem_file("", name).name for name in (CA, *holders(scenario.joints))]
     try:
         return {name: (Path(rig.keys) / name).read_bytes() for name in [*names, rigs.PLACE_FILE]}
     except OSError as error:

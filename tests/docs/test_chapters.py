@@ -98,7 +98,12 @@ def test_the_controllers_by_example_are_those_that_come_along(tmp_path: Path) ->
     for code, file in zip(shown, ("hysteresis", "computed_torque"), strict=True):
         source = text_of(ROOT / f"deploy/scenarios/{file}.py")
         _, _, after_docstring = source.split('"""', 2)
-        assert code == after_docstring.lstrip()
+        # The files keep their import paths, because their bytes enter the scenario digest.
+        imports = (
+            "from module_agent.firmware.config import BoardConfig\n"
+            "from module_agent.firmware.controller import"
+        )
+        assert code == after_docstring.lstrip().replace(imports, "from decmesh import BoardConfig,")
         assert len(code.splitlines()) <= 30
     (chosen,) = (block.text for block in found if block.kind == "toml")
     path = tmp_path / "example.toml"

@@ -1,0 +1,25 @@
+"""The interface of custom servos and election rules. It imports only the packages of a board."""
+
+from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.controller import (
+    Candidate,
+    Controller,
+    ElectionRule,
+    Round,
+    ServoInput,
+    Vote,
+)
+from protocol.robot.scenario import Controls
+from protocol.robot.states import State
+
+__all__ = [
+    "BoardConfig",
+    "Candidate",
+    "Controller",
+    "Controls",
+    "ElectionRule",
+    "Round",
+    "ServoInput",
+    "State",
+    "Vote",
+]
