@@ -180,6 +180,11 @@ def sensor(
         str | None, typer.Option("--for", help="Duration, e.g. 500ms. Default: until cleared.")
     ] = None,
     amount: Annotated[str | None, typer.Option(help=AMOUNT_HELP)] = None,
+    period: Annotated[str | None, typer.Option(help="Alias of --amount for slow.")] = None,
+    delay: Annotated[str | None, typer.Option(help="Alias of --amount for delayed.")] = None,
+    probability: Annotated[
+        str | None, typer.Option(help="Alias of --amount for intermittent.")
+    ] = None,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -190,6 +195,7 @@ def sensor(
     from deploy.scenario_file.sensor_faults import fault_amount  # noqa: PLC0415 - as below
 
     for_ms = None if duration is None else quantity(duration, "time") * 1e3
+    amount = _aliased_amount(fault, amount, period=period, delay=delay, probability=probability)
     given = _amount_given(fault, amount)
 
     def command(status: dict[str, Any], live: Any) -> Command:
@@ -276,6 +282,20 @@ def _of_joint(
         return made(live.index_of(joint, joints, "joint"))
 
     do(command, rig, as_json=as_json)
+
+
+def _aliased_amount(fault: FaultKind, amount: str | None, **aliases: str | None) -> str | None:
+    """Return the value of --amount, or of the alias that belongs to this fault."""
+    expected = amount_of(fault)
+    for flag, value in aliases.items():
+        if value is None:
+            continue
+        if expected is None or flag != expected.key.removesuffix("_ms"):
+            raise typer.BadParameter(f"--{flag} does not apply to the fault {fault}; omit it")
+        if amount is not None:
+            raise typer.BadParameter(f"--{flag} is an alias of --amount; give only one of them")
+        amount = value
+    return amount
 
 
 def _amount_given(fault: FaultKind, text: str | None) -> "FaultAmounts":

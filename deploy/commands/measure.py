@@ -42,6 +42,7 @@ def te(
     from deploy.experiments.election_period import run as measuring  # noqa: PLC0415 - as above
     from deploy.experiments.election_period.figure import te_figure  # noqa: PLC0415 - as above
     from deploy.experiments.election_period.table import te_table  # noqa: PLC0415 - as above
+    from deploy.experiments.legacy_outputs import te_runs, write_te_csv  # noqa: PLC0415 - as above
     from deploy.experiments.study.files import write_rows  # noqa: PLC0415 - as above
     from deploy.scenario_file.load import load  # noqa: PLC0415 - pydantic, needed only now
 
@@ -58,6 +59,7 @@ def te(
         out_folder,
         "measure-te",
         runs=len(points),
+        summarise=True,
         scheduler=scheduler,
     ) as running:
         running.run(points)
@@ -65,9 +67,10 @@ def te(
         usual_s: float = usual.election.period_ticks * tick_s
 
         def write() -> list[Path]:
-            return [*write_rows(running), *te_figure(running.rows, usual_s, running.folder / "te")]
+            tables = [*write_rows(running), write_te_csv(running.rows, running.folder)]
+            return [*tables, *te_figure(running.rows, usual_s, running.folder / "te")]
 
-        facts = {"complete": running.complete, "runs": running.rows}
+        facts = {"complete": running.complete, "runs": te_runs(running.rows)}
         tell(facts, [te_table(running.rows)], write, as_json=as_json)
     insist_on_end(running)
 

@@ -54,6 +54,7 @@ def loss(
     Example: decmesh study loss --seeds 2
     """
     from deploy.experiments import loss as losses  # noqa: PLC0415 - numpy and matplotlib, needed only now
+    from deploy.experiments.legacy_outputs import loss_means, write_loss_csv  # noqa: PLC0415
     from deploy.experiments.loss_figure import loss_figure  # noqa: PLC0415 - as above
     from deploy.experiments.loss_table import loss_table  # noqa: PLC0415 - as above
     from deploy.experiments.study.files import write_rows  # noqa: PLC0415 - as above
@@ -74,9 +75,11 @@ def loss(
         groups = losses.summed_up(running.rows)
 
         def write() -> list[Path]:
-            return [*write_rows(running), *loss_figure(groups, running.folder / "loss")]
+            tables = [*write_rows(running), write_loss_csv(running.rows, running.folder)]
+            return [*tables, *loss_figure(groups, running.folder / "loss")]
 
-        facts = {"complete": running.complete, "groups": groups}
+        means = list(loss_means(running.rows))
+        facts = {"complete": running.complete, "groups": groups, "means": means}
         tell(facts, [loss_table(groups)], write, as_json=as_json)
     insist_on_end(running)
 

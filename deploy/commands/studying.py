@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -35,6 +36,7 @@ def studying(
     runs: int,
     seeds: int = 1,
     further: bool = False,
+    summarise: bool = False,
     scheduler: str | None = None,
 ) -> "Iterator[Study]":
     """Have runs done, and show how far they are; results are for `out_folder`, or a new one.
@@ -48,7 +50,7 @@ def studying(
 
     load(source, list(settings))
     with (
-        crew_for(play, scheduler) as crew,
+        crew_for(partial(play, summarise=summarise), scheduler) as crew,
         Journal(study_folder(out_folder, name)) as journal,
         progress(name, runs * seeds) as advance,
     ):

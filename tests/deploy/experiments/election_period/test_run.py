@@ -149,7 +149,8 @@ def test_json_has_the_same_rows_and_is_all_there_is(rows: list[Row], tmp_path: P
     done = te("--values", "0.05", "--out", str(tmp_path), "--json")
     told = json.loads(done.stdout)
     assert told["complete"] is True
-    assert told["runs"] == [rows[0], rows[2]]
+    for run, row in zip(told["runs"], [rows[0], rows[2]], strict=True):
+        assert run.items() >= row.items()
 
 
 def test_a_slip_is_one_line(tmp_path: Path) -> None:
