@@ -38,7 +38,8 @@ _EVENTS = ("link", "heal", "reference", "push", "sensor", "unplug", "plug")
 def check_supported(scenario: Scenario) -> None:
     """Raise `ScenarioError` for the first feature that 02fa7b8 could not express."""
     values = json.loads(meaning(scenario))
-    events = (f"the event {kind}" for _, (kind, *_) in values["event"] if kind not in _EVENTS)
+    kinds = (event.command.__struct_config__.tag for event in scenario.events)
+    events = (f"the event {kind}" for kind in kinds if kind not in _EVENTS)
     for feature in (*events, *_later_keys(values, "", "")):
         table, _, key = feature.rpartition(".")
         if key in ("heard", "load_stiffness_nm_rad"):
