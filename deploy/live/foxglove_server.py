@@ -10,6 +10,7 @@ from typing import Any, Self
 
 import msgspec
 
+from deploy.extras import missing_extra
 from deploy.failure import FailedError
 from deploy.live.running_robot import RunningRobot
 from deploy.live.server import LOOPBACK
@@ -37,8 +38,7 @@ class FoxgloveServer:
             import foxglove  # noqa: PLC0415 - an extra: 19 MB that few need
             from foxglove.websocket import Capability  # noqa: PLC0415 - as above
         except ImportError as error:
-            line = "--foxglove needs the foxglove-sdk package: pip install foxglove-sdk"
-            raise FailedError(ExitCode.BAD_INPUT, line) from error
+            raise missing_extra("foxglove", "--foxglove") from error
         # Kept, for channels are served as long as somebody holds it.
         context = self._context = foxglove.Context()
         self._channels = {

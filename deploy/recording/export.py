@@ -18,7 +18,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from deploy.failure import FailedError
+from deploy.extras import missing_extra
 from deploy.recording.arrays import Recording
 from deploy.recording.changing_body import as_it_was
 from deploy.recording.frame_fate import FrameFate
@@ -26,7 +26,6 @@ from deploy.recording.mcap.schema import EVENT
 from deploy.recording.named_events import PAIRS, SIDE, SIDES, STIMULUS, named
 from deploy.recording.posture import com_m
 from deploy.recording.support_motion import SupportState
-from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import LinkParameters, tag_of
 from protocol.robot.states import State
 
@@ -182,8 +181,7 @@ def _parquet() -> Callable[[Table, Path], None]:
         import pyarrow as pa  # noqa: PLC0415 - an extra: 40 MB that few need.
         from pyarrow import parquet  # noqa: PLC0415 - as above
     except ImportError as error:
-        line = "Parquet needs pyarrow: pip install 'decmesh[parquet]'"
-        raise FailedError(ExitCode.BAD_INPUT, line) from error
+        raise missing_extra("parquet", "Parquet export") from error
     return lambda table, path: parquet.write_table(pa.table(table), path)
 
 

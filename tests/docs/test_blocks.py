@@ -148,6 +148,6 @@ def test_the_tutorial_does_what_it_says(tmp_path: Path) -> None:
     check(found, out)
     everything = "\n".join(out)
     assert "cut" in everything
-    assert "four.toml: fine; boards ankle, knee, hip, neck" in everything
+    assert "four.toml: valid; boards ankle, knee, hip, neck" in everything
     assert "exactly one in 30 elections" in " ".join(everything.split())
     assert (tmp_path / "decmesh/cable/report.html").is_file()

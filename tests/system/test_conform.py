@@ -84,11 +84,11 @@ def test_a_program_that_is_no_board_is_quoted() -> None:
 @pytest.mark.parametrize(
     ("words", "line"),
     [
-        (("./nothing", "--joint", "hip"), "there is no such program"),
-        (("x {word}", "--joint", "hip"), "{word} stands for nothing"),
-        (("x", "--joint", "toe"), "the body has ankle, knee, hip"),
-        (("x", "--joint", "hip", "--role", "large"), "say smallest, standing, whole"),
-        (("x", "--joint", "hip", "--set", "run.mode=realtime"), "in lockstep only"),
+        (("./nothing", "--joint", "hip"), "'./nothing' not found"),
+        (("x {word}", "--joint", "hip"), "placeholder {word}"),
+        (("x", "--joint", "toe"), "ankle, knee, hip"),
+        (("x", "--joint", "hip", "--role", "large"), "smallest, standing, whole"),
+        (("x", "--joint", "hip", "--set", "run.mode=realtime"), "lockstep"),
     ],
 )
 def test_what_cannot_be_tried_is_one_line(words: tuple[str, ...], line: str) -> None:

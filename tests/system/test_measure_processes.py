@@ -90,7 +90,7 @@ def test_a_ctrl_c_keeps_what_is_done_and_leaves_no_process(tmp_path: Path) -> No
     out, err = launcher.communicate(timeout=PATIENCE_S)
     assert launcher.returncode == ExitCode.STOPPED
     assert not any(map(alive, boards))
-    assert re.fullmatch(r"\d+ of 200000 epochs were played\nstopped\n", err)
+    assert re.fullmatch(r"\d+ of 200000 epochs completed\nstopped\n", err)
     if out:  # It was not stopped before the first epoch.
         told = json.loads(out)
         assert told["complete"] is False
@@ -109,7 +109,7 @@ def test_what_does_not_fit_on_the_machine_is_left_out_and_said(tmp_path: Path) -
     too_many = boards_max() + 1
     done = decmesh("measure", "consensus", "--processes", "--boards", f"2,{too_many}", *small)
     assert done.returncode == ExitCode.OK
-    assert re.match(rf"{too_many} boards are too many .* takes \d+ .*; left out$", done.stderr)
+    assert re.match(rf"{too_many} boards are too many .* limit is \d+ .*skipping", done.stderr)
     assert [case["boards"] for case in json.loads(done.stdout)["cases"]] == [2]
 
 

@@ -381,7 +381,7 @@ def test_without_its_library_parquet_says_what_to_install(
     tmp_path: Path, whole: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(__import__("sys").modules, "pyarrow", None)
-    with pytest.raises(FailedError, match=r"pip install 'decmesh\[parquet\]'"):
+    with pytest.raises(FailedError, match=r"pip install 'pyarrow"):
         typed("export", whole, "--to", "parquet", "--out", tmp_path / "new")
     assert not (tmp_path / "new").exists()
 

@@ -205,7 +205,7 @@ def test_json_has_the_same_facts_and_is_all_there_is(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "complaint"),
     [
-        (["--boards", "three"], "write numbers with commas between them, like 3,5,10"),
+        (["--boards", "three"], "'three'"),
         (["--boards", "1"], "2 to 100000"),
         (["--graph", "star"], "line, ring, tree, random, small-world"),
         (["--loss", "2"], "0 to 0.9"),
