@@ -63,6 +63,8 @@ class ConsensusRow(NamedTuple):
     """Over the air: the least coefficient, as a share of the largest. None: by wire."""
     noise: float | None
     """Over the air: the most noise on each sum, as a share of full strength."""
+    links: int
+    """Pairs of boards connected in at least one direction."""
     rounds_to_agreement: dict[str, int]
     """How many epochs took so many rounds."""
 
@@ -159,10 +161,11 @@ def _row(case: ConsensusCase, epochs: Sequence[Epoch]) -> ConsensusRow:
     counted = Counter(agreed)
     enabled = Counter(min(epoch.enabled, 2) for epoch in epochs)
     by_round = {str(n): counted[n] for n in sorted(n for n in counted if n is not None)}
+    arcs = arc_table(case.topology)
     return ConsensusRow(
         case.network,
         case.boards,
-        len(arc_table(case.topology).speakers),
+        len(arcs.speakers),
         case.diameter,
         case.loss,
         case.rounds,
@@ -177,6 +180,7 @@ def _row(case: ConsensusCase, epochs: Sequence[Epoch]) -> ConsensusRow:
         spread([epoch.wall_ms for epoch in epochs if epoch.wall_ms is not None]),
         case.air and case.air.weakest / FULL,
         case.air and case.air.noise / FULL,
+        len({frozenset(arc) for arc in zip(arcs.speakers, arcs.listeners, strict=True)}),
         {**by_round, NEVER: counted[None]},
     )
 
