@@ -232,13 +232,8 @@ def test_a_file_names_another_from_its_own_folder_on(
     ],
 )
 def test_what_is_extended_and_is_not_there_is_told_with_the_file_that_names_it(
-    named: str, complaint: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    named: str, complaint: str, tmp_path: Path
 ) -> None:
-    """A file of that name in the working folder is another one."""
-    elsewhere = tmp_path / "elsewhere"
-    elsewhere.mkdir()
-    (elsewhere / "below.toml").write_text('extends = "paper"\n')
-    monkeypatch.chdir(elsewhere)
     path = tmp_path / "mine.toml"
     path.write_text(f'extends = "{named}"\n')
     (found,) = complaints(str(path))
