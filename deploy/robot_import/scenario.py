@@ -18,11 +18,11 @@ from deploy.analysis.gains import with_upright_gains
 from deploy.recording.trajectory import Floats
 from deploy.robot_import.chain import ChainLink, SagittalChain
 from deploy.robot_import.model import RobotError
-from deploy.scenario_file.conflicts import RESERVED
 from deploy.scenario_file.load import resolved
 from deploy.scenario_file.reading import WrittenScenario
 from deploy.scenario_file.writing import toml
 from protocol.process.streams import one_line
+from protocol.wire.access import ROLES
 
 LEAN_DEG = 2.0
 """So much the whole body leans forward at first."""
@@ -182,7 +182,7 @@ def _names(names: Iterable[str]) -> tuple[str, ...]:
         middle = [word for word in words if word not in SIDES] or words
         plain = "_".join(middle).lstrip("0123456789_") or "part"
         tries = (f"{plain[: NAME_MAX - 3]}_{number}" for number in range(2, 1000))
-        taken = {*found, *RESERVED}
+        taken = {*found, *ROLES}
         short = plain[:NAME_MAX]
         found.append(
             short if short not in taken else next(one for one in tries if one not in taken)
