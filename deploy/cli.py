@@ -31,6 +31,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.process.stopping import StoppedError, ignore_signals, stop_on_signals
 from protocol.process.streams import one_line
 from protocol.robot.scenario import ScenarioError
+from protocol.version import RELEASE
 
 RUN, SCENARIOS, MEASURE, LIVE = "Run", "Scenarios", "Measure", "On a running robot"
 GUIDE = """\
@@ -82,9 +83,7 @@ app.add_typer(measure_cli.app, name="measure", rich_help_panel=MEASURE)
 
 def _tell_version(wanted: bool) -> None:
     if wanted:
-        from importlib import metadata  # noqa: PLC0415 - 30 ms, needed only now
-
-        print(f"decmesh {metadata.version('decmesh')}")
+        print(f"decmesh {RELEASE}")
         raise typer.Exit
 
 

@@ -7,17 +7,10 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from deploy.commands.terminal import JsonOption, print_files, print_json, say, writing
-from deploy.failure import FailedError
 from deploy.progress import ticks_shown
-from protocol.process.exit_codes import ExitCode
-from protocol.process.fingerprint import fingerprint
 from protocol.process.streams import one_line
 
 if TYPE_CHECKING:
-    from deploy.recording.custom import RecordedParts
-    from deploy.recording.differences import Difference
-    from deploy.recording.foreign import ForeignAccount
-    from deploy.recording.realtime_replay import RealtimeReplay
     from plant_server.spool.spool import Spool
 
 RecordingArgument = Annotated[
@@ -54,137 +47,36 @@ def replay(
     controllers: ControllersOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Simulate a recorded run again, and compare every value.
+    """Simulate a recorded run again and compare every value.
 
-    Commands and the deaths of processes are taken from the recording; all
-    else is computed again. Exit code 1: a value differs, and it is named; 22:
-    nothing differs, but part of it was taken from the recording, and is named.
-    No code is executed that a recording names, unless --controllers says so.
+    Commands and process failures come from the recording; everything else is
+    recomputed. Exit code 1: a value differs. Exit code 22: no value differs,
+    but some output could only be taken from the recording. Custom code is
+    executed only with --controllers.
 
     Example: decmesh replay runs/storm-20260101-120000
     """
-    # Numpy and the libraries of files are needed only now.
+    # Numpy and the file libraries are slow to import.
     from deploy.recording.custom import RecordedParts, permitted_files  # noqa: PLC0415
-    from deploy.recording.differences import first_difference  # noqa: PLC0415
     from deploy.recording.files import recording_file  # noqa: PLC0415
-    from deploy.recording.foreign import ForeignBoards  # noqa: PLC0415
     from deploy.recording.spools import read_spool_of  # noqa: PLC0415
+    from deploy.recording.verification import verify  # noqa: PLC0415
 
     file = recording_file(recording)
     spool = read_spool_of(file)
     custom = RecordedParts(spool, permitted_files(spool.scenario, controllers))
-    here, there = fingerprint(), spool.facts.get("fingerprint")
-    if here != there:
-        theirs = one_line(str(there))
-        say(f"recorded where numbers are rounded otherwise: fingerprint {theirs}, here {here}")
-    if spool.in_realtime:
-        _replay_realtime(spool, file, custom, as_json=as_json, same_arithmetic=here == there)
-        return
-    foreign = ForeignBoards(spool)
     with ticks_shown("replay", spool.scenario) as on_tick:
-        difference = first_difference(spool, on_tick, custom, foreign)
-    if difference is None:
-        difference = _false_message(spool, file)
+        result = verify(spool, file, custom, on_tick)
+    if result.other_arithmetic:
+        say(
+            f"the arithmetic fingerprint of {one_line(', '.join(result.other_arithmetic))} differs"
+            ' from this machine\'s; record with run.arithmetic = "portable" to replay anywhere'
+        )
     if as_json:
-        facts = {
-            "identical": difference is None,
-            "ticks": spool.ticks[-1].tick + 1,
-            "complete": spool.complete,
-            "same_arithmetic": here == there,
-            "not_executed": custom.standing_in,
-            "foreign": foreign.accounts(),
-            "difference": difference and difference.facts,
-        }
-        print_json(facts)
-    elif difference is None:
-        print(f"identical: {_ticks(spool)}")
+        print_json(result.as_json())
     else:
-        print(difference)
-    if difference is not None:
-        raise typer.Exit(ExitCode.FAILED)
-    _tell_standing_in(custom, foreign.accounts(), as_json=as_json)
-
-
-def _tell_standing_in(
-    custom: "RecordedParts", foreign: "list[ForeignAccount]", *, as_json: bool
-) -> None:
-    """Say whose answers were taken from the recording; with those, not everything is proved."""
-    if not as_json:
-        for account in foreign:
-            print(account)
-    if not custom.standing_in:
-        if all(account.proved for account in foreign):
-            return
-        raise typer.Exit(ExitCode.PARTLY_PROVED)
-    if not as_json:
-        for named in custom.standing_in:
-            print(f"not proved: what {named} answered is taken from the recording")
-        print("it comes from outside and was not executed; --controllers FOLDER uses a file of")
-        print("that hash from there")
-    raise typer.Exit(ExitCode.PARTLY_PROVED)
-
-
-def _false_message(spool: "Spool", file: Path) -> "Difference | None":
-    """What a file says that does not follow from its own records, if it is one with messages."""
-    from deploy.recording.false_messages import first_false_message  # noqa: PLC0415 - as above
-    from deploy.recording.files import is_mcap  # noqa: PLC0415 - as above
-
-    if not is_mcap(file):
-        return None
-    with ticks_shown("messages", spool.scenario) as on_tick:
-        return first_false_message(spool, file, on_tick)
-
-
-def _replay_realtime(
-    spool: "Spool", file: Path, custom: "RecordedParts", *, as_json: bool, same_arithmetic: bool
-) -> None:
-    """Play boards again on exactly what they used, at their own times."""
-    from deploy.recording.foreign import played_back  # noqa: PLC0415 - as above
-    from deploy.recording.realtime_replay import replay as play_again  # noqa: PLC0415 - as above
-    from deploy.recording.replay import UnplayableError  # noqa: PLC0415 - as above
-
-    try:
-        with ticks_shown("replay", spool.scenario) as on_tick:
-            found = play_again(spool, on_tick, custom)
-    except UnplayableError as error:
-        raise FailedError(ExitCode.FAILED, str(error)) from error
-    if not found.differences and (false := _false_message(spool, file)):
-        found = found._replace(differences=(str(false),))
-    foreign = played_back(spool)
-    if as_json:
-        facts = {
-            "identical": not found.differences and not found.unplayed,
-            "ticks": spool.ticks[-1].tick + 1,
-            "complete": spool.complete,
-            "same_arithmetic": same_arithmetic,
-            "not_executed": custom.standing_in,
-            "foreign": foreign,
-            "turns": found.periods,
-            "torque_frames": found.torques,
-            "unplayed_turns": found.unplayed,
-            "differences": found.differences,
-        }
-        print_json(facts)
-    else:
-        for difference in found.differences:
-            print(difference)
-        if not found.differences:
-            print(_proved(found, _ticks(spool)))
-    if found.differences:
-        raise typer.Exit(ExitCode.FAILED)
-    _tell_standing_in(custom, foreign, as_json=as_json)
-    if found.unplayed:
-        raise typer.Exit(ExitCode.PARTLY_PROVED)
-
-
-def _proved(found: "RealtimeReplay", ticks: str) -> str:
-    """How much of a run in which nothing differs was played again."""
-    frames = f"{found.torques} torque frames"
-    if not found.unplayed:
-        return f"identical: {ticks}, {found.periods} turns of boards, {frames}"
-    turns = f"{found.periods} of {found.periods + found.unplayed} turns of boards"
-    why = "what was heard in the others is not recorded"
-    return f"partly proved, nothing differs: {ticks}, {turns}, {frames}; {why}"
+        print(*result.lines(), sep="\n")
+    raise typer.Exit(result.exit_code)
 
 
 def recover(
@@ -197,6 +89,7 @@ def recover(
     Example: decmesh recover runs/storm-20260101-120000
     """
     from deploy.recording.custom import RecordedParts  # noqa: PLC0415 - as above
+    from deploy.recording.files import is_mcap  # noqa: PLC0415 - as above
     from deploy.recording.logical_digest import logical_sha256  # noqa: PLC0415 - as above
     from deploy.recording.recovery import places, rescue  # noqa: PLC0415 - as above
     from deploy.recording.spools import read_spool_of  # noqa: PLC0415 - as above
@@ -204,7 +97,7 @@ def recover(
     source, target = places(recording, out_folder)
     spool = read_spool_of(source, whole=False)
     with ticks_shown("recover", spool.scenario) as on_tick, writing(target):
-        rescue(spool, target, on_tick)
+        rescue(spool, target, on_tick, source=source if is_mcap(source) else None)
     if as_json:
         facts = {"file": target, "ticks": spool.ticks[-1].tick + 1, "complete": spool.complete}
         print_json({**facts, "logical_sha256": logical_sha256(spool)})

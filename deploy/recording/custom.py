@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from deploy.recording.files import UnreadableError
+from deploy.upgrade.origin import RELEASED_CONTROLLERS
 from module_agent.assembly import ExecutedParts
 from module_agent.firmware.config import BoardConfig, Source
 from module_agent.firmware.controller import (
@@ -79,7 +80,8 @@ def named_controllers(scenario: Scenario) -> list[NamedController]:
 
 def shipped_files() -> Files:
     """The controllers that come with decmesh."""
-    return dict(_hashed(SHIPPED.glob("*.py")))
+    released = {digest: SHIPPED / name for digest, name in RELEASED_CONTROLLERS.items()}
+    return released | dict(_hashed(SHIPPED.glob("*.py")))
 
 
 def permitted_files(scenario: Scenario, folder: Path | None) -> Files:
@@ -106,6 +108,12 @@ def _hashed(paths: Iterator[Path]) -> Iterator[tuple[str, Path]]:
             yield sha256(path.read_bytes()).hexdigest(), path.resolve()
 
 
+def _located(source: Source, file: Path) -> Source:
+    """Point a source at its file. A built-in file may be newer than the recorded hash."""
+    digest = sha256(file.read_bytes()).hexdigest() if file.parent == SHIPPED else source.sha256
+    return source._replace(path=str(file), sha256=digest)
+
+
 class RecordedParts:
     """Makes a board's parts from outside: executed where they may be, else as recorded."""
 
@@ -121,7 +129,7 @@ class RecordedParts:
         """The servo of a board."""
         file = self._files.get(source.sha256)
         if file is not None:
-            return self._executed.servo(source._replace(path=str(file)), config, incarnation)
+            return self._executed.servo(_located(source, file), config, incarnation)
         assert self._answers is not None, "its class stands in"
         return RecordedServo(self._answers, config, incarnation)
 
@@ -129,7 +137,7 @@ class RecordedParts:
         """The rule of a board's election."""
         file = self._files.get(source.sha256)
         if file is not None:
-            return self._executed.rule(source._replace(path=str(file)), config, incarnation)
+            return self._executed.rule(_located(source, file), config, incarnation)
         assert self._answers is not None, "its class stands in"
         return RecordedRule(self._answers, config, incarnation)
 

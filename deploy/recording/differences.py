@@ -10,11 +10,14 @@ from typing import Any, NamedTuple
 
 from deploy.recording.answers import NOTHING, Pair, answer_values, first_pair
 from deploy.recording.custom import RecordedParts
+from deploy.recording.deviation import Deviation
 from deploy.recording.foreign import ForeignBoards
 from deploy.recording.replay import Replay, UnplayableError
+from deploy.upgrade.origin import Origin
 from module_agent.assembly import CustomParts
 from plant_server.session.record import BY_ITSELF, Outcome, TickRecord
 from plant_server.spool.spool import Spool
+from protocol.robot.events import BoardFault
 
 
 class Difference(NamedTuple):
@@ -48,26 +51,38 @@ def first_difference(
     on_tick: Callable[[int], None],
     custom: CustomParts | None = None,
     foreign: ForeignBoards | None = None,
+    deviation: Deviation | None = None,
 ) -> Difference | None:
     """Play a recording again to its end; None if every value is the same.
 
     `custom` makes what is from outside; None: that stands as it was recorded. `foreign` then knows
-    what foreign boards have said that ours would not have.
+    what foreign boards have said that ours would not have. With `deviation`, the replay continues
+    after the first difference and measures it.
     """
     scenario = spool.scenario
-    replay = Replay(scenario, custom or RecordedParts(spool), foreign or ForeignBoards(spool))
+    replay = Replay(
+        scenario,
+        custom or RecordedParts(spool),
+        foreign or ForeignBoards(spool),
+        origin=Origin(spool.facts),
+    )
+    first = None
     for recorded in spool.ticks:
         try:
             played = replay.play(recorded).record
         except UnplayableError as error:
-            return Difference(recorded.tick, f"event ({error})", recorded.events, NOTHING)
+            return first or Difference(recorded.tick, f"event ({error})", recorded.events, NOTHING)
         if not _same(recorded, played):
-            found = first_pair(_tick_values(recorded, played, scenario.joints))
-            if found is not None:
-                return Difference(recorded.tick, *found)
+            if first is None:
+                found = first_pair(_tick_values(recorded, played, scenario.joints))
+                first = found and Difference(recorded.tick, *found)
+            if deviation is not None:
+                deviation.add(recorded, played)
+            if first and (deviation is None or replay.twin.lockstep.plant.over):
+                break
         on_tick(recorded.tick)
-    if spool.outcome is None:
-        return None
+    if first or spool.outcome is None:
+        return first
     found = first_pair(_outcome_values(spool.outcome, replay))
     return found and Difference(spool.outcome.tick, *found)
 
@@ -91,13 +106,18 @@ def _tick_values(recorded: TickRecord, played: TickRecord, joints: Sequence[str]
     """Every value of a tick, in the order in which one follows from another."""
     yield "tick", recorded.tick, played.tick
     for past, now in zip_longest(recorded.events, played.events, fillvalue=NOTHING):
-        yield "event", past, now
+        yield "event", _without_text(past), _without_text(now)
     for name in ("angles_rad", "rates_rad_s"):
         yield from _by_joint(name, getattr(recorded, name), getattr(played, name), joints)
     answers = zip_longest(joints, recorded.answers, played.answers, fillvalue=b"")
     for joint, past_frame, frame in answers:
         yield from answer_values(str(joint), bytes(past_frame), bytes(frame))
     yield from _by_joint("torques_nm", recorded.torques_nm, played.torques_nm, joints)
+
+
+def _without_text(event: object) -> object:
+    """Drop the message of a fault: its wording depends on the versions of decmesh and Python."""
+    return BoardFault(event.board, event.code, "") if isinstance(event, BoardFault) else event
 
 
 def _by_joint(

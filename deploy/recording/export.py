@@ -23,10 +23,10 @@ from deploy.recording.arrays import Recording
 from deploy.recording.changing_body import as_it_was
 from deploy.recording.frame_fate import FrameFate
 from deploy.recording.mcap.schema import EVENT
-from deploy.recording.named_events import PAIRS, SIDE, SIDES, STIMULUS, named
 from deploy.recording.posture import com_m
 from deploy.recording.support_motion import SupportState
-from protocol.robot.events import LinkParameters, tag_of
+from protocol.robot.events import LinkParameters, tag_of, values_of
+from protocol.robot.named_events import PAIRS, SIDE, SIDES, STIMULUS, named
 from protocol.robot.states import State
 
 Column = NDArray[Any]
@@ -138,6 +138,7 @@ def _events(recording: Recording) -> Table:
             name: sparse([fields.get(name) for fields in named_fields], fill)
             for name, fill in EVENT_COLUMNS.items()
         },
+        "event_json": np.array([json.dumps(values_of(event)) for _, event in run.events], np.str_),
     }
 
 

@@ -19,7 +19,11 @@ from deploy.recording.mcap.contents import Content, Metadata, contents
 from deploy.recording.mcap.file import description
 from deploy.recording.mcap.messages import RecordingMessages
 from deploy.recording.trajectory import recorded_trajectory
+from deploy.upgrade.origin import Origin
 from plant_server.spool.spool import Spool
+
+FOR_VIEWERS = ("/tf", "/scene", "/log")
+"""Channels whose wording or last bits depend on the version and the machine."""
 
 
 class _Expected(NamedTuple):
@@ -63,17 +67,21 @@ def first_false_message(
 
 def _first(spool: Spool, made: _ExpectedMessages, file: IO[bytes]) -> Difference | None:
     topics = set()
+    upgraded = Origin(spool.facts).upgraded
+    skipped = {*FOR_VIEWERS, *(["/refused"] if upgraded else [])}
     for content in contents(file):
         if isinstance(content, dict):
             about = next(_false_metadata(content, description(spool)), None)
             if about is not None:
                 return Difference(spool.ticks[0].tick, *about)
-        else:
+        elif content.topic not in skipped:
             expected = made.next_on(content.topic)
             if expected is None:
+                if not spool.complete:  # The last tick was cut off.
+                    continue
                 return Difference(spool.ticks[-1].tick, content.topic, content.data, NOTHING)
             if expected.data != content.data:
-                found = _difference(content, expected)
+                found = _difference(content, expected, upgraded)
                 if found is not None:
                     return found
             topics.add(content.topic)
@@ -91,11 +99,11 @@ def _false_metadata(recorded: Metadata, made: Metadata) -> Iterator[tuple[str, s
             yield f"{name} in the metadata", said, value
 
 
-def _difference(content: Content, expected: _Expected) -> Difference | None:
+def _difference(content: Content, expected: _Expected, upgraded: bool) -> Difference | None:
     recorded, made = orjson.loads(content.data), orjson.loads(expected.data)
-    for name in {**recorded, **made}:
+    for name in recorded if upgraded else {**recorded, **made}:
         past, now = recorded.get(name, NOTHING), made.get(name, NOTHING)
-        if _text(past) != _text(now):
+        if name != "resolved" and _text(past) != _text(now):
             return Difference(expected.tick, f"{name} on {content.topic}", past, now)
     return None  # Written by another hand: spaces, order.
 

@@ -8,13 +8,14 @@ Rule 3: a channel that somebody has left out of the file is as if nothing had be
 
 from collections.abc import Sequence
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
 import msgspec
 import numpy as np
 
 from deploy.recording.arrays import NOT_HEARD, LinkHistory, Recording, a_tick_later
-from deploy.recording.epochs import Epochs
+from deploy.recording.epochs import epochs
 from deploy.recording.files import MCAP, UnreadableError, is_mcap, is_spool, recording_file
 from deploy.recording.frame_fate import NEVER, FrameFate
 from deploy.recording.mcap import rows, topics
@@ -22,6 +23,8 @@ from deploy.recording.mcap.bodies import of_joints, to_event
 from deploy.recording.mcap.contents import DAMAGE
 from deploy.recording.mcap.rows import Channels, read_channels
 from deploy.recording.realtime_times import Lives, RealtimeRecord, RealtimeTimes, times_of
+from deploy.recording.recovery import rescue
+from deploy.recording.spools import read_spool_of
 from deploy.recording.trajectory import NOBODY, Floats, Integers, Trajectory, cut_off_s
 from deploy.recording.wall_times import (
     BoardTimes,
@@ -81,7 +84,9 @@ def read_recording(path: Path) -> Recording:
     file = recording_file(path)
     try:
         if is_spool(file):
-            raise UnreadableError(f"{file} is a spool; decmesh recover {path} makes {MCAP} of it")
+            with TemporaryDirectory(prefix="decmesh-") as folder:
+                rescue(read_spool_of(file), Path(folder, MCAP), lambda _tick: None)
+                return recording(read_channels(Path(folder, MCAP)))
         if not is_mcap(file):
             raise ValueError("it is no MCAP file")
         return recording(read_channels(file))
@@ -117,7 +122,7 @@ def recording(said: Channels) -> Recording:
         taken_up_ns=boards.taken_up_ns,
         decided_ns=boards.decided_ns,
         said_ns=boards.said_ns,
-        epochs=_epochs(said, run),
+        epochs=epochs(run),
         links={} if cadence_of(scenario) else _links(said, run, boards, refused.by_link),
         refused_by_network=[
             {one.reason: one.frames for one in refused.by_network if one.joint == joint}
@@ -268,28 +273,6 @@ def _timings(said: Channels, joints: Sequence[str]) -> list[tuple[int, Timing]]:
 
 def _tick_timing(row: rows.BoardTickRow) -> TickTiming:
     return TickTiming(row.taken_up_us, row.decided_us, row.said_us, row.arrived_us)
-
-
-def _epochs(said: Channels, run: Trajectory) -> Epochs | None:
-    """Elections; None where nobody is elected."""
-    if not run.scenario.election.enabled:
-        return None
-    found = said.rows(topics.EPOCH, rows.EpochRow)
-    shape = len(found), len(run.joints)
-    epochs = Epochs.unknown(*shape)
-    for i, row in enumerate(found):
-        members = [run.joints.index(joint) for joint in row.members]
-        if not 0 <= row.began_tick <= row.tick < max(run.ticks, 1):
-            raise ValueError(f"epoch {row.epoch} is not of {run.ticks} ticks")
-        epochs.number[i] = row.epoch
-        epochs.first_tick[i] = row.began_tick
-        epochs.latch_tick[i] = row.tick
-        epochs.agreed_after[i] = row.rounds_to_agreement
-        epochs.members[i, members] = True
-        epochs.w_rad[i, members] = of_joints(row.w_rad, row.members)
-        epochs.known_after[i, members] = of_joints(row.known_after_rounds, row.members)
-        epochs.enabled[i, members] = np.array(of_joints(row.y, row.members)) > 0
-    return epochs
 
 
 def _links(

@@ -17,7 +17,9 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple, assert_never
 
 from deploy.recording.custom import NotRecordedError, RecordedParts
+from deploy.recording.deviation import Deviation
 from deploy.recording.replay import UnplayableError
+from deploy.upgrade.origin import Origin
 from module_agent.assembly import CustomParts, assemble_on_own_time
 from module_agent.firmware.config import board_config
 from module_agent.firmware.firmware import Actuation
@@ -79,6 +81,7 @@ class RealtimeReplay(NamedTuple):
     """Periods that could not be played, because what was heard in them is not recorded."""
     differences: tuple[str, ...]
     """What did not come out as it was recorded, the first of each kind."""
+    deviation: Deviation
 
 
 def replay(
@@ -126,6 +129,7 @@ def replay(
         torques=torques,
         unplayed=sum(len(one.lived) for one in boards),
         differences=(*plant.differences, *differences),
+        deviation=plant.deviation,
     )
 
 
@@ -133,6 +137,7 @@ class PlantReplay:
     """The plant, played from its record."""
 
     def __init__(self, spool: Spool) -> None:
+        self.origin = Origin(spool.facts)
         self.run_id = _run_id(spool) or run_id(spool.scenario.digest)
         self.running = FreeRunning(Plant(plant_config(spool.scenario), run_id=self.run_id))
         self.observations: dict[Life, dict[int, bytes]] = {}
@@ -140,6 +145,7 @@ class PlantReplay:
         self.in_force: dict[Life, dict[int, bytes]] = {}
         """Torque frames that were in force, by the tick in which they were said."""
         self.differences: list[str] = []
+        self.deviation = Deviation()
 
     def play(self, record: TickRecord) -> dict[int, bytes]:
         """Play one tick, and see whether it comes out as recorded; give the observations.
@@ -167,6 +173,8 @@ class PlantReplay:
             now, then = getattr(played, what), getattr(recorded, what)
             if now != then and not self.differences:
                 self.differences.append(f"tick {record.tick}: {what} {now}, recorded {then}")
+        if self.differences:
+            self.deviation.add(record, played)
         return observations
 
     def _happen(self, event: Event) -> None:
@@ -284,8 +292,10 @@ def _compare(plant: PlantReplay, said: Said) -> tuple[int, list[str]]:
             actuation = said.get((life, tick))
             if actuation is not None:
                 compared += 1
-                if _uncounted(payload) != _uncounted(actuation.torque):
+                if _uncounted(payload) != _uncounted(plant.origin.actuation(actuation).torque):
                     different.append(tick)
+                    past, now = _uncounted(payload), _uncounted(actuation.torque)
+                    plant.deviation.add_torques([past.torque_nm], [now.torque_nm])
         if different:
             differences.append(
                 f"board {life.board}, incarnation {life.incarnation}: {len(different)} torque"

@@ -19,6 +19,7 @@ from deploy.recording.foreign import ForeignBoards
 from deploy.recording.frame_fate import FrameOutcome
 from deploy.recording.realtime_replay import IMPOSSIBLE, PlantReplay
 from deploy.recording.replay import Link, Replay, UnplayableError
+from deploy.upgrade.origin import Origin
 from plant_server.session.record import TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.states import COUNTERS
@@ -52,7 +53,13 @@ class Reconstruction:
 
     def __init__(self, spool: Spool) -> None:
         self._near = spool.scenario.near
-        self.replay = Replay(spool.scenario, RecordedParts(spool), ForeignBoards(spool), quick=True)
+        self.replay = Replay(
+            spool.scenario,
+            RecordedParts(spool),
+            ForeignBoards(spool),
+            quick=True,
+            origin=Origin(spool.facts),
+        )
         self.links = list(self.replay.twin.lockstep.plant.roster.links)
         self._ends = [(link, link[0], self._near[link[0]].index(link[1])) for link in self.links]
         """Each link, its sender, and its place among the links of that."""
@@ -73,7 +80,14 @@ class Reconstruction:
         for link, sender, place in self._ends:
             answer, said = answers[sender], played.said.get(sender)
             frame = said and said[place]
-            if answer and frame and (sure or crc_of(frame) == answer.links[place].sent_crc):
+            if (
+                answer
+                and frame
+                and (
+                    sure
+                    or crc_of(self.replay.origin.link_frame(frame)) == answer.links[place].sent_crc
+                )
+            ):
                 links[link] = frame
         settled = list(self._fates.tick(played, answers))
         return ReconstructedTick(recorded, answers, played.observations, links, settled)

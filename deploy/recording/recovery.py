@@ -47,6 +47,7 @@ def rescue(
     *,
     replayed: Replayed | None = None,
     digest: str | None = None,
+    source: Path | None = None,
 ) -> None:
     """Write what was recorded of a run, with what is known of it already (`write_mcap`).
 
@@ -55,6 +56,6 @@ def rescue(
     target.parent.mkdir(parents=True, exist_ok=True)
     try:
         run = run or recorded_trajectory(spool)
-        write_mcap(spool, run, target, on_tick, replayed=replayed, digest=digest)
+        write_mcap(spool, run, target, on_tick, replayed=replayed, digest=digest, source=source)
     except (UnplayableError, ProtocolError, OverflowError) as error:
         raise UnreadableError(f"what was recorded does not make a run: {error}") from error

@@ -16,6 +16,7 @@ from msgspec import Struct
 
 from deploy.launch.twin import AnyTwin, QuickTwin, Twin
 from deploy.recording.foreign import ForeignBoards
+from deploy.upgrade.origin import Origin
 from module_agent.assembly import CustomParts
 from module_agent.firmware.board import Board
 from module_agent.firmware.board_in_c import BoardInC
@@ -109,8 +110,10 @@ class Replay:
         foreign: ForeignBoards | None = None,
         *,
         quick: bool = False,
+        origin: Origin | None = None,
     ) -> None:
         """Put an empty one together; `quick`: with boards in C, where nothing is to be proved."""
+        self.origin = origin or Origin({})
         self.foreign = foreign
         """None: all boards are ours."""
         # Who came, and when, is in the recording.
@@ -169,7 +172,7 @@ class Replay:
             raise UnplayableError(
                 f"board {board} has no place in an observation: {error}"
             ) from error
-        actuation = firmware.play()
+        actuation = self.origin.actuation(firmware.play())
         if self.foreign is not None and board in self.foreign.boards:
             actuation = self.foreign.said(firmware, recorded, actuation)
             faults = (event for event in recorded.events if isinstance(event, BoardFault))

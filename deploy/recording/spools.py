@@ -12,6 +12,7 @@ from deploy.launch.twin import Twin
 from deploy.recording.custom import RecordedParts
 from deploy.recording.files import UnreadableError, is_mcap, recording_file
 from deploy.recording.mcap.file import read_mcap
+from deploy.upgrade.spool1 import upgrade_records
 from plant_server.session.record import Outcome
 from plant_server.spool.spool import PLANT, Spool, read_spool
 from protocol.robot.events import check_event
@@ -39,7 +40,7 @@ def read_spool_of(path: Path, *, whole: bool = True) -> Spool:
     """
     file = recording_file(path)
     try:
-        spool = read_mcap(file, whole=whole) if is_mcap(file) else read_spool(file)
+        spool = read_mcap(file, whole=whole) if is_mcap(file) else read_spool(file, upgrade_records)
         _check(spool)
     except OSError as error:
         raise UnreadableError(f"cannot read {file}: {error.strerror}") from error

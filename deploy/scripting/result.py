@@ -9,14 +9,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from deploy.launch.processes import SCENARIO
+from deploy.launch.run import SUMMARY
 from deploy.outcome.indices import Indices, all_indices
 from deploy.outcome.results import FinishedRun, summed_up, write
-from deploy.outcome.summary import Mode, Summary
+from deploy.outcome.summary import Mode, Summary, write_summary
 from deploy.recording.epochs import Epochs, epochs
-from deploy.recording.named_events import named
+from deploy.recording.files import MCAP
 from deploy.recording.trajectory import Trajectory
 from plant_server.spool.spool import Spool
 from protocol.robot.events import tag_of
+from protocol.robot.named_events import named
 from protocol.robot.scenario import Scenario, canonical
 
 if TYPE_CHECKING:
@@ -53,8 +55,9 @@ class Result:
     ticks after warm-up.
     """
 
-    def __init__(self, spool: Spool) -> None:
+    def __init__(self, spool: Spool, source: Path | None = None) -> None:
         self._spool = spool
+        self._stored = source and source.read_bytes()
 
     @property
     def scenario(self) -> Scenario:
@@ -114,6 +117,10 @@ class Result:
         if any(place.iterdir()):
             raise FileExistsError(f"{place} is not empty; choose a new or empty folder")
         (place / SCENARIO).write_bytes(canonical(self.scenario))
+        if self._stored:  # This machine may be unable to regenerate its frames bit for bit.
+            write_summary(place / SUMMARY, self.summary)
+            (place / MCAP).write_bytes(self._stored)
+            return place
         for _ in write(self._finished, place, lambda _tick: None):
             pass
         return place

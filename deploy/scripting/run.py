@@ -8,6 +8,7 @@ from tempfile import TemporaryDirectory
 from deploy.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from deploy.launch.run import run as launch
 from deploy.progress import ticks_shown
+from deploy.recording.files import is_mcap, recording_file
 from deploy.recording.spools import read_spool_of
 from deploy.scripting.result import Result
 from deploy.scripting.robot import Robot
@@ -67,7 +68,8 @@ def load(folder: str | PathLike[str]) -> Result:
         FailedError: The recording is missing or unreadable.
 
     """
-    return Result(read_spool_of(Path(folder)))
+    file = recording_file(Path(folder))
+    return Result(read_spool_of(file), file if is_mcap(file) else None)
 
 
 def _in_processes(scenario: Scenario) -> Result:
@@ -80,7 +82,7 @@ def _in_processes(scenario: Scenario) -> Result:
         watch = LaunchWatch(on_tick, lambda line: print(line, file=sys.stderr))
         code = launch(scenario, folder, twin=False, watch=watch)
         try:
-            return Result(read_spool(folder / SPOOL))
+            return Result(read_spool(folder / SPOOL)._replace(scenario=scenario))
         except (OSError, ValueError) as error:
             failed = code if code > ExitCode.OK else ExitCode.PEER_LOST
             raise RunFailedError(

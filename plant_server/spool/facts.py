@@ -21,10 +21,10 @@ from typing import Any
 from protocol.process.fingerprint import BOARD_FUNCTIONS, fingerprint, libm_fingerprint
 from protocol.process.machine import clock_id
 from protocol.robot.scenario import Scenario
+from protocol.version import RELEASE
 
 CPU_INFO = Path("/proc/cpuinfo")
 DISTRIBUTIONS = {
-    "decmesh": "decmesh",
     "zenoh": "eclipse-zenoh",
     "numpy": "numpy",
     "msgpack": "msgpack",
@@ -55,7 +55,7 @@ def versions() -> dict[str, str | None]:
     """Versions of what a trajectory depends on; None for what is not installed."""
     from importlib import metadata  # noqa: PLC0415 - 30 ms, a third of what a plant's start takes
 
-    found: dict[str, str | None] = {"python": platform.python_version()}
+    found: dict[str, str | None] = {"python": platform.python_version(), "decmesh": RELEASE}
     for name, distribution in DISTRIBUTIONS.items():
         try:
             found[name] = metadata.version(distribution)

@@ -23,14 +23,16 @@ from plant_server.spool.chunks import ChunkWriter, read_chunks
 from protocol.process.machine import EffortMeter
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.events import event_of
+from protocol.robot.host_paths import without_host_paths
 from protocol.robot.scenario import Scenario, ScenarioError, canonical
 from protocol.robot.scenario import decode as decode_scenario
-from protocol.wire.frames import VERSION, Report, decode_report, version_trouble
+from protocol.version import RELEASE
+from protocol.wire.frames import VERSION, Report, decode_report
 from protocol.wire.timing import Timing
 
 CHUNK_BYTES = 1 << 18
-_SCENARIO, _TICK, _OUTCOME, _FACTS, _REPORT = range(5)
-_REALTIME = 8
+SCENARIO, TICK, OUTCOME, FACTS, REPORT = range(5)
+REALTIME = 8
 ITEMS_MAX = 100_000
 """Of a list or a table in a record: the largest are of boards, and of what happens in a tick."""
 PLANT = -1
@@ -60,7 +62,7 @@ class SpoolWriter:
         self._pack = msgspec.msgpack.Encoder().encode
         self._tell = tell
         self._reported = self._closed = False
-        self._chunks.put(self._pack((_SCENARIO, canonical(scenario), VERSION)))
+        self._chunks.put(self._pack((SCENARIO, canonical(without_host_paths(scenario)), VERSION)))
         self.note(facts or {})
 
     def __enter__(self) -> Self:
@@ -81,20 +83,20 @@ class SpoolWriter:
 
     def note(self, facts: dict[str, Any]) -> None:
         """Keep facts about the run; later ones go over earlier ones of the same name."""
-        self._chunks.put(self._pack((_FACTS, canonical_json(facts))))
+        self._chunks.put(self._pack((FACTS, canonical_json(facts))))
 
     def keep_report(self, board: int, payload: bytes) -> None:
         """Keep what a board has reported for the recording alone, as it came."""
-        self._chunks.put(self._pack((_REPORT, board, payload)))
+        self._chunks.put(self._pack((REPORT, board, payload)))
 
     def keep_realtime(self, board: int, payload: bytes | dict[str, float]) -> None:
         """Keep what a board has reported of its own time, as it came; of `PLANT`, its account."""
-        self._chunks.put(self._pack((_REALTIME, board, payload)))
+        self._chunks.put(self._pack((REALTIME, board, payload)))
 
     def append(self, record: TickRecord, walls: TickWallTimes | None) -> None:
         """Keep one tick; in the twin it has no wall times."""
         if self._chunks.trouble is None:
-            self._chunks.put(self._pack((_TICK, *record, walls)))
+            self._chunks.put(self._pack((TICK, *record, walls)))
         else:
             self._complain(f"recording stopped at tick {record.tick}", "; the run goes on")
 
@@ -106,7 +108,7 @@ class SpoolWriter:
         if outcome is not None:
             used = EffortMeter().read()
             self.note({"cpu_s": used.cpu_us / 1e6, "memory_kb": used.memory_kb})
-            self._chunks.put(self._pack((_OUTCOME, *outcome)))
+            self._chunks.put(self._pack((OUTCOME, *outcome)))
         self._chunks.close()
         if self.trouble is not None:
             self._complain("recording is incomplete", "")
@@ -149,8 +151,11 @@ class Spool(NamedTuple):
         return self.scenario.realtime is not None
 
 
-def read_spool(path: Path) -> Spool:
-    """Read all complete chunks of a spool.
+Records = Iterator[list[Any]]
+
+
+def read_spool(path: Path, convert: Callable[[Records], Records] = iter) -> Spool:
+    """Read all complete chunks of a spool, passing its records through `convert`.
 
     Raises ValueError if not even the first is there, or if its scenario is of another version.
     """
@@ -161,8 +166,8 @@ def read_spool(path: Path) -> Spool:
     reports: list[tuple[int, Report]] = []
     realtime: list[tuple[int, Any]] = []
     outcome: Outcome | None = None
-    for kind, *fields in _records(path.read_bytes()):
-        if kind == _TICK:
+    for kind, *fields in convert(_records(path.read_bytes())):
+        if kind == TICK:
             tick, angles, rates, torques, answers, events, times = fields
             ticks.append(
                 TickRecord(
@@ -177,20 +182,22 @@ def read_spool(path: Path) -> Spool:
             walls.append(
                 None if times is None else TickWallTimes(times[0], tuple(times[1]), times[2])
             )
-        elif kind == _REPORT:
+        elif kind == REPORT:
             board, payload = fields
-            reports.append((board, decode_report(payload)))
-        elif kind == _OUTCOME:
+            reports.append(
+                (board, payload if isinstance(payload, Report) else decode_report(payload))
+            )
+        elif kind == OUTCOME:
             tick, angles, rates, ending, wall_s, undriven = fields
             joints = tuple(UndrivenJoint(*joint) for joint in undriven)
             outcome = Outcome(tick, tuple(angles), tuple(rates), ending, wall_s, joints)
-        elif kind == _FACTS:
+        elif kind == FACTS:
             facts |= json.loads(fields[0])
-        elif kind == _REALTIME:
+        elif kind == REALTIME:
             board, payload = fields
             realtime.append((board, payload))
         else:
-            _check_version(fields[1:])
+            check_version("wire version", fields[1] if fields[1:] else 1, VERSION)
             scenario = recorded_scenario(fields[0])
     if scenario is None:
         raise ValueError("it holds no complete chunk of a run")
@@ -206,11 +213,13 @@ def recorded_scenario(payload: bytes) -> Scenario:
         raise ValueError(f"its scenario: {error}") from error
 
 
-def _check_version(fields: list[Any]) -> None:
-    """Refuse another version; a spool of the first one did not tell."""
-    trouble = version_trouble(fields[0] if fields else 1)
-    if trouble is not None:
-        raise ValueError(trouble)
+def check_version(what: str, found: object, current: int) -> None:
+    """Raise ValueError unless stored data has the current version of a format."""
+    if found == current:
+        return
+    newer = isinstance(found, int) and found > current
+    fix = "upgrade decmesh" if newer else "open it with the development version that wrote it"
+    raise ValueError(f"decmesh {RELEASE} does not support {what} {found!r:.20}; {fix}")
 
 
 def _records(content: bytes) -> Iterator[list[Any]]:

@@ -365,16 +365,6 @@ class _Head(msgspec.Struct, array_like=True):
 _head = msgspec.msgpack.Decoder(_Head)
 
 
-def version_trouble(version: object) -> str | None:
-    """Why a recording of a version cannot be read, and what to do; None if it can."""
-    if version == VERSION:
-        return None
-    return (
-        f"it was recorded with version {version} of the wire, and this decmesh reads version"
-        f" {VERSION}; read it with the decmesh that recorded it"
-    )
-
-
 def seal(body: bytes) -> bytes:
     """Append the CRC-32 of `body`, little-endian."""
     return body + _crc_bytes(crc32(body))

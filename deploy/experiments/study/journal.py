@@ -6,10 +6,15 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Self
 
+from deploy.failure import FailedError
 from deploy.launch.folders import new_folder
+from protocol.process.exit_codes import ExitCode
+from protocol.version import RELEASE
 
 JOURNAL = "runs.jsonl"
 DIGEST = "digest"
+WRITER = "written_by"
+FORMAT = 1
 
 
 def study_folder(out: Path | None, name: str) -> Path:
@@ -36,6 +41,7 @@ class Journal:
         for line in lines:
             with suppress(ValueError):
                 result = json.loads(line)
+                _check_format(path, result.pop(WRITER, {}))
                 self._known[result.pop(DIGEST)] = result
         self._file = path.open("a", encoding="utf-8")
         if lines[-1]:
@@ -58,5 +64,17 @@ class Journal:
     def write(self, digest: str, result: dict[str, Any]) -> None:
         """Keep what came of a run. Raises OSError."""
         self._known[digest] = result
-        self._file.write(json.dumps({DIGEST: digest, **result}) + "\n")
+        writer = {"decmesh": RELEASE, "format": FORMAT}
+        self._file.write(json.dumps({DIGEST: digest, **result, WRITER: writer}) + "\n")
         self._file.flush()
+
+
+def _check_format(path: Path, writer: dict[str, Any]) -> None:
+    """Reject an entry of a newer format. Entries of version 0.1.0 name no writer."""
+    found = writer.get("format", FORMAT)
+    if found != FORMAT:
+        raise FailedError(
+            ExitCode.BAD_INPUT,
+            f"{path} has journal format {found!r:.20}, but decmesh {RELEASE} reads format {FORMAT};"
+            " upgrade decmesh or choose another --out",
+        )

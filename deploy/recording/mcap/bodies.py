@@ -13,12 +13,13 @@ import msgspec
 
 from deploy.recording.epochs import Epochs
 from deploy.recording.mcap.frame_bodies import struct_of
-from deploy.recording.named_events import event_from, named
 from deploy.recording.support_motion import SupportState
 from plant_server.session.record import Outcome, TickRecord, TickWallTimes, UndrivenJoint
 from plant_server.spool.spool import recorded_scenario
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.events import Event, tag_of
+from protocol.robot.host_paths import without_host_paths
+from protocol.robot.named_events import event_from, named
 from protocol.robot.scenario import Scenario, canonical
 from protocol.robot.states import COUNTERS
 from protocol.wire.fields import fields
@@ -50,7 +51,7 @@ def of_scenario(scenario: Scenario) -> Body:
         "joints": scenario.joints,
         "tick_s": run.tick_s,
         "digest": scenario.digest.hex(),
-        "resolved": json.loads(canonical(scenario)),
+        "resolved": json.loads(canonical(without_host_paths(scenario))),
     }
 
 

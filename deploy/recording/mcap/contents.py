@@ -22,7 +22,9 @@ from mcap.records import Metadata as MetadataRecord
 from mcap.stream_reader import StreamReader
 from zstandard import ZstdDecompressor, ZstdError, frame_content_size
 
-from protocol.wire.frames import version_trouble
+from deploy.upgrade.mcap1 import NEW_METADATA, OLD_FORMAT, MessageUpgrade
+from plant_server.spool.spool import check_version
+from protocol.wire.frames import VERSION, ProtocolError
 
 FORMAT = "4"
 """Of what is on the channels; another one cannot be read."""
@@ -36,6 +38,7 @@ BOMB_BYTES_MIN, BOMB_RATIO_MIN = 8 << 20, 1000
 """Of a chunk of ours a byte becomes ten; one that becomes so large, and so much larger, is none."""
 DAMAGE = (
     McapError,
+    ProtocolError,
     ZstdError,
     msgspec.MsgspecError,
     struct.error,
@@ -62,6 +65,7 @@ class Content(NamedTuple):
     """Name of its schema."""
     topic: str
     data: bytes
+    time_ns: int
 
 
 Metadata = dict[str, str]
@@ -122,18 +126,27 @@ class _Records(StreamReader):
         return super()._read_record(opcode, length)
 
 
-def contents(file: IO[bytes]) -> Iterator[Metadata | Content]:
+def contents(file: IO[bytes], kinds: Container[str] | None = None) -> Iterator[Metadata | Content]:
     """Give the file's own metadata and all of its messages, in the order of the file.
 
     Raises one of `DAMAGE`.
     """
-    registry = Registry()
+    registry, upgrade = Registry(kinds), None
     for part in parts(file, registry):
         if isinstance(part, dict):
-            yield part
+            if part["format"] == OLD_FORMAT:
+                upgrade = MessageUpgrade()
+                part.update(NEW_METADATA)
+            yield _described(part)
             continue
-        for number, data in messages(part, registry):
-            yield Content(*registry.channels[number], data)
+        for number, data, time_ns in messages(part, registry):
+            kind, topic = registry.channels[number]
+            if upgrade is None:
+                yield Content(kind, topic, data, time_ns)
+                continue
+            for new_topic, new in upgrade.convert(kind, topic, data):
+                moved = "decmesh.HeardFrame" if new_topic.endswith("/heard") else ""
+                yield Content(kind if new_topic == topic else moved, new_topic, new, time_ns)
 
 
 def parts(file: IO[bytes], registry: Registry) -> Iterator[Metadata | bytes]:
@@ -142,7 +155,7 @@ def parts(file: IO[bytes], registry: Registry) -> Iterator[Metadata | bytes]:
     for record in _Records(bounded, emit_chunks=True, validate_crcs=True).records:
         if isinstance(record, MetadataRecord):
             if record.name == METADATA:
-                yield _described(record.metadata)
+                yield record.metadata
         elif isinstance(record, Chunk):
             yield unpacked(record)
         elif isinstance(record, Schema | Channel):
@@ -175,18 +188,15 @@ def unpacked(chunk: Chunk) -> bytes:
 
 def _described(metadata: Metadata) -> Metadata:
     """The file's own word for what it is. Raises `NoRecordingError` for another version of it."""
-    if metadata["format"] != FORMAT:
-        raise NoRecordingError(
-            f"it has format {metadata['format']}, and this decmesh reads format {FORMAT}:"
-            " use the version of decmesh that made it"
-        )
-    trouble = version_trouble(int(metadata.get(WIRE, "1")))  # The first version did not tell.
-    if trouble is not None:
-        raise NoRecordingError(trouble)
+    try:
+        check_version("recording format", int(metadata["format"]), int(FORMAT))
+        check_version("wire version", int(metadata.get(WIRE, "1")), VERSION)
+    except ValueError as error:
+        raise NoRecordingError(error) from error
     return metadata
 
 
-def messages(chunk: bytes, registry: Registry) -> Iterator[tuple[int, bytes]]:
+def messages(chunk: bytes, registry: Registry) -> Iterator[tuple[int, bytes, int]]:
     """Walk through a chunk: the messages that are wanted, each with the number of its channel.
 
     The library's own way takes four times as long. Raises one of `DAMAGE`.
@@ -199,7 +209,11 @@ def messages(chunk: bytes, registry: Registry) -> Iterator[tuple[int, bytes]]:
             raise ValueError("a record is longer than its chunk")
         if opcode == Opcode.MESSAGE:
             if number in wanted:
-                yield number, chunk[start + _MESSAGE.size : at]
+                yield (
+                    number,
+                    chunk[start + _MESSAGE.size : at],
+                    _MESSAGE.unpack_from(chunk, start)[4],
+                )
             elif number not in registry.channels:
                 raise ValueError(f"a message is on channel {number}, which there is not")
         elif opcode in (Opcode.CHANNEL, Opcode.SCHEMA):

@@ -10,6 +10,7 @@ Rule 3: metadata say what one wants to know without reading on. Named `decmesh`:
 import os
 from collections import defaultdict
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import IO, Any
 
@@ -38,6 +39,7 @@ from plant_server.session.record import Outcome, TickRecord, TickWallTimes
 from plant_server.spool.spool import PLANT, Spool
 from protocol.robot.events import Event
 from protocol.robot.scenario import Scenario
+from protocol.version import RELEASE
 from protocol.wire.frames import VERSION, Report
 
 UNFINISHED = ".unfinished"
@@ -52,17 +54,20 @@ def write_mcap(
     *,
     replayed: Replayed | None = None,
     digest: str | None = None,
+    source: Path | None = None,
 ) -> None:
     """Write a recording, of which `run` is the trajectory.
 
     Whoever has begun its replay, or has its `logical_sha256`, spares the time for those.
+
+    The messages of an MCAP `source` are copied instead of regenerated.
 
     Raises OSError, or as `RecordingMessages.messages`, and then leaves nothing.
     """
     unfinished = path.with_name(path.name + UNFINISHED)
     try:
         with unfinished.open("wb") as file, no_collector():
-            _write(RecordingMessages(spool, run, replayed), digest, file, on_tick)
+            _write(RecordingMessages(spool, run, replayed), digest, file, on_tick, source)
             file.flush()
             os.fsync(file.fileno())
         unfinished.replace(path)
@@ -97,21 +102,31 @@ def read_mcap(path: Path, *, whole: bool = True) -> Spool:
 def _read(file: IO[bytes], reading: "_Reading") -> None:
     for item in contents(file):
         if isinstance(item, Content):
-            reading.take(*item)
+            reading.take(item.kind, item.topic, item.data)
         else:
             reading.metadata = item
 
 
 def _write(
-    telling: RecordingMessages, digest: str | None, file: IO[bytes], on_tick: Callable[[int], None]
+    telling: RecordingMessages,
+    digest: str | None,
+    file: IO[bytes],
+    on_tick: Callable[[int], None],
+    source: Path | None,
 ) -> None:
     spool = telling.spool
     writer = MessageWriter(file, library="decmesh")
-    writer.add_metadata(METADATA, description(spool, digest))
+    writer.add_metadata(METADATA, {**description(spool, digest), "version": RELEASE})
     writer.add_metadata(FACTS, _facts(spool))
     _declare(writer, telling)
-    for tick, messages in telling.messages(on_tick):
-        writer.add_messages(log_time_ns(tick, spool.scenario.run.tick_s), messages)
+    if source is None:
+        for tick, messages in telling.messages(on_tick):
+            writer.add_messages(log_time_ns(tick, spool.scenario.run.tick_s), messages)
+    else:
+        with source.open("rb") as stored, suppress(*DAMAGE):
+            for item in contents(stored):
+                if isinstance(item, Content) and item.topic in telling.channels:
+                    writer.add_messages(item.time_ns, [(item.topic, item.data)])
     writer.finish()
 
 

@@ -68,7 +68,7 @@ def of_torque(payload: bytes) -> Any:
     return body
 
 
-def of_link(settled: FrameOutcome, sent_crc: int | None, payload: bytes | None) -> Any:
+def of_link(settled: FrameOutcome, sent_crc: int | None, payload: bytes | None, size: int) -> Any:
     """What was said to a neighbour, as far as it is known, and what became of it.
 
     Without a receipt of its sender, `sent_crc`, it is not known to have been said.
@@ -77,4 +77,4 @@ def of_link(settled: FrameOutcome, sent_crc: int | None, payload: bytes | None) 
     if payload is None:
         return _unknown_link(settled.said_tick, fate, settled.heard_tick, 0, sent_crc)
     _, _, values = _unpack(payload[:-CRC_BYTES])
-    return _link(*values, fate, settled.heard_tick, len(payload), sent_crc)
+    return _link(*values, fate, settled.heard_tick, size, sent_crc)

@@ -20,6 +20,7 @@ from deploy.recording.reconstruction import (
     Reconstruction,
 )
 from deploy.recording.replay import UnplayableError
+from deploy.upgrade.origin import Origin
 from plant_server.spool.spool import Spool
 from protocol.robot.scenario import Scenario
 
@@ -44,7 +45,7 @@ def replayed_ahead(spool: Spool) -> AbstractContextManager[Replayed]:
 
 def replayed_messages(spool: Spool) -> Replayed:
     """Play a recording again. Raises as `Reconstruction.tick`."""
-    pending = PendingTicks(spool.scenario)
+    pending = PendingTicks(spool.scenario, Origin(spool.facts))
     reconstruction = RealtimeReconstruction(spool) if spool.in_realtime else Reconstruction(spool)
     for first in range(0, len(spool.ticks), TICKS_AT_ONCE):
         for record in spool.ticks[first : first + TICKS_AT_ONCE]:
@@ -63,7 +64,8 @@ def replayed_messages(spool: Spool) -> Replayed:
 class PendingTicks:
     """Ticks that wait until it is known what became of their frames."""
 
-    def __init__(self, scenario: Scenario) -> None:
+    def __init__(self, scenario: Scenario, origin: Origin) -> None:
+        self._origin = origin
         joints = scenario.joints
         self._held: dict[int, tuple[ReconstructedTick, list[FrameOutcome]]] = {}
         self._observed = [topics.observation(joint) for joint in joints]
@@ -103,4 +105,6 @@ class PendingTicks:
         topic, sender, place = self._links[frame.link]
         answer = rebuilt.answers[sender]
         sent_crc = answer and answer.links[place].sent_crc
-        return topic, dump(frame_bodies.of_link(frame, sent_crc, rebuilt.links.get(frame.link)))
+        payload = rebuilt.links.get(frame.link)
+        size = len(self._origin.link_frame(payload)) if payload else 0
+        return topic, dump(frame_bodies.of_link(frame, sent_crc, payload, size))

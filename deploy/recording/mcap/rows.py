@@ -6,14 +6,14 @@ Rule 2: a file is believed. What its messages say need not follow from its recor
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import IO, Any, TypeVar
 
 import msgspec
 
 from deploy.recording.mcap import realtime_schema, schema
-from deploy.recording.mcap.contents import DAMAGE, NoRecordingError, Registry, messages, parts
+from deploy.recording.mcap.contents import DAMAGE, NoRecordingError, contents
 from protocol.wire.timing import Timing
 
 Numbers = dict[str, float]
@@ -76,19 +76,6 @@ class LinkRow(msgspec.Struct, gc=False):
     fate: str
     heard_tick: int
     frame_bytes: int
-
-
-class EpochRow(msgspec.Struct, gc=False):
-    """One election."""
-
-    epoch: int
-    tick: int
-    began_tick: int
-    members: list[str]
-    w_rad: Numbers
-    rounds_to_agreement: int
-    known_after_rounds: Integers
-    y: Integers
 
 
 class PlantTimingRow(msgspec.Struct, gc=False):
@@ -192,7 +179,6 @@ READ = frozenset(
         schema.PLANT_TICK.name,
         schema.TORQUE.name,
         schema.LINK.name,
-        schema.EPOCH.name,
         schema.EVENT.name,
         schema.TIMING.name,
         schema.REPORTS[Timing].name,
@@ -206,8 +192,6 @@ READ = frozenset(
 
 TICK = schema.PLANT_TICK.name
 Row = TypeVar("Row", bound=msgspec.Struct)
-Keeper = tuple[Callable[[bytes], None], Callable[[int], None], bool]
-"""Keeps a message, and its place, of a channel; and whether it is the plant's ticks."""
 
 
 class Channels:
@@ -217,29 +201,19 @@ class Channels:
         self.metadata: dict[str, str] = {}
         self.ticks = 0
         """How many ticks of the plant were written so far."""
-        self._registry = Registry(READ)
         self._messages: defaultdict[str, list[bytes]] = defaultdict(list)
         self._places: defaultdict[str, list[int]] = defaultdict(list)
-        self._keepers: dict[int, Keeper] = {}
-        self._parts = parts(file, self._registry)
+        self._contents = contents(file, READ)
 
     def read(self) -> None:
         """Read the file to its end. Raises one of `DAMAGE`."""
-        for part in self._parts:
-            if isinstance(part, dict):
-                self.metadata = part
+        for item in self._contents:
+            if isinstance(item, dict):
+                self.metadata = item
                 continue
-            for number, data in messages(part, self._registry):
-                keep, place, is_tick = self._keepers.get(number) or self._keeper(number)
-                keep(data)
-                place(self.ticks)
-                self.ticks += is_tick
-
-    def _keeper(self, number: int) -> Keeper:
-        kind, topic = self._registry.channels[number]
-        found = self._messages[topic].append, self._places[topic].append, kind == TICK
-        self._keepers[number] = found
-        return found
+            self._messages[item.topic].append(item.data)
+            self._places[item.topic].append(self.ticks)
+            self.ticks += item.kind == TICK
 
     def rows(self, topic: str, kind: type[Row]) -> list[Row]:
         """All messages of a topic. Raises `msgspec.MsgspecError` or ValueError."""

@@ -13,8 +13,8 @@ from collections.abc import Container, Sequence
 from typing import Annotated, Any, Literal, NamedTuple, get_args, get_origin, get_type_hints
 
 from deploy.recording.frame_fate import FrameFate
-from deploy.recording.named_events import OF_A_BOARD, OF_A_LINK, PAIRS, SIDE, SIDES, STIMULUS
 from protocol.robot.events import EVENTS, meaning_of
+from protocol.robot.named_events import OF_A_BOARD, OF_A_LINK, PAIRS, SIDE, SIDES, STIMULUS
 from protocol.wire import frames
 from protocol.wire.fields import fields
 from protocol.wire.frames import NO_EPOCH, NO_TICK, LinkFrame, Observation, Reason, TorqueFrame

@@ -15,7 +15,7 @@ from zstandard import ZstdCompressor
 
 from deploy.recording.files import MCAP_MAGIC
 from plant_server.spool.chunks import ChunkWriter
-from plant_server.spool.spool import _FACTS, _OUTCOME, _SCENARIO, _TICK
+from plant_server.spool.spool import FACTS, OUTCOME, SCENARIO, TICK
 from protocol.wire.frames import VERSION
 
 Tables = dict[str, Any]
@@ -154,7 +154,7 @@ def nested(field: str | None) -> Callable[[str, Tables], None]:
 
 def spools(resolved: bytes, tables: Tables) -> Iterator[tuple[str, list[bytes]]]:
     """Records of spools, from the resolved scenario of a genuine one."""
-    first = packb((_SCENARIO, resolved, VERSION))
+    first = packb((SCENARIO, resolved, VERSION))
     for size in (0xFFFFFFFF, 0x7FFFFFFF, 50_000_000):
         head = size.to_bytes(4, "big")
         yield f"a list of {size}", [first, b"\xdd" + head]
@@ -163,16 +163,16 @@ def spools(resolved: bytes, tables: Tables) -> Iterator[tuple[str, list[bytes]]]
         yield f"bytes of {size}", [first, b"\x92\x03\xc6" + head]
     yield "lists in lists", [first, b"\x91" * 100_000]
     yield "long lists in lists", [first, b"\xdc\xff\xff" * 1000]
-    yield "facts nested deep", [first, packb((_FACTS, DEEP))]
-    yield "a scenario nested deep", [packb((_SCENARIO, DEEP.encode(), VERSION))]
-    yield "a tick of nothing", [first, packb((_TICK,))]
-    yield "an outcome of nothing", [first, packb((_OUTCOME, 1))]
+    yield "facts nested deep", [first, packb((FACTS, DEEP))]
+    yield "a scenario nested deep", [packb((SCENARIO, DEEP.encode(), VERSION))]
+    yield "a tick of nothing", [first, packb((TICK,))]
+    yield "an outcome of nothing", [first, packb((OUTCOME, 1))]
     yield "another kind", [first, packb((77, 1)), packb(7), packb([])]
     for name, change in scenarios():
         changed = json.loads(json.dumps(tables))
         change(changed)
         text = json.dumps(changed)
-        yield name, [Packer().pack((_SCENARIO, text.encode(), VERSION))]
+        yield name, [Packer().pack((SCENARIO, text.encode(), VERSION))]
 
 
 def write_spool(path: Path, records: list[bytes]) -> None:

@@ -139,7 +139,7 @@ def test_controllers_of_ours_are_executed_if_they_are_the_very_same() -> None:
     assert [str(one) for one in RecordedParts(spoiled).standing_in] == [
         f"hysteresis:Hysteresis of the election (sha256 {'0' * 64})"
     ]
-    assert len(shipped_files()) == 2
+    assert len(set(shipped_files().values())) == 2
 
 
 @pytest.mark.slow
@@ -162,7 +162,7 @@ def test_no_command_executes_what_a_recording_names(files: Files) -> None:
         assert not files.executed.exists()
     assert json.loads(done.stdout)["not_executed"] == [named._asdict()]
     told = typed("replay", path).stdout
-    assert told.startswith("identical: 300 ticks\nnot proved: what evil:Mine of knee")
+    assert told.startswith("identical: 300 ticks\nnot verified: the output of evil:Mine of knee")
     assert named.sha256 in told
     assert "--controllers FOLDER" in told
 

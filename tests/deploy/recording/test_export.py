@@ -1,5 +1,6 @@
 """Exported tables are for programs that know nothing of us: names for numbers, a column a field."""
 
+import json
 from math import isnan
 from pathlib import Path
 
@@ -9,10 +10,10 @@ from pyarrow import parquet
 
 from deploy.recording.export import Table, tables, write_tables
 from deploy.recording.mcap.file import write_mcap
-from deploy.recording.named_events import named
 from deploy.recording.reading import read_recording
 from deploy.recording.trajectory import recorded_trajectory
-from protocol.robot.events import tag_of
+from protocol.robot.events import event_of, tag_of
+from protocol.robot.named_events import named
 from tests.deploy.spools import spool, timed
 
 pytestmark = pytest.mark.slow
@@ -35,6 +36,7 @@ def test_an_event_has_a_column_for_each_of_its_fields_and_names_boards(events: T
         row = {name: value for name, value in zip(events, values, strict=True) if value is not None}
         assert (row.pop("tick"), row.pop("what")) == (tick, tag_of(event))
         assert row.pop("time_s") == pytest.approx(tick / 1000)
+        assert event_of(json.loads(row.pop("event_json"))) == event
         expected = named(event, of.scenario)
         expected.update(expected.pop("changes", {}))
         assert set(row) == set(expected)

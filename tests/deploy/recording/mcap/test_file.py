@@ -24,6 +24,7 @@ from plant_server.spool.spool import Spool
 from protocol.robot.events import EnergyLoss, MidwayDeparture
 from protocol.robot.sensors import Readings
 from protocol.robot.structure import in_line
+from protocol.version import RELEASE
 from protocol.wire.frames import VERSION, LinkFrame, Observation, TorqueFrame, decode, encode, seal
 from tests.deploy.spools import SHORT, by_the_wall, opened_ns, spool, timed
 
@@ -135,6 +136,7 @@ def test_the_metadata_say_what_it_is_without_reading_on(tmp_path: Path) -> None:
     about = found[METADATA]
     assert about.pop("logical_sha256") == logical_sha256(of)
     assert len(about.pop("digest")) == 64
+    assert about.pop("version") == RELEASE
     assert about.pop("wire") == str(VERSION)
     assert about == {"format": "4", "complete": "true", "scenario": "paper", "ticks": "300"}
     assert found["facts"]["mode"] == "processes"
@@ -346,5 +348,5 @@ def test_other_files_are_told_from_ours(tmp_path: Path) -> None:
         writer.start()
         writer.add_metadata(METADATA, {"format": "99"})
         writer.finish()
-    with pytest.raises(NoRecordingError, match="format 99, and this decmesh reads format 4"):
+    with pytest.raises(NoRecordingError, match="format 99"):
         read_mcap(path)

@@ -90,8 +90,8 @@ def test_a_replay_in_which_turns_are_not_played_says_how_much_is_proved(tmp_path
     assert found.differences == ()
     done = typed("replay", path)
     assert done.exit_code == ExitCode.PARTLY_PROVED
-    turns = f"{found.periods} of {found.periods + found.unplayed} turns of boards"
-    assert done.stdout.startswith("partly proved, nothing differs: ")
+    turns = f"{found.periods} of {found.periods + found.unplayed} loop iterations"
+    assert done.stdout.startswith("partly verified, no mismatch: ")
     assert turns in done.stdout
     facts = json.loads(typed("replay", path, "--json").stdout)
     assert (facts["identical"], facts["unplayed_turns"]) == (False, found.unplayed)
@@ -113,7 +113,7 @@ def test_what_is_whole_of_a_cut_spool_is_recovered_as_it_is(
     done, whole = typed("replay", tmp_path), replay(of).unplayed == 0
     assert done.exit_code == (ExitCode.OK if whole else ExitCode.PARTLY_PROVED)
     ticks = of.ticks[-1].tick + 1
-    start = "identical" if whole else "partly proved, nothing differs"
+    start = "identical" if whole else "partly verified, no mismatch"
     assert f"{start}: {ticks} ticks; the recording is incomplete, " in done.stdout
 
 

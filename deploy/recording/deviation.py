@@ -1,0 +1,34 @@
+"""The largest numerical deviation of a replay from its recording."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from math import isfinite
+
+from plant_server.session.record import TickRecord
+
+
+@dataclass(slots=True)
+class Deviation:
+    """Largest absolute differences over all joints and ticks. Non-finite values are ignored."""
+
+    angle_rad: float = 0.0
+    rate_rad_s: float = 0.0
+    torque_nm: float = 0.0
+
+    def add(self, recorded: TickRecord, replayed: TickRecord) -> None:
+        """Include one tick."""
+        self.angle_rad = _largest(self.angle_rad, recorded.angles_rad, replayed.angles_rad)
+        self.rate_rad_s = _largest(self.rate_rad_s, recorded.rates_rad_s, replayed.rates_rad_s)
+        self.add_torques(recorded.torques_nm, replayed.torques_nm)
+
+    def add_torques(self, recorded: Sequence[float], replayed: Sequence[float]) -> None:
+        """Include commanded or applied torques."""
+        self.torque_nm = _largest(self.torque_nm, recorded, replayed)
+
+    def __str__(self) -> str:
+        return f"{self.angle_rad:.2g} rad, {self.rate_rad_s:.2g} rad/s, {self.torque_nm:.2g} N m"
+
+
+def _largest(so_far: float, recorded: Sequence[float], replayed: Sequence[float]) -> float:
+    gaps = (abs(past - now) for past, now in zip(recorded, replayed, strict=False))
+    return max([so_far, *filter(isfinite, gaps)])

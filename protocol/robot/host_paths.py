@@ -1,0 +1,27 @@
+"""Removal of host paths from a scenario, so that a recording can be shared."""
+
+import re
+from pathlib import PurePath
+
+from msgspec.structs import replace
+
+from protocol.robot.scenario import Scenario
+
+_FOLDER = re.compile(r"(^|[\s=:'\"])/(?!/)(?:[^\s/]+/)*(?=[^\s/])")
+"""The folder of an absolute path inside an argument, as in `--gains=/etc/robot/hip.json`."""
+
+
+def without_host_paths(scenario: Scenario) -> Scenario:
+    """Reduce every absolute path to its last component. The digest does not change."""
+    rig = scenario.rig
+    shared = replace(
+        rig,
+        keys=rig.keys and _shortened(rig.keys),
+        sources={module: _shortened(path) for module, path in rig.sources.items()},
+        commands={joint: tuple(map(_shortened, words)) for joint, words in rig.commands.items()},
+    )
+    return scenario if shared == rig else replace(scenario, rig=shared)
+
+
+def _shortened(word: str) -> str:
+    return PurePath(word).name if word.startswith("/") else _FOLDER.sub(r"\1", word)

@@ -1,0 +1,147 @@
+"""Data stored by a release opens whole, and new data names its writer but not its host."""
+
+import json
+from pathlib import Path
+
+import numpy as np
+import pytest
+from mcap.reader import make_reader
+from mcap.writer import Writer
+from msgspec.structs import replace
+
+from deploy.experiments.study.journal import JOURNAL, Journal
+from deploy.failure import FailedError
+from deploy.live.recorded_run import RecordedRun
+from deploy.recording.custom import shipped_files
+from deploy.recording.reading import read_recording
+from deploy.scenario_file.load import load as load_scenario
+from deploy.scripting.run import load, run
+from deploy.upgrade.origin import RELEASED_CONTROLLERS
+from protocol.robot.host_paths import without_host_paths
+from protocol.version import RELEASE
+from tests.commands import decmesh
+
+pytestmark = pytest.mark.slow
+
+STORED = Path(__file__).parent / "recordings"
+RUNS = [
+    f"{release}/{mode}" for release in ("02fa7b8", "f50a14a") for mode in ("lockstep", "realtime")
+]
+FIXED = {"02fa7b8/motor-lag": "motor lag", "02fa7b8/stuck-sensor": "stuck-sensor detection"}
+
+
+def assert_replays(path):
+    result = json.loads(decmesh("replay", path, "--json").stdout)
+    if result["same_arithmetic"]:
+        assert not result.get("difference")
+        assert not result.get("differences")
+    assert result["complete"]
+    assert max(result["largest_deviation"].values()) < 1e-9
+
+
+def messages(file, part):
+    with file.open("rb") as stream:
+        found = make_reader(stream).iter_messages(log_time_order=False)
+        return [json.loads(one.data) for _, channel, one in found if part in channel.topic]
+
+
+@pytest.mark.parametrize("name", [*RUNS, *(f"{name}.spool" for name in RUNS)])
+def test_stored_runs_replay_before_and_after_recovery(name, tmp_path):
+    assert_replays(STORED / name)
+    assert decmesh("recover", STORED / name, "--out", tmp_path).returncode == 0
+    assert_replays(tmp_path)
+
+
+@pytest.mark.parametrize("name", [*RUNS, *FIXED])
+def test_loading_gives_the_stored_summary(name):
+    stored = json.loads((STORED / name / "summary.json").read_bytes())
+    loaded = load(STORED / name).summary
+    for key in ("ticks", "ending", "state_sha256", "logical_sha256"):
+        assert loaded[key] == stored[key]
+    assert loaded["consensus"].items() >= stored["consensus"].items()
+
+
+@pytest.mark.parametrize("name", RUNS)
+def test_export_keeps_every_column_and_value(name, tmp_path):
+    assert decmesh("export", STORED / name, "--to", "npz", "--out", tmp_path).returncode == 0
+    for table in ("ticks.npz", "epochs.npz", "events.npz"):
+        with np.load(STORED / name / table) as stored, np.load(tmp_path / table) as exported:
+            for column in stored:
+                if column.startswith("com_"):  # Computed with this machine's sine.
+                    np.testing.assert_allclose(exported[column], stored[column], atol=1e-12)
+                else:
+                    np.testing.assert_array_equal(exported[column], stored[column], column)
+
+
+@pytest.mark.parametrize("name", RUNS[:2])
+def test_report_and_live_page_open_the_first_format(name, tmp_path):
+    assert decmesh("report", STORED / name, "--out", tmp_path).returncode == 0
+    view = RecordedRun(name, read_recording(STORED / name)).at(40)
+    assert view.boards[1].torque_nm == load(STORED / name).ticks.torques_nm[40, 1]
+
+
+@pytest.mark.parametrize(("name", "fix"), FIXED.items())
+def test_replay_names_the_fix_that_changed_a_run(name, fix):
+    done = decmesh("replay", STORED / name)
+    assert done.returncode == 1
+    assert [one for one in FIXED.values() if one in done.stdout] == [fix]
+    assert "largest deviation" in done.stdout
+
+
+@pytest.mark.parametrize("how", ["recover", "save"])
+def test_frames_that_cannot_be_regenerated_are_kept(how, tmp_path):
+    source = STORED / "02fa7b8/motor-lag"
+    if how == "save":
+        load(source).save(tmp_path)
+    else:
+        decmesh("recover", source, "--out", tmp_path)
+    for part in ("/link/", "/observation"):
+        before, after = (messages(folder / "run.mcap", part) for folder in (source, tmp_path))
+        assert before
+        assert all(new.items() >= old.items() for old, new in zip(before, after, strict=True))
+
+
+def test_example_controllers_of_the_releases_count_as_built_in():
+    assert all(shipped_files()[digest].is_file() for digest in RELEASED_CONTROLLERS)
+
+
+def test_a_recording_names_its_version_and_no_path(tmp_path):
+    result = run("hysteresis", set={"run.duration_s": 0.01})
+    file = result.save(tmp_path) / "run.mcap"
+    (scenario,), (facts,) = messages(file, "/scenario"), messages(file, "/facts")
+    assert scenario["resolved"]["rig"]["sources"] == {"hysteresis": "hysteresis.py"}
+    assert facts["all"]["versions"]["decmesh"] == result.summary["versions"]["decmesh"] == RELEASE
+
+
+def test_paths_are_removed_from_commands_and_keys():
+    scenario = load_scenario("paper")
+    command = "/srv/my robot/board", "--gains=/srv/robot/hip.json", "tcp/127.0.0.1:7447"
+    rig = replace(scenario.rig, keys="/srv/robot/keys", commands={"hip": command})
+    shared = without_host_paths(replace(scenario, rig=rig)).rig
+    assert shared.keys == "keys"
+    assert shared.commands == {"hip": ("board", "--gains=hip.json", "tcp/127.0.0.1:7447")}
+
+
+def test_a_newer_recording_is_rejected_in_one_line(tmp_path):
+    with (tmp_path / "run.mcap").open("wb") as file:
+        writer = Writer(file)
+        writer.start()
+        writer.add_metadata("decmesh", {"format": "99"})
+        writer.finish()
+    done = decmesh("replay", tmp_path)
+    (line,) = done.stderr.splitlines()
+    assert done.returncode == 2
+    assert "format 99" in line
+    assert "upgrade" in line
+
+
+def test_a_journal_keeps_old_entries_names_its_writer_and_rejects_newer_ones(tmp_path):
+    file = tmp_path / JOURNAL
+    file.write_text('{"digest": "old", "energy_j": 1.5}\n')
+    with Journal(tmp_path) as journal:
+        assert journal.find("old", []) == {"energy_j": 1.5}
+        journal.write("new", {"energy_j": 2.5})
+    assert RELEASE in file.read_text()
+    file.write_text(file.read_text().replace('"format": 1', '"format": 99'))
+    with pytest.raises(FailedError, match="format 99"):
+        Journal(tmp_path)
