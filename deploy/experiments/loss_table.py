@@ -33,8 +33,9 @@ def loss_table(groups: Iterable[StudyGroup]) -> Table:
 
 
 _LEGEND = (
-    "lean, vs. no loss: RMS segment angle from upright and from the loss-free run. held, extrapol.,"
-    " dead reck.: fraction of ticks in which a board replaced missing data by that method."
+    "lean, vs. no loss: RMS segment angle from upright and from the loss-free run.\n"
+    "held, extrapol., dead reck.: fraction of ticks in which a board replaced\n"
+    "missing data by holding, extrapolation or dead reckoning."
 )
 _HEADINGS = (
     "loss",
