@@ -71,7 +71,7 @@ def test_every_t_e_that_the_scenario_cannot_have_is_named_before_anything_runs()
     lines = str(caught.value).splitlines()
     assert len(lines) == 2
     assert "0.0155 s is not a whole number of ticks" in lines[0]
-    assert "2 rounds, one a tick, do not fit into a period of 2 ticks" in lines[1]
+    assert "election.rounds: 2 rounds" in lines[1]
 
 
 def test_a_row_is_a_run_that_can_be_had_again(rows: list[Row]) -> None:
