@@ -1,6 +1,7 @@
 """Real processes of one robot, as somebody would start them by hand."""
 
 import contextlib
+import json
 import os
 import signal
 import socket
@@ -21,6 +22,8 @@ from tests.deploy.recordings import run
 
 PATIENCE_S = 120.0
 """For what must happen, however slow the machine is."""
+CRAWL = "--pace", "0.005"
+"""Five ticks a second, so that a short run does not end before its test calls `full_speed`."""
 
 Process = subprocess.Popen[str]
 
@@ -57,6 +60,11 @@ class Rig:
     def board(self, joint: str, *options: str) -> Process:
         return self.start("module_agent", joint, "--scenario", str(self.file), *options)
 
+    @property
+    def address(self) -> str:
+        """The value of `--rig` for this robot."""
+        return f"127.0.0.1:{self.scenario.rig.base_port}"
+
     def free(self) -> bool:
         """Whether every port of the rig can be listened on again."""
         rig = self.scenario.rig
@@ -81,6 +89,21 @@ def eventually(condition: Callable[[], object], patience_s: float = PATIENCE_S) 
     while not condition():
         assert time.monotonic() < deadline, "waited in vain"
         time.sleep(0.01)
+
+
+def status_of(rig: str | Path) -> dict[str, Any]:
+    """Return a running robot's status, retrying requests that time out under load."""
+    deadline = time.monotonic() + PATIENCE_S
+    while (done := decmesh("status", "--json", "--rig", str(rig))).returncode != 0:
+        assert time.monotonic() < deadline, done.stderr
+        time.sleep(0.05)
+    return json.loads(done.stdout)
+
+
+def full_speed(rig: str | Path, process: Process) -> None:
+    """Lift `CRAWL`. The reply may be lost if the run ends first."""
+    words = "pace", "1000", "--rig", str(rig)
+    eventually(lambda: decmesh(*words).returncode == 0 or process.poll() is not None)
 
 
 def recorded_ticks(spool: Path) -> int:

@@ -24,8 +24,18 @@ from protocol.wire.frames import NO_TICK, LinkFrame, TorqueFrame, decode, encode
 from protocol.wire.timing import Timing
 from protocol.wire.wiring import Rig as Address
 from protocol.wire.wiring import rig_of, terminal_session
-from tests.commands import decmesh
-from tests.system.rig import PATIENCE_S, Process, Rig, eventually, moves, said, twin_digest
+from tests.system.rig import (
+    CRAWL,
+    PATIENCE_S,
+    Process,
+    Rig,
+    eventually,
+    full_speed,
+    moves,
+    said,
+    status_of,
+    twin_digest,
+)
 
 PAYLOADS = 40_000
 SETTINGS = ("run.duration_s=3",)
@@ -98,7 +108,7 @@ def counted(answers: list[bytes]) -> dict[str, int]:
 
 def test_rubbish_on_every_key_changes_nothing(make_rig: Callable[..., Rig]) -> None:
     rig = make_rig(*SETTINGS)
-    plant = rig.plant("--progress", "--spool", str(rig.folder / "run.spool"))
+    plant = rig.plant("--progress", *CRAWL, "--spool", str(rig.folder / "run.spool"))
     boards = [rig.board(joint) for joint in rig.scenario.joints]
     eventually(lambda: moves(plant))
     processes = [plant, *boards]
@@ -108,6 +118,7 @@ def test_rubbish_on_every_key_changes_nothing(make_rig: Callable[..., Rig]) -> N
         name = rig.scenario.rig.name
         wait_until_heard(session, [keys.observation(name, joint) for joint in rig.scenario.joints])
         wait_until_heard(session, list(map(partial(keys.torque, name), rig.scenario.joints)))
+        full_speed(rig.address, plant)
         for i in range(PAYLOADS):
             session.put(everywhere[i % len(everywhere)], next(payloads))
             if i % 500 == 0:
@@ -164,7 +175,7 @@ def test_boards_count_what_they_refuse(make_rig: Callable[..., Rig], joint: str)
     """Each reason by itself, in the telemetry that is part of the run."""
     rig = make_rig("run.duration_s=3")
     spool = rig.folder / "run.spool"
-    plant = rig.plant("--progress", "--spool", str(spool))
+    plant = rig.plant("--progress", *CRAWL, "--spool", str(spool))
     boards = [rig.board(name) for name in rig.scenario.joints]
     eventually(lambda: moves(plant))
     name = rig.scenario.rig.name
@@ -174,6 +185,7 @@ def test_boards_count_what_they_refuse(make_rig: Callable[..., Rig], joint: str)
             session.put(keys.link(name, "hip", joint), b"rubbish")
             session.put(keys.link(name, "hip", joint), seal(b"\xc0"))
             session.put(keys.link(name, "hip", joint), b"")
+    full_speed(rig.address, plant)
     assert [process.wait(PATIENCE_S) for process in (plant, *boards)] == [0, 0, 0, 0]
     answers = [record.answers[1] for record in read_spool(spool).ticks]
     counts = counted(answers)
@@ -189,8 +201,7 @@ def test_a_storm_is_flagged_by_whoever_it_hits(make_rig: Callable[..., Rig]) -> 
     plant = rig.plant("--progress", "--pace", "0.2")
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: moves(plant))
-    address = rig.scenario.rig
-    name, port = address.name, address.base_port
+    name = rig.scenario.rig.name
     to_knee, to_plant = keys.link(name, "hip", "knee"), keys.torque(name, "hip")
     over = threading.Event()
 
@@ -201,8 +212,7 @@ def test_a_storm_is_flagged_by_whoever_it_hits(make_rig: Callable[..., Rig]) -> 
                 session.put(to_plant, b"rubbish")
 
     def shown() -> dict[str, str]:
-        found = decmesh("status", "--json", "--rig", f"127.0.0.1:{port}").stdout
-        return {storm["origin"]: storm["reason"] for storm in json.loads(found)["storms"]}
+        return {storm["origin"]: storm["reason"] for storm in status_of(rig.address)["storms"]}
 
     with attacker(rig_of(rig.scenario)) as session:
         wait_until_heard(session, [to_knee, to_plant])

@@ -7,7 +7,6 @@ import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -19,7 +18,7 @@ from protocol.process.exit_codes import ExitCode, refused
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
 from tests.module_agent.outside import SERVO
-from tests.system.rig import PATIENCE_S, Rig, eventually, said
+from tests.system.rig import PATIENCE_S, Rig, eventually, said, status_of
 
 SHORT = "run.duration_s=0.4"
 
@@ -30,14 +29,6 @@ def named(folder: Path, body: str, lines: str = "") -> str:
     file = folder / "mine.toml"
     file.write_text(f'{lines}\nextends = "paper"\ncontroller = {{knee = "my_servo:Mine"}}\n')
     return str(file)
-
-
-def status(rig: Rig) -> dict[str, Any]:
-    port = rig.scenario.rig.base_port
-    found: dict[str, Any] = json.loads(
-        decmesh("status", "--json", "--rig", f"127.0.0.1:{port}").stdout
-    )
-    return found
 
 
 def test_a_report_and_tables_are_made_without_the_controllers_that_ran(tmp_path: Path) -> None:
@@ -137,7 +128,7 @@ def test_a_controller_that_does_not_come_back_is_named_and_waited_for(
     eventually(lambda: "knee: stuck in tick 100, in " in said(boards["knee"]))
     assert "my_servo.py:" in said(boards["knee"])
     eventually(lambda: "knee is stuck in tick 100" in said(plant))
-    assert [board["stuck"] for board in status(rig)["boards"]] == [0, 1, 0]
+    assert [board["stuck"] for board in status_of(rig.address)["boards"]] == [0, 1, 0]
     go.touch()
     processes = [plant, *boards.values()]
     assert [process.wait(PATIENCE_S) for process in processes] == [ExitCode.OK] * 4
@@ -173,13 +164,13 @@ def test_a_failed_board_is_shown_and_can_be_exchanged(
     rig = make_rig("run.duration_s=600", *upright, source=named(tmp_path, body))
     plant = rig.plant("--pace", "0.2")
     eventually(lambda: "waiting for" in said(plant))
-    assert [board["state"] for board in status(rig)["boards"]] == ["absent"] * 3
+    assert [board["state"] for board in status_of(rig.address)["boards"]] == ["absent"] * 3
     knee = rig.board("knee")
-    eventually(lambda: status(rig)["boards"][1]["state"] == "enrolling")
+    eventually(lambda: status_of(rig.address)["boards"][1]["state"] == "enrolling")
     for joint in ("ankle", "hip"):
         rig.board(joint)
-    eventually(lambda: status(rig)["boards"][1]["state"] == "fault")
-    told = status(rig)["boards"][1]
+    eventually(lambda: status_of(rig.address)["boards"][1]["state"] == "fault")
+    told = status_of(rig.address)["boards"][1]
     assert (told["enabled"], told["torque_nm"]) == (False, 0.0)
     assert (told["fault"]["code"], told["fault"]["name"]) == (1, "controller raised")
     assert told["fault"]["text"].startswith("ValueError: just once\nmy_servo.py:")
@@ -187,10 +178,10 @@ def test_a_failed_board_is_shown_and_can_be_exchanged(
     shown = decmesh("status", "--rig", f"127.0.0.1:{port}").stdout
     assert "knee: fault 1 (controller raised), ValueError: just once" in shown
     knee.kill()
-    eventually(lambda: status(rig)["boards"][1]["state"] == "absent")
+    eventually(lambda: status_of(rig.address)["boards"][1]["state"] == "absent")
     rig.board("knee")
-    eventually(lambda: status(rig)["boards"][1]["state"] == "running")
-    assert status(rig)["boards"][1]["fault"] is None
+    eventually(lambda: status_of(rig.address)["boards"][1]["state"] == "running")
+    assert status_of(rig.address)["boards"][1]["fault"] is None
     plant.send_signal(signal.SIGINT)
     plant.wait(PATIENCE_S)
 

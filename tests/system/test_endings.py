@@ -20,6 +20,7 @@ from protocol.robot.scenario import next_run_id, run_id
 from protocol.wire.frames import TorqueFrame, decode
 from tests.commands import decmesh
 from tests.system.rig import (
+    CRAWL,
     PATIENCE_S,
     Process,
     Rig,
@@ -156,7 +157,7 @@ def test_a_killed_plant_ends_the_run(launched: Launched) -> None:
 def test_boards_started_by_hand_wait_for_another_plant(make_rig: Callable[..., Rig]) -> None:
     """They begin anew with the plant that comes back, in a run with another name."""
     rig = make_rig("run.duration_s=0.3")
-    first = rig.plant("--progress")
+    first = rig.plant("--progress", *CRAWL)
     boards = [rig.board(joint) for joint in rig.scenario.joints]
     eventually(lambda: moves(first))
     first.kill()

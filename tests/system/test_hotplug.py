@@ -31,13 +31,16 @@ from protocol.robot.states import State
 from protocol.wire.wiring import rig_of
 from tests.commands import decmesh
 from tests.system.rig import (
+    CRAWL,
     PATIENCE_S,
     Launched,
     Process,
     Rig,
     eventually,
+    full_speed,
     moves,
     said,
+    status_of,
     twin_digest,
 )
 
@@ -171,12 +174,13 @@ def test_links_are_cut_and_healed_from_a_terminal(launch: Callable[..., Launched
 def test_a_frozen_board_is_waited_for_by_name(make_rig: Callable[..., Rig]) -> None:
     rig = make_rig("run.duration_s=0.4")
     spool = rig.folder / "run.spool"
-    plant = rig.plant("--progress", *SLOWLY, "--spool", str(spool))
+    plant = rig.plant("--progress", *CRAWL, "--spool", str(spool))
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: moves(plant))
     boards["knee"].send_signal(signal.SIGSTOP)
     eventually(lambda: "waits for knee" in said(plant))
     boards["knee"].send_signal(signal.SIGCONT)
+    full_speed(rig.address, plant)
     processes: list[Process] = [plant, *boards.values()]
     assert [process.wait(PATIENCE_S) for process in processes] == [0, 0, 0, 0]
     run = read_run(rig.folder)
@@ -188,13 +192,14 @@ def test_a_plant_that_is_paused_in_a_debugger_is_waited_for(make_rig: Callable[.
     """No clock on any wall ends a run in lockstep, nor changes it."""
     rig = make_rig("run.duration_s=0.4")
     spool = rig.folder / "run.spool"
-    plant = rig.plant("--progress", *SLOWLY, "--spool", str(spool))
+    plant = rig.plant("--progress", *CRAWL, "--spool", str(spool))
     boards = [rig.board(joint) for joint in rig.scenario.joints]
     eventually(lambda: moves(plant))
     plant.send_signal(signal.SIGSTOP)
     time.sleep(2.0)
     assert all(board.poll() is None for board in boards)
     plant.send_signal(signal.SIGCONT)
+    full_speed(rig.address, plant)
     assert [process.wait(PATIENCE_S) for process in (plant, *boards)] == [0, 0, 0, 0]
     run = read_run(rig.folder)
     assert run is not None
@@ -215,13 +220,7 @@ def test_with_patience_a_frozen_board_is_left_behind_and_enrols_again(
     time.sleep(0.2)
     boards["knee"].send_signal(signal.SIGCONT)
     eventually(lambda: "enrolling again" in said(boards["knee"]))
-    base_port = rig.scenario.rig.base_port
-
-    def state() -> str:
-        now = json.loads(decmesh("status", "--json", "--rig", f"127.0.0.1:{base_port}").stdout)
-        return str(now["boards"][1]["state"])
-
-    eventually(lambda: state() == State.RUNNING.name.lower())
+    eventually(lambda: status_of(rig.address)["boards"][1]["state"] == State.RUNNING.name.lower())
     plant.send_signal(signal.SIGINT)
     assert [board.wait(PATIENCE_S) for board in boards.values()] == [ExitCode.OK] * 3
 

@@ -16,7 +16,7 @@ import pytest
 
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
-from tests.system.rig import PATIENCE_S, eventually, twin_digest
+from tests.system.rig import CRAWL, PATIENCE_S, eventually, full_speed, status_of, twin_digest
 
 
 def ip(*words: str) -> str:
@@ -60,8 +60,7 @@ def running(folder: Path, rig: str, *options: str) -> Iterator[subprocess.Popen[
 
 
 def tick(folder: Path) -> int:
-    asked = decmesh("status", "--rig", str(folder.resolve()), "--json")
-    return int(json.loads(asked.stdout)["tick"]) if asked.returncode == 0 else -1
+    return status_of(folder)["tick"]
 
 
 def stands_still(folder: Path) -> bool:
@@ -90,9 +89,10 @@ def check_unchanged(launcher: subprocess.Popen[str]) -> None:
 def test_a_broken_cable_holds_the_robot_up_and_changes_nothing(
     tmp_path: Path, rig: str, fault: str, repair: str
 ) -> None:
-    with running(tmp_path / "run", rig, "--pace", "0.1", "--set", "run.duration_s=0.4") as launcher:
+    with running(tmp_path / "run", rig, *CRAWL, "--set", "run.duration_s=0.4") as launcher:
         ankle = address(rig, "ankle")
         ip("-n", f"{rig}-knee", *fault.format(ankle=ankle).split())
+        full_speed(tmp_path / "run", launcher)
         eventually(lambda: stands_still(tmp_path / "run"))
         ip("-n", f"{rig}-knee", *repair.format(ankle=ankle).split())
         check_unchanged(launcher)
@@ -104,13 +104,14 @@ def reset(folder: Path, rig: str, other: str) -> Iterator[subprocess.Popen[str]]
     """A run in which the knee's connection to another process is reset."""
     if shutil.which("ss") is None:
         pytest.skip("needs ss of the package iproute2")
-    with running(folder, rig, "--pace", "0.1", "--set", "run.duration_s=0.4") as launcher:
+    with running(folder, rig, *CRAWL, "--set", "run.duration_s=0.4") as launcher:
         ip("netns", "exec", f"{rig}-knee", "ss", "--kill", "dst", address(rig, other))
         yield launcher
 
 
 def test_a_connection_of_neighbours_that_is_reset_is_made_anew(tmp_path: Path, rig: str) -> None:
     with reset(tmp_path / "run", rig, "ankle") as launcher:
+        full_speed(tmp_path / "run", launcher)
         check_unchanged(launcher)
 
 
@@ -118,7 +119,7 @@ def test_a_board_that_comes_from_another_address_is_the_same_board(
     tmp_path: Path, rig: str
 ) -> None:
     """It is known by what it can prove. Only those who dial it need its address."""
-    with running(tmp_path / "run", rig, "--pace", "0.1", "--set", "run.duration_s=0.4") as launcher:
+    with running(tmp_path / "run", rig, *CRAWL, "--set", "run.duration_s=0.4") as launcher:
         own, ankle = address(rig, "knee"), address(rig, "ankle")
         other = f"{own.rpartition('.')[0]}.200"
         ip("-n", f"{rig}-ankle", "route", "add", f"{other}/32", "dev", "knee")
@@ -127,6 +128,7 @@ def test_a_board_that_comes_from_another_address_is_the_same_board(
             ip("-n", f"{rig}-knee", *cable.split())
         ip("netns", "exec", f"{rig}-knee", "ss", "--kill", "dst", ankle)
         eventually(lambda: other in ip("netns", "exec", f"{rig}-ankle", "ss", "--tcp", "--numeric"))
+        full_speed(tmp_path / "run", launcher)
         check_unchanged(launcher)
 
 
@@ -134,6 +136,8 @@ def test_who_loses_its_connection_to_the_plant_is_taken_for_dead_and_let_in_agai
     tmp_path: Path, rig: str
 ) -> None:
     with reset(tmp_path / "run", rig, "plant") as launcher:
+        eventually(lambda: knee(tmp_path / "run")["incarnation"] == 2)
+        full_speed(tmp_path / "run", launcher)
         _, errors = launcher.communicate(timeout=PATIENCE_S)
     assert launcher.returncode == ExitCode.PEER_LOST
     assert "plant: knee died at tick" in errors
@@ -162,23 +166,21 @@ def test_with_patience_the_plant_goes_on_without_who_lost_its_cable(
 
 def knee(folder: Path) -> dict[str, Any]:
     """What the status says of the knee."""
-    asked = decmesh("status", "--rig", str(folder.resolve()), "--json")
-    boards: list[dict[str, Any]] = json.loads(asked.stdout)["boards"]
-    return boards[1]
+    return status_of(folder)["boards"][1]
 
 
 def address(rig: str, process: str) -> str:
     """Where a process lives in its little network."""
-    (first, *_) = json.loads(ip("-n", f"{rig}-{process}", "-json", "-4", "address", "show", "up"))[
-        1:
-    ]
+    listing = ip("-n", f"{rig}-{process}", "-json", "-4", "address", "show", "up")
+    assert listing, f"the namespace of {process} is gone: the run has ended"
+    _loopback, first, *_ = json.loads(listing)
     return str(first["addr_info"][0]["local"])
 
 
 def test_nothing_is_left_of_the_network_when_its_launcher_is_killed(
     tmp_path: Path, rig: str
 ) -> None:
-    with running(tmp_path / "run", rig, "--pace", "0.1") as launcher:
+    with running(tmp_path / "run", rig, "--pace", "0.1", "--set", "run.duration_s=600") as launcher:
         assert len(hosts(rig)) == 4
         refused = decmesh("run", "paper", "--namespaces", "--set", f"rig.name={rig}")
         assert refused.returncode == ExitCode.NO_NETWORK
