@@ -25,7 +25,7 @@ import numpy as np
 
 from deploy.analysis.gains import upright_gains
 from deploy.analysis.linear_plant import LinearPlant, linear_plant
-from deploy.recording.trajectory import Floats, Integers
+from deploy.columns import Floats, Integers
 from protocol.robot.scenario import Scenario
 
 

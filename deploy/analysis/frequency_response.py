@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from deploy.analysis.closed_loop import ClosedLoop, LoopMode, Tuning
-from deploy.recording.trajectory import Floats
+from deploy.columns import Floats
 
 Complexes = NDArray[np.complex128]
 

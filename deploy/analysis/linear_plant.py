@@ -21,7 +21,7 @@ from typing import NamedTuple
 import numpy as np
 from scipy.linalg import block_diag, expm
 
-from deploy.recording.trajectory import Floats
+from deploy.columns import Floats
 from plant_server.body.articulated import chain_of
 from plant_server.body.linkage import Linkage
 from protocol.robot.scenario import BoardSettings, Controls, Scenario, structure_of

@@ -19,7 +19,7 @@ import numpy as np
 
 from deploy.analysis.closed_loop import ClosedLoop, LoopMode
 from deploy.analysis.frequency_response import Complexes, closing, octaves, response
-from deploy.recording.trajectory import Floats
+from deploy.columns import Floats
 
 Kappa = Callable[[Floats], Complexes]
 """Of angles on the unit circle (a,): kappa of each joint, (a, n)."""

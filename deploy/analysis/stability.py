@@ -20,7 +20,7 @@ from deploy.analysis.closed_loop import ClosedLoop, Dominant, Tuning
 from deploy.analysis.frequency_response import stable
 from deploy.analysis.gains import load_stiffness_nm_rad, with_upright_gains
 from deploy.analysis.margins import JointEdges, joint_edges
-from deploy.recording.trajectory import Floats
+from deploy.columns import Floats
 from protocol.robot.scenario import Scenario
 
 STATES_MAX = 1000

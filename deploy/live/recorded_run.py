@@ -6,6 +6,7 @@ from math import degrees
 
 import numpy as np
 
+from deploy.columns import Floats
 from deploy.live.curves import Point, curves, drawn
 from deploy.live.view import (
     ELECTION,
@@ -22,7 +23,6 @@ from deploy.live.view import (
 from deploy.recording.arrays import Recording
 from deploy.recording.link_counts import missed_share
 from deploy.recording.posture import com_m, joint_positions_m
-from deploy.recording.trajectory import Floats
 from deploy.recording.words import election_in_words, faults_in_words
 from deploy.report.sections.happenings import happenings, link_faults, timeline
 from protocol.robot.events import ReferenceChange

@@ -20,7 +20,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from deploy.analysis.gains import load_stiffness_nm_rad
-from deploy.recording.trajectory import Floats, Integers, Trajectory
+from deploy.columns import Floats, Integers
+from deploy.recording.trajectory import Trajectory
 
 SWINGS = 30
 """Fifteen periods: what rings so long does so by itself."""

@@ -12,10 +12,11 @@ from typing import NamedTuple
 
 import numpy as np
 
+from deploy.columns import Floats
 from deploy.outcome.indices import samples
 from deploy.recording.changing_body import as_it_was
 from deploy.recording.posture import com_m
-from deploy.recording.trajectory import Floats, Trajectory
+from deploy.recording.trajectory import Trajectory
 
 CHORD_MIN = 1e-9
 """Of the path: what ends so close to its start has no chord."""

@@ -14,9 +14,10 @@ from matplotlib.colors import AsinhNorm, ListedColormap
 from matplotlib.figure import Figure
 from matplotlib.ticker import MaxNLocator
 
+from deploy.columns import Floats
 from deploy.outcome.indices import ABBREVIATIONS
 from deploy.outcome.lettering import POINTS_PER_IN
-from deploy.recording.trajectory import Floats, Trajectory, spans
+from deploy.recording.trajectory import Trajectory, spans
 
 POSES = 12
 FOOT_M = (-0.06, 0.18)

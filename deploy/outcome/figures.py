@@ -18,13 +18,14 @@ from matplotlib.colors import AsinhNorm
 from matplotlib.figure import Figure
 from matplotlib.ticker import MaxNLocator
 
+from deploy.columns import Floats
 from deploy.outcome import drawing
 from deploy.outcome.drawing import FOOT_M, TIME_TICKS_S, Frame, LegendPlace, Motion, Window
 from deploy.outcome.indices import samples
 from deploy.outcome.lettering import legend_columns, names_in, rows_of, shortened
 from deploy.recording.changing_body import as_it_was
 from deploy.recording.posture import com_m, joint_positions_m
-from deploy.recording.trajectory import Floats, Trajectory
+from deploy.recording.trajectory import Trajectory
 
 WIDTH_IN = 7.16
 """Text width of a two-column page."""

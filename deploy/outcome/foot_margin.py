@@ -9,8 +9,9 @@ from typing import NamedTuple
 
 import numpy as np
 
+from deploy.columns import Floats
 from deploy.recording.changing_body import Boards, bodies
-from deploy.recording.trajectory import Floats, Trajectory
+from deploy.recording.trajectory import Trajectory
 from protocol.robot.events import Tipping
 from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.states import State

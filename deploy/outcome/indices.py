@@ -19,10 +19,11 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from deploy.columns import Floats, Integers
 from deploy.recording.changing_body import Measure, as_it_was
 from deploy.recording.epochs import NOT_KNOWN, Epochs, epochs
 from deploy.recording.posture import com_m
-from deploy.recording.trajectory import Floats, Integers, Trajectory
+from deploy.recording.trajectory import Trajectory
 from protocol.robot.scenario import BoardSettings, Scenario, structure_of
 from protocol.robot.structure import GROUND
 

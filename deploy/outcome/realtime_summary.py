@@ -4,8 +4,8 @@ from typing import TypedDict
 
 import numpy as np
 
+from deploy.columns import Floats
 from deploy.recording.realtime_times import OwnTimeBoardTimes, RealtimeTimes
-from deploy.recording.trajectory import Floats
 
 Spread = dict[str, float | None]
 """p50, p99 and max."""

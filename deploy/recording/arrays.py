@@ -10,15 +10,12 @@ from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
+from deploy.columns import Flags, Integers
 from deploy.recording.epochs import Epochs
 from deploy.recording.frame_fate import FrameFate
 from deploy.recording.realtime_times import RealtimeTimes
 from deploy.recording.trajectory import Trajectory
-
-Integers = NDArray[np.int64]
-Flags = NDArray[np.bool_]
 
 __all__ = ["FrameFate", "LinkHistory", "Recording"]
 

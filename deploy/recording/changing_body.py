@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterator, Sequence
 
 from msgspec.structs import replace
 
-from deploy.recording.trajectory import Floats, Integers, Trajectory
+from deploy.columns import Floats, Integers
+from deploy.recording.trajectory import Trajectory
 from protocol.robot.body_changes import Refit, heard_of
 from protocol.robot.scenario import BoardSettings
 

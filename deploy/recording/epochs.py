@@ -15,7 +15,8 @@ from typing import Self
 import numpy as np
 from numpy.typing import NDArray
 
-from deploy.recording.trajectory import Floats, Integers, Trajectory
+from deploy.columns import Floats, Integers
+from deploy.recording.trajectory import Trajectory
 from protocol.robot.cadence import cadence_of
 from protocol.robot.scenario import Scenario
 

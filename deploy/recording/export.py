@@ -18,6 +18,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from deploy.columns import Integers
 from deploy.extras import missing_extra
 from deploy.recording.arrays import Recording
 from deploy.recording.changing_body import as_it_was
@@ -30,7 +31,6 @@ from protocol.robot.named_events import PAIRS, SIDE, SIDES, STIMULUS, named
 from protocol.robot.states import State
 
 Column = NDArray[Any]
-Integers = NDArray[np.int64]
 Table = dict[str, Column]
 CHANGES = "changes"
 """The one field of events that has a column for each of its parts."""

@@ -9,9 +9,9 @@ from typing import NamedTuple
 
 import numpy as np
 
+from deploy.columns import Floats, Integers
 from deploy.recording.arrays import LinkHistory, Recording
 from deploy.recording.epochs import Epochs
-from deploy.recording.trajectory import Floats, Integers
 
 PERCENTILES = (50.0, 90.0, 99.0)
 

@@ -8,9 +8,9 @@ from typing import NamedTuple
 
 import numpy as np
 
+from deploy.columns import Floats
 from deploy.recording.arrays import LinkHistory, Recording
 from deploy.recording.frame_fate import FrameFate
-from deploy.recording.trajectory import Floats
 
 FATES = (
     FrameFate.HEARD,

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from deploy.recording.trajectory import Floats
+from deploy.columns import Floats
 from protocol.robot.scenario import BoardSettings, structure_of
 
 

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 import msgspec
 import numpy as np
 
+from deploy.columns import Floats, Integers
 from deploy.recording.arrays import NOT_HEARD, LinkHistory, Recording, a_tick_later
 from deploy.recording.epochs import epochs
 from deploy.recording.files import MCAP, UnreadableError, is_mcap, is_spool, recording_file
@@ -25,7 +26,7 @@ from deploy.recording.mcap.rows import Channels, read_channels
 from deploy.recording.realtime_times import Lives, RealtimeRecord, RealtimeTimes, times_of
 from deploy.recording.recovery import rescue
 from deploy.recording.spools import read_spool_of
-from deploy.recording.trajectory import NOBODY, Floats, Integers, Trajectory, cut_off_s
+from deploy.recording.trajectory import NOBODY, Trajectory, cut_off_s
 from deploy.recording.wall_times import (
     BoardTimes,
     PlantTimes,

@@ -14,8 +14,8 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from deploy.columns import Floats, Integers
 from deploy.recording.epochs import epochs_played
-from deploy.recording.trajectory import Floats, Integers
 from plant_server.spool.spool import PLANT, Spool
 from protocol.robot.cadence import cadence_of
 from protocol.robot.events import Admission, Departure, Event, FreshTorque, StaleTorque

@@ -2,11 +2,13 @@
 
 import hashlib
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import Self
 
 import numpy as np
 from numpy.typing import NDArray
 
+from deploy.columns import Floats, Integers, blocks
 from deploy.recording.support_motion import support_motion
 from plant_server.session.endings import BoardLosses, losses
 from plant_server.session.record import CUT_OFF, Outcome, TickRecord
@@ -15,11 +17,12 @@ from protocol.robot.events import Event
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import NO_EPOCH, TorqueFrame, decode
 
-Floats = NDArray[np.float64]
-Integers = NDArray[np.int64]
-
 NOBODY = TorqueFrame(0, 0, 0, 0.0, 0, 0, 0.0, NO_EPOCH, 0, 0.0, -1, 0, 0, ())
 """What a joint without a board says."""
+PER_TICK = (
+    *("torques_nm", "asked_nm", "controlled_rad", "state", "enabled"),
+    *("epoch", "round", "urgency", "candidate"),
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,6 +62,29 @@ class Trajectory:
     """Index of the board whose urgency that is, (T, N)."""
     support: Floats | None = None
     """Of a support that moved, `SupportState` of each state, (T + 1, 4); None: level, at rest."""
+    start_tick: int = 0
+    """The tick of row 0. It is positive only for a time range; events keep absolute ticks."""
+
+    def rows(self, block: slice) -> Self:
+        """Return a view of consecutive rows, with the state after the last and all events."""
+        states = slice(block.start, block.stop + 1)
+        return replace(
+            self,
+            **{name: getattr(self, name)[block] for name in PER_TICK},
+            angles_rad=self.angles_rad[states],
+            rates_rad_s=self.rates_rad_s[states],
+            support=None if self.support is None else self.support[states],
+            start_tick=self.start_tick + block.start,
+        )
+
+    def blocks(self) -> Iterator[Self]:
+        """Iterate over the run in views that are short enough to be processed in memory."""
+        return map(self.rows, blocks(self.ticks))
+
+    @property
+    def end_tick(self) -> int:
+        """The tick after the last row."""
+        return self.start_tick + self.ticks
 
     @property
     def ticks(self) -> int:
@@ -78,7 +104,7 @@ class Trajectory:
     @property
     def times_s(self) -> Floats:
         """Time of each state since the release, (T + 1,)."""
-        return np.arange(self.ticks + 1, dtype=np.float64) * self.tick_s
+        return np.arange(self.start_tick, self.end_tick + 1, dtype=np.float64) * self.tick_s
 
     @property
     def orientations_rad(self) -> Floats:
@@ -104,9 +130,11 @@ class Trajectory:
     @property
     def state_sha256(self) -> str:
         """Digest of the motion: per tick angles, rates, torques; then the last state (S20)."""
-        ticks = np.hstack([self.angles_rad[:-1], self.rates_rad_s[:-1], self.torques_nm])
+        digest = hashlib.sha256()
+        for part in self.blocks():
+            ticks = np.hstack([part.angles_rad[:-1], part.rates_rad_s[:-1], part.torques_nm])
+            digest.update(ticks.astype("<f8").tobytes())
         last = np.hstack([self.angles_rad[-1], self.rates_rad_s[-1]])
-        digest = hashlib.sha256(ticks.astype("<f8").tobytes())
         digest.update(last.astype("<f8").tobytes())
         return digest.hexdigest()
 

@@ -8,12 +8,11 @@ from dataclasses import dataclass
 from typing import Any, Self
 
 import numpy as np
-from numpy.typing import NDArray
 
+from deploy.columns import Integers
 from protocol.robot.structure import Near
 from protocol.wire.timing import NOT_HEARD, TickTiming, Timing
 
-Integers = NDArray[np.int64]
 TWIN = "twin"
 PLANT = "plant"
 KB_PER_MB = 1024

@@ -15,7 +15,7 @@ from typing import Any, Literal, NamedTuple
 import mujoco
 import numpy as np
 
-from deploy.recording.trajectory import Floats
+from deploy.columns import Floats
 
 Forward = Literal["x", "-x", "y", "-y"]
 """Which way a robot looks, in the space of its file."""

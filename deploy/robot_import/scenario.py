@@ -15,7 +15,7 @@ import numpy as np
 
 from deploy.analysis.closed_loop import ClosedLoop
 from deploy.analysis.gains import with_upright_gains
-from deploy.recording.trajectory import Floats
+from deploy.columns import Floats
 from deploy.robot_import.chain import ChainLink, SagittalChain
 from deploy.robot_import.model import RobotError
 from deploy.scenario_file.load import resolved

@@ -7,8 +7,8 @@ from typing import Any
 import numpy as np
 from pydantic import TypeAdapter, ValidationError
 
+from deploy.columns import Floats
 from deploy.launch.twin import QuickTwin, no_collector
-from deploy.recording.trajectory import Floats
 from deploy.scenario_file.event_tables import AnyEvent, BodyNames, commands
 from deploy.scenario_file.ticks import MeaningError
 from deploy.scripting.result import Result

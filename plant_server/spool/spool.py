@@ -27,7 +27,7 @@ from protocol.robot.host_paths import without_host_paths
 from protocol.robot.scenario import Scenario, ScenarioError, canonical
 from protocol.robot.scenario import decode as decode_scenario
 from protocol.version import RELEASE
-from protocol.wire.frames import VERSION, Report, decode_report
+from protocol.wire.frames import REPORTS, VERSION, Report, decode_report
 from protocol.wire.timing import Timing
 
 CHUNK_BYTES = 1 << 18
@@ -185,7 +185,7 @@ def read_spool(path: Path, convert: Callable[[Records], Records] = iter) -> Spoo
         elif kind == REPORT:
             board, payload = fields
             reports.append(
-                (board, payload if isinstance(payload, Report) else decode_report(payload))
+                (board, payload if isinstance(payload, REPORTS) else decode_report(payload))
             )
         elif kind == OUTCOME:
             tick, angles, rates, ending, wall_s, undriven = fields

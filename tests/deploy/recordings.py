@@ -9,19 +9,14 @@ from typing import Any
 
 import numpy as np
 
+from deploy.columns import Flags, Floats, Integers
 from deploy.launch.twin import run_twin
-from deploy.recording.arrays import Flags, LinkHistory, Recording
+from deploy.recording.arrays import LinkHistory, Recording
 from deploy.recording.epochs import epochs
 from deploy.recording.frame_fate import FrameFate
 from deploy.recording.mcap.file import write_mcap
 from deploy.recording.reading import read_recording
-from deploy.recording.trajectory import (
-    Floats,
-    Integers,
-    Trajectory,
-    recorded_trajectory,
-    trajectory,
-)
+from deploy.recording.trajectory import Trajectory, recorded_trajectory, trajectory
 from deploy.scenario_file.load import load
 from deploy.scenario_file.reading import SCENARIOS
 from plant_server.spool.spool import Spool

@@ -11,12 +11,13 @@ from typing import NamedTuple
 import numpy as np
 import pytest
 
+from deploy.columns import Floats
 from deploy.experiments.posture import theory
 from deploy.experiments.posture.frequency_response import FrequencyResponse, frequency_response
 from deploy.experiments.posture.theory import pendulum_sway_deg
 from deploy.launch.twin import run_twin
 from deploy.recording.support_motion import support_motion
-from deploy.recording.trajectory import Floats, trajectory
+from deploy.recording.trajectory import trajectory
 from deploy.scenario_file.load import load
 from plant_server.session.record import COMPLETE
 from protocol.robot.hardware import EstimatorSheet

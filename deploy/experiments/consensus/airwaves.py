@@ -7,9 +7,9 @@ Rule: fading, noise and lost frames are drawn by the hash that boards draw from,
 
 import numpy as np
 
+from deploy.columns import Integers
 from deploy.experiments.consensus.draws import draws, link_roots, uniform
 from deploy.experiments.consensus.graphs import ArcTable
-from deploy.recording.trajectory import Integers
 from module_agent.firmware.link_model import LOSS
 from module_agent.firmware.superposition import (
     BOARDS_MAX,

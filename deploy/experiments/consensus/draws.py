@@ -7,7 +7,7 @@ that the boards' own code would lose.
 import numpy as np
 from numpy.typing import NDArray
 
-from deploy.recording.trajectory import Floats, Integers
+from deploy.columns import Floats, Integers
 from protocol.robot.chance import MASK, mix
 
 Bits = NDArray[np.uint64]

@@ -11,9 +11,9 @@ and then by index. The largest of N has rank N - 1.
 
 import numpy as np
 
+from deploy.columns import Integers
 from deploy.experiments.consensus.draws import link_roots, uniform
 from deploy.experiments.consensus.graphs import ArcTable
-from deploy.recording.trajectory import Integers
 from module_agent.firmware.link_model import LOSS
 
 

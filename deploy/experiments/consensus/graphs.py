@@ -19,8 +19,8 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from deploy.columns import Integers
 from deploy.experiments.consensus.draws import draws, link_roots, uniform
-from deploy.recording.trajectory import Integers
 
 GRAPHS = ("line", "ring", "tree", "random", "small-world")
 SHORTCUTS = 0.1

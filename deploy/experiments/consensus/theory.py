@@ -10,8 +10,8 @@ from math import sqrt
 from statistics import fmean
 from typing import NamedTuple, TypeVar
 
+from deploy.columns import Floats
 from deploy.experiments.consensus.network import ConsensusCase, Epoch
-from deploy.recording.trajectory import Floats
 from module_agent.firmware.elector import urgency
 
 Loss = TypeVar("Loss", float, Floats)

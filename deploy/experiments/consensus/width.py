@@ -19,8 +19,8 @@ import numpy as np
 from scipy.sparse import csr_array
 from scipy.sparse.csgraph import breadth_first_order, connected_components, dijkstra
 
+from deploy.columns import Integers
 from deploy.experiments.consensus.graphs import ArcTable, Topology, arc_table
-from deploy.recording.trajectory import Integers
 
 SEARCHES_MAX = 20
 SWEPT_BOARDS_MAX = 10_000

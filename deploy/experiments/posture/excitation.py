@@ -10,9 +10,10 @@ from typing import NamedTuple
 
 import numpy as np
 
+from deploy.columns import Floats
 from deploy.experiments.posture.cycles import STATE_S, StimulusCycle, cycle_of
 from deploy.experiments.posture.frequency_response import Band
-from deploy.recording.trajectory import Floats, Trajectory
+from deploy.recording.trajectory import Trajectory
 from deploy.scenario_file.load import load
 from deploy.scenario_file.reading import tree_of
 from deploy.scenario_file.ticks import whole_ticks

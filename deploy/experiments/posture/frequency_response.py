@@ -20,7 +20,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from deploy.recording.trajectory import Floats
+from deploy.columns import Floats
 
 Complexes = NDArray[np.complex128]
 Band = tuple[int, ...]

@@ -19,8 +19,8 @@ from typing import NamedTuple
 import numpy as np
 from scipy.io import loadmat
 
+from deploy.columns import Floats
 from deploy.experiments.posture.frequency_response import BANDS, Complexes
-from deploy.recording.trajectory import Floats
 
 WEIGHTS = np.array(
     [

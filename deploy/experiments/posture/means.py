@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from deploy.columns import Floats
 from deploy.experiments.posture.excitation import Excitation
 from deploy.experiments.posture.frequency_response import FrequencyResponse
 from deploy.experiments.posture.humans import (
@@ -15,7 +16,6 @@ from deploy.experiments.posture.humans import (
 )
 from deploy.experiments.posture.run import BODY_SWAY, TRUNK, Answer, PostureResult
 from deploy.experiments.posture.sway import Sway
-from deploy.recording.trajectory import Floats
 
 TRUNK_GROUPS = {0.5: "upper closed 0.5", 1.0: "upper closed 1"}
 """By peak-to-peak tilt in degrees."""

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from deploy.columns import Floats
 from deploy.experiments.posture.excitation import (
     CM,
     NO_MOTION,
@@ -29,7 +30,7 @@ from deploy.experiments.posture.step_response import StepResponse, step_response
 from deploy.launch.twin import run_twin
 from deploy.outcome.indices import SAMPLES_PER_S
 from deploy.recording.posture import com_m
-from deploy.recording.trajectory import Floats, Trajectory, trajectory
+from deploy.recording.trajectory import Trajectory, trajectory
 from deploy.scenario_file.load import load
 from plant_server.session.record import COMPLETE
 from protocol.robot.scenario import ScenarioError

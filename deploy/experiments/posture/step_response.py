@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from deploy.recording.trajectory import Floats
+from deploy.columns import Floats
 
 SETTLED = 0.02
 RISEN, HALF_WAY = 0.9, 0.5

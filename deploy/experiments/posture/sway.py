@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from deploy.recording.trajectory import Floats
+from deploy.columns import Floats
 
 
 class Sway(NamedTuple):

@@ -20,7 +20,7 @@ from math import pi
 import numpy as np
 import scipy  # Its parts are loaded when they are used.
 
-from deploy.recording.trajectory import Floats
+from deploy.columns import Floats
 
 MASS_KG, HEIGHT_M, INERTIA_KG_M2, G_M_S2 = 69.0, 0.93, 72.8, 9.81
 """Of the body about the ankle."""

@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from deploy.columns import Floats
 from deploy.experiments.readings.named import KNOWN, TextReading, Values
 from deploy.experiments.readings.score import Score, score
 from deploy.experiments.readings.swarm import LOST_RAD, Bodies, SwarmMotion, simulate
@@ -20,7 +21,6 @@ from deploy.outcome.com_path import CM_PER_M, measured
 from deploy.outcome.indices import SAMPLES_PER_S, indices, variables_of
 from deploy.outcome.summary import Summary
 from deploy.recording.posture import com_m
-from deploy.recording.trajectory import Floats
 from plant_server.session.record import COMPLETE, FELL
 from protocol.robot.scenario import Scenario
 

@@ -15,7 +15,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from deploy.recording.trajectory import Floats, Integers
+from deploy.columns import Floats, Integers
 from plant_server.body.chain import Chain
 from protocol.arithmetic.functions import LIBM
 from protocol.robot.hardware import ServoGains

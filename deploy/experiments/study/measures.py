@@ -7,6 +7,7 @@ from typing import NamedTuple
 import numpy as np
 from msgspec import structs
 
+from deploy.columns import Floats
 from deploy.launch.twin import run_twin
 from deploy.outcome.chatter import chatter
 from deploy.outcome.com_path import com_path
@@ -19,7 +20,7 @@ from deploy.outcome.indices import (
     samples,
     variables_of,
 )
-from deploy.recording.trajectory import Floats, Trajectory, trajectory
+from deploy.recording.trajectory import Trajectory, trajectory
 from protocol.robot.scenario import Scenario, canonical, decode
 from protocol.robot.states import State
 

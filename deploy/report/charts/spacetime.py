@@ -15,6 +15,7 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 
+from deploy.columns import Floats
 from deploy.outcome.drawing import INK, PALE, board_colour
 from deploy.outcome.figures import DOTS_PER_INCH, WIDTH_IN
 from deploy.outcome.lettering import legend_columns, names_in, rows_of, width_in, wrapped
@@ -22,7 +23,6 @@ from deploy.recording.arrays import LinkHistory, Recording
 from deploy.recording.epochs import NOT_KNOWN, Epochs
 from deploy.recording.frame_fate import FrameFate
 from deploy.recording.link_counts import MISSED
-from deploy.recording.trajectory import Floats
 from deploy.report.delivery import delivery_label
 
 LEFT_IN, RIGHT_IN, TOP_IN, BOTTOM_IN = 0.98, 0.78, 0.3, 0.62

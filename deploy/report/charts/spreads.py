@@ -16,6 +16,7 @@ from matplotlib.figure import Figure
 from matplotlib.image import AxesImage
 from matplotlib.ticker import FixedLocator, FuncFormatter, NullLocator, PercentFormatter
 
+from deploy.columns import Floats, Integers
 from deploy.outcome.drawing import INK, PALE, board_colour
 from deploy.outcome.figures import DOTS_PER_INCH
 from deploy.outcome.lettering import legend_columns, names_in, rows_of, width_in
@@ -23,7 +24,6 @@ from deploy.recording.epochs import NOT_KNOWN, Epochs
 from deploy.recording.frame_fate import FrameFate
 from deploy.recording.latency import Distribution, spread
 from deploy.recording.link_counts import FATES, LinkCounts
-from deploy.recording.trajectory import Floats, Integers
 from deploy.report.charts.strips import MISSED
 from deploy.report.delivery import delivery_label
 

@@ -15,13 +15,14 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullLocator
 from numpy.typing import NDArray
 
+from deploy.columns import Floats
 from deploy.outcome.drawing import INK, PALE, board_colour
 from deploy.outcome.figures import DOTS_PER_INCH, WIDTH_IN
 from deploy.outcome.lettering import KEY_IN, names_in, width_in
 from deploy.recording.arrays import Recording
 from deploy.recording.epochs import NOT_KNOWN, Epochs
 from deploy.recording.link_counts import missed_share
-from deploy.recording.trajectory import Floats, spans
+from deploy.recording.trajectory import spans
 from deploy.report.charts.timeline import LOOKS, draw_timeline, lanes_of
 from deploy.report.sections.happenings import HappeningKind, Span, absence
 

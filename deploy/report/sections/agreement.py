@@ -5,10 +5,10 @@ from collections.abc import Sequence
 import numpy as np
 from matplotlib.figure import Figure as Drawing
 
+from deploy.columns import Floats
 from deploy.outcome.drawing import board_colour
 from deploy.recording.epochs import NOT_KNOWN
 from deploy.recording.latency import decisions_ns
-from deploy.recording.trajectory import Floats
 from deploy.report.charts import spreads as charts
 from deploy.report.charts.spreads import Group, log_limits
 from deploy.report.page import Block, Figure, PageTable, Section

@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from deploy.columns import Floats
 from deploy.recording.frame_fate import FrameFate
 from deploy.recording.latency import Distribution, spread, ways_ns
 from deploy.recording.link_counts import FATES
-from deploy.recording.trajectory import Floats
 from deploy.report.charts import spreads as charts
 from deploy.report.charts.spreads import log_limits
 from deploy.report.delivery import delivery_label

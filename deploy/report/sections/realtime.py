@@ -5,12 +5,12 @@ from collections.abc import Callable, Iterator, Sequence
 import numpy as np
 from matplotlib.figure import Figure as Drawing
 
+from deploy.columns import Floats
 from deploy.outcome.drawing import board_colour
 from deploy.outcome.realtime_table import verdict
 from deploy.recording.epochs import NOT_KNOWN
 from deploy.recording.latency import Distribution, spread
 from deploy.recording.realtime_times import OwnTimeBoardTimes, RealtimeTimes
-from deploy.recording.trajectory import Floats
 from deploy.report.charts import spreads as charts
 from deploy.report.charts.spreads import Group, log_limits
 from deploy.report.page import Block, Figure, PageTable, Remark, Section

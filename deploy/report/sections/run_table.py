@@ -2,8 +2,8 @@
 
 from collections.abc import Sequence
 
+from deploy.columns import Floats
 from deploy.recording.latency import Distribution, spread
-from deploy.recording.trajectory import Floats
 from deploy.report.page import PageTable
 from deploy.report.runs import ReportedRun
 

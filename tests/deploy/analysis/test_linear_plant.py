@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from deploy.analysis.linear_plant import linear_plant, standing_posture_rad
-from deploy.recording.trajectory import Floats
+from deploy.columns import Floats
 from deploy.scenario_file.load import load
 from module_agent.firmware.kinematics import NOTHING, CarriedMass, add_link
 from plant_server.body.articulated import chain_of

@@ -5,8 +5,9 @@ from math import radians
 import numpy as np
 import pytest
 
+from deploy.columns import Floats
 from deploy.recording.posture import com_m
-from deploy.recording.trajectory import Floats, Trajectory
+from deploy.recording.trajectory import Trajectory
 from tests.deploy.recordings import run
 
 SHORT = "run.duration_s=5"

@@ -7,8 +7,9 @@ import numpy as np
 import pytest
 
 from deploy.analysis.gains import load_stiffness_nm_rad
+from deploy.columns import Floats
 from deploy.outcome.chatter import chatter, turning_points
-from deploy.recording.trajectory import Floats, Trajectory
+from deploy.recording.trajectory import Trajectory
 from tests.deploy.analysis.bodies import four_joints
 from tests.deploy.recordings import run
 from tests.deploy.spools import SHORT

@@ -9,11 +9,12 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.extra.numpy import arrays
 
+from deploy.columns import Floats
 from deploy.launch.twin import run_twin
 from deploy.outcome.com_path import com_path, enclosed, largest_backtrack, measured, path_over_chord
 from deploy.outcome.indices import samples
 from deploy.outcome.summary import summary
-from deploy.recording.trajectory import Floats, trajectory
+from deploy.recording.trajectory import trajectory
 from deploy.scenario_file.load import load
 
 LAW = settings(max_examples=200, deadline=None, derandomize=True)

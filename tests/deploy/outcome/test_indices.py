@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 from msgspec import structs
 
+from deploy.columns import Floats
 from deploy.outcome.indices import (
     Energy,
     Indices,
@@ -18,7 +19,7 @@ from deploy.outcome.indices import (
     samples,
 )
 from deploy.recording.posture import com_m, joint_positions_m
-from deploy.recording.trajectory import Floats, Trajectory
+from deploy.recording.trajectory import Trajectory
 from deploy.scenario_file.load import load
 from protocol.robot.hardware import Link
 from protocol.robot.scenario import Controls

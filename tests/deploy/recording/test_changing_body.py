@@ -4,12 +4,13 @@ from functools import cache
 
 import numpy as np
 
+from deploy.columns import Floats
 from deploy.launch.twin import Twin
 from deploy.outcome.foot_margin import cop_m
 from deploy.outcome.indices import controlled_variables, samples
 from deploy.recording.changing_body import as_it_was, bodies
 from deploy.recording.posture import com_m
-from deploy.recording.trajectory import Floats, Trajectory, trajectory
+from deploy.recording.trajectory import Trajectory, trajectory
 from deploy.scenario_file.load import load
 
 ON, OFF = 100, 200

@@ -6,10 +6,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from scipy.stats import binom
 
+from deploy.columns import Floats
 from deploy.experiments.consensus import width
 from deploy.experiments.consensus.graphs import GRAPHS, Arc, Topology, arc_table
 from deploy.experiments.consensus.width import UNSEEN, rounds_needed, rounds_to_watch, unheard
-from deploy.recording.trajectory import Floats
 
 pytestmark = pytest.mark.sampling
 

@@ -5,6 +5,7 @@ from math import tau
 import numpy as np
 import pytest
 
+from deploy.columns import Floats
 from deploy.experiments.posture.frequency_response import (
     BANDS,
     SHORT_CYCLE_S,
@@ -13,7 +14,6 @@ from deploy.experiments.posture.frequency_response import (
     centres_hz,
     frequency_response,
 )
-from deploy.recording.trajectory import Floats
 from protocol.robot.stimuli import prts_places
 
 CENTRES_HZ = [0.05, 0.15, 0.30, 0.40, 0.55, 0.70, 0.90, 1.10, 1.35, 1.75, 2.20]

@@ -11,6 +11,7 @@ import pytest
 from rich.console import Console
 
 from deploy.analysis.gains import load_stiffness_nm_rad
+from deploy.columns import Floats
 from deploy.experiments.posture.excitation import AskedMotion, excitation
 from deploy.experiments.posture.figure import posture_figures
 from deploy.experiments.posture.frequency_response import bands_of_long_cycle
@@ -32,7 +33,7 @@ from deploy.experiments.posture.run import (
 )
 from deploy.experiments.posture.table import posture_tables
 from deploy.launch.twin import run_twin
-from deploy.recording.trajectory import Floats, Trajectory, trajectory
+from deploy.recording.trajectory import Trajectory, trajectory
 from deploy.scenario_file.load import load
 from protocol.robot.scenario import BoardSettings, ScenarioError
 from tests.commands import decmesh

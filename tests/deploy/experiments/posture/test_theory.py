@@ -12,10 +12,10 @@ import numpy as np
 import pytest
 from scipy.integrate import solve_ivp
 
+from deploy.columns import Floats
 from deploy.experiments.posture import theory
 from deploy.experiments.posture.frequency_response import FrequencyResponse, frequency_response
 from deploy.experiments.posture.theory import felt_rate_deg_s, pendulum_sway_deg
-from deploy.recording.trajectory import Floats
 from protocol.robot.stimuli import prts_places
 
 pytestmark = pytest.mark.slow

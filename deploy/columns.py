@@ -1,0 +1,133 @@
+"""Arrays of any length in bounded memory.
+
+A `ColumnBuffer` collects rows. A short column becomes an ordinary array. A long one moves to an
+unnamed temporary file and becomes a memory-mapped array: it behaves the same, but occupies memory
+only where it has been read. Code that must stay small therefore iterates with `blocks`, which
+returns those pages to the kernel after each block.
+"""
+
+import mmap
+import os
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from math import prod
+from tempfile import SpooledTemporaryFile
+from typing import Any
+from weakref import WeakSet, finalize
+
+import numpy as np
+from numpy.typing import ArrayLike, DTypeLike, NDArray
+
+Floats = NDArray[np.float64]
+Integers = NDArray[np.int64]
+Flags = NDArray[np.bool_]
+
+BLOCK_ROWS = 32_768
+RESIDENT_BYTES_MAX = 1 << 20
+"""A longer column moves to disk."""
+DISK_FOLDER = "/var/tmp"  # noqa: S108 - the files have no name; /tmp is often held in memory
+_mappings: WeakSet[mmap.mmap] = WeakSet()
+
+
+class ColumnBuffer:
+    """A growing array. Rows that are never written hold `fill`. Methods raise OSError."""
+
+    def __init__(self, dtype: DTypeLike, *row_shape: int, fill: float = 0) -> None:
+        self.rows = 0
+        self._dtype, self._row_shape, self._fill = np.dtype(dtype), row_shape, fill
+        self._row_bytes = self._dtype.itemsize * prod(row_shape)
+        self._file = SpooledTemporaryFile(RESIDENT_BYTES_MAX, dir=scratch_folder())  # noqa: SIM115
+        self._close = finalize(self, _discard, self._file)
+
+    def append(self, values: ArrayLike) -> None:
+        """Add rows at the end."""
+        self._write(self.rows, np.asarray(values, self._dtype))
+
+    def put(self, rows: Integers, column: Any, values: ArrayLike) -> None:
+        """Assign `array[rows, column] = values`, for rows that lie close together."""
+        if not len(rows):
+            return
+        first, end = int(rows.min()), int(rows.max()) + 1
+        self._extend(end)
+        block = self._read(first, end)
+        block[rows - first, column] = values
+        self._write(first, block)
+
+    def finish(self, rows: int | None = None) -> NDArray[Any]:
+        """Return the array, cut or padded to `rows`. The buffer cannot be used afterwards."""
+        rows = self.rows if rows is None else rows
+        shape, size = (rows, *self._row_shape), rows * self._row_bytes
+        try:
+            if not size or not (self.rows or self._fill):
+                return np.zeros(shape, self._dtype)  # Untouched zeros occupy no memory.
+            self._extend(rows)
+            if size <= RESIDENT_BYTES_MAX:
+                return self._read(0, rows)
+            self._file.flush()
+            mapping = mmap.mmap(self._file.fileno(), size)
+            _mappings.add(mapping)
+            return np.frombuffer(mapping, self._dtype).reshape(shape)
+        finally:
+            self._close()
+
+    def _extend(self, rows: int) -> None:
+        while self.rows < rows:
+            self.append(np.full((min(rows - self.rows, BLOCK_ROWS), *self._row_shape), self._fill))
+
+    def _read(self, first: int, end: int) -> NDArray[Any]:
+        self._file.seek(first * self._row_bytes)
+        data = bytearray(self._file.read((end - first) * self._row_bytes))
+        return np.frombuffer(data, self._dtype).reshape(end - first, *self._row_shape)
+
+    def _write(self, first: int, block: NDArray[Any]) -> None:
+        assert block.nbytes == len(block) * self._row_bytes, "rows have the column's shape"
+        self._file.seek(first * self._row_bytes)
+        self._file.write(block.tobytes())
+        self.rows = max(self.rows, first + len(block))
+
+
+def _discard(file: "SpooledTemporaryFile[bytes]") -> None:
+    with suppress(OSError):  # Closing flushes, which fails again on a full disk.
+        file.close()
+
+
+def scratch_folder() -> str | None:
+    """Return the folder for large temporary files; None selects the default, such as `TMPDIR`."""
+    on_disk = "TMPDIR" not in os.environ and os.access(DISK_FOLDER, os.W_OK)
+    return DISK_FOLDER if on_disk else None
+
+
+def release_pages() -> None:
+    """Free the memory of all mapped columns. Their values stay available."""
+    for mapping in list(_mappings):
+        mapping.madvise(mmap.MADV_DONTNEED)
+
+
+def blocks(rows: int, size: int | None = None) -> Iterator[slice]:
+    """Divide rows into consecutive slices, at least one, and free mapped pages after each."""
+    size = size or BLOCK_ROWS
+    for first in range(0, max(rows, 1), size):
+        yield slice(first, min(first + size, rows))
+        release_pages()
+
+
+def blockwise(rows: int, compute: Callable[[slice], NDArray[Any]]) -> NDArray[Any]:
+    """Concatenate the results of `compute` for all blocks into a new column."""
+    parts = map(compute, blocks(rows))
+    first = next(parts)
+    if rows <= BLOCK_ROWS:
+        return first
+    column = ColumnBuffer(first.dtype, *first.shape[1:])
+    column.append(first)
+    for part in parts:
+        column.append(part)
+    return column.finish()
+
+
+def take(column: NDArray[Any], rows: Integers) -> NDArray[Any]:
+    """Return `column[rows]` for ascending rows, without keeping the whole column resident."""
+    parts = []
+    for block in blocks(len(column)):
+        first, end = np.searchsorted(rows, (block.start, block.stop))
+        parts.append(column[rows[first:end]])
+    return np.concatenate(parts)
