@@ -13,6 +13,7 @@ Rule 3: all of it follows from torques and scenario, so a replay and a report sa
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import islice
 from operator import itemgetter
 from typing import Any, NamedTuple
 
@@ -20,7 +21,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from deploy.analysis.gains import load_stiffness_nm_rad
-from deploy.columns import Floats, Integers
+from deploy.column_statistics import finite_values
+from deploy.columns import ColumnBuffer, Floats, Integers, blocks
 from deploy.recording.trajectory import Trajectory
 
 SWINGS = 30
@@ -33,6 +35,8 @@ PERIOD_RATIO, SIZE_RATIO = 1.25, 2.0
 """Alike: within these ratios of the middle."""
 LASTING = 0.8
 """The later half of the swings has at least so much of the size of the first."""
+BLOCK_SWINGS = 4096
+"""Swings examined at a time; each needs a window of `SWINGS` values."""
 
 
 class Chatter(NamedTuple):
@@ -52,35 +56,34 @@ class Chatter(NamedTuple):
 
 def chatter(trajectory: Trajectory) -> list[Chatter]:
     """Find the joints that chatter, from the ground up."""
-    boards, found = trajectory.scenario.boards, []
-    loads = load_stiffness_nm_rad(boards)
-    for i, (board, weight_nm_rad) in enumerate(zip(boards, loads, strict=True)):
-        torques_nm = trajectory.torques_nm[:, i]
-        turns = turning_points(torques_nm, SWING_LEAN * weight_nm_rad)
-        swings = _regular_swings(turns, torques_nm)
-        if len(swings):
-            found.append(_chatter(board.joint, torques_nm, turns, swings, trajectory.tick_s))
-    return found
+    loads_nm_rad = load_stiffness_nm_rad(trajectory.scenario.boards)
+    found = (_chatter(trajectory, i, SWING_LEAN * load) for i, load in enumerate(loads_nm_rad))
+    return [joint for joint in found if joint is not None]
 
 
-def _chatter(
-    joint: str, torques_nm: Floats, turns: Integers, swings: Integers, tick_s: float
-) -> Chatter:
-    periods_ticks = turns[swings + 2] - turns[swings]
-    sizes_nm = np.abs(torques_nm[turns[swings + 1]] - torques_nm[turns[swings]])
+def _chatter(run: Trajectory, board: int, swing_nm: float) -> Chatter | None:
+    turns, peaks_nm = turning_points(run.torques_nm[:, board], swing_nm)
+    sizes, first, last, total_ticks = ColumnBuffer(np.float64), run.ticks, 0, 0
+    for swings in _regular_swings(turns, peaks_nm):
+        first, last = min(first, turns[swings[0]]), turns[swings[-1] + 2]
+        total_ticks += int((turns[swings + 2] - turns[swings]).sum())
+        sizes.append(np.abs(peaks_nm[swings + 1] - peaks_nm[swings]))
+    sizes_nm = finite_values(sizes.finish())
+    if not len(sizes_nm):
+        return None
     return Chatter(
-        joint,
-        from_s=float(turns[swings[0]] * tick_s),
-        until_s=float(turns[swings[-1] + 2] * tick_s),
-        frequency_hz=float(1.0 / (periods_ticks.mean() * tick_s)),
-        amplitude_nm=float(np.median(sizes_nm) / 2.0),
+        run.joints[board],
+        from_s=float((run.start_tick + first) * run.tick_s),
+        until_s=float((run.start_tick + last) * run.tick_s),
+        frequency_hz=1.0 / (total_ticks / len(sizes_nm) * run.tick_s),
+        amplitude_nm=float(np.median(sizes_nm, overwrite_input=True) / 2.0),
     )
 
 
-def chatter_line(found: Sequence[Mapping[str, Any]], simulated_s: float) -> str:
-    """Say of `chatter` in a summary, with something in it, what it comes to."""
+def chatter_line(found: Sequence[Mapping[str, Any]], end_s: float) -> str:
+    """Describe the non-empty `chatter` of a summary; the run or time range ends at `end_s`."""
     worst = max(found, key=itemgetter("amplitude_nm"))
-    to_the_end = worst["until_s"] > simulated_s - 1.0 / worst["frequency_hz"]
+    to_the_end = worst["until_s"] > end_s - 1.0 / worst["frequency_hz"]
     until = "the end" if to_the_end else f"{worst['until_s']:.2f} s"
     line = (
         f"{worst['joint']} chatters from {worst['from_s']:.2f} s to {until} "
@@ -90,36 +93,60 @@ def chatter_line(found: Sequence[Mapping[str, Any]], simulated_s: float) -> str:
     return f"{line}; also affected: {', '.join(others)}" if others else line
 
 
-def turning_points(values: Floats, swing: float) -> Integers:
-    """Indices where values turn round, with at least `swing` between one and the next."""
-    return np.array(list(_turns(values, swing)), dtype=np.int64)
+def turning_points(values: Floats, swing: float) -> tuple[Integers, Floats]:
+    """Return the rows and values of the reversals that are at least `swing` apart."""
+    rows, peaks = ColumnBuffer(np.int64), ColumnBuffer(np.float64)
+    turns = _turns(values, swing)
+    while batch := list(islice(turns, BLOCK_SWINGS)):
+        rows.append([row for row, _ in batch])
+        peaks.append([value for _, value in batch])
+    return rows.finish(), peaks.finish()
 
 
-def _turns(values: Floats, swing: float) -> Iterator[int]:
-    steps = np.sign(np.diff(values))
-    extremes = np.flatnonzero(steps[1:] * steps[:-1] <= 0.0) + 1
-    candidates = [0, *extremes.tolist(), len(values) - 1]
-    high = low = candidates[0]
+def _extremes(values: Floats) -> Iterator[tuple[int, float]]:
+    """Yield the row and value of both ends and of every local extreme."""
+    yield 0, float(values[0])
+    for block in blocks(len(values)):
+        steps = np.sign(np.diff(values[block.start : block.stop + 2]))
+        rows = block.start + 1 + np.flatnonzero(steps[1:] * steps[:-1] <= 0.0)
+        yield from zip(rows.tolist(), values[rows].tolist(), strict=True)
+    yield len(values) - 1, float(values[-1])
+
+
+def _turns(values: Floats, swing: float) -> Iterator[tuple[int, float]]:
+    if not len(values):
+        return
+    high_row = low_row = 0
+    high = low = float(values[0])
     rising: bool | None = None
-    for at in candidates if len(values) else ():
-        value = values[at]
-        if value > values[high]:
-            high = at
-        if value < values[low]:
-            low = at
-        if rising is not False and values[high] - value >= swing:
-            yield high
-            rising, low = False, at
-        elif rising is not True and value - values[low] >= swing:
-            yield low
-            rising, high = True, at
+    for row, value in _extremes(values):
+        if value > high:
+            high_row, high = row, value
+        if value < low:
+            low_row, low = row, value
+        if rising is not False and high - value >= swing:
+            yield high_row, high
+            rising, low_row, low = False, row, value
+        elif rising is not True and value - low >= swing:
+            yield low_row, low
+            rising, high_row, high = True, row, value
 
 
-def _regular_swings(turns: Integers, torques_nm: Floats) -> Integers:
-    """Which swings are regular, by the turning point where they begin; each has one after it."""
+def _regular_swings(turns: Integers, peaks_nm: Floats) -> Iterator[Integers]:
+    """Yield the regular swings in non-empty batches, as indices of their first turning point."""
+    for block in blocks(len(turns), BLOCK_SWINGS):
+        around = slice(max(block.start - SWINGS, 0), block.stop + SWINGS + 1)
+        swings = around.start + _regular(turns[around], peaks_nm[around])
+        inside = swings[(swings >= block.start) & (swings < block.stop)]
+        if len(inside):
+            yield inside
+
+
+def _regular(turns: Integers, peaks_nm: Floats) -> Integers:
+    """Return the swings that are regular within any window of `SWINGS`."""
     # There and back: a swing up need not take as long as one down.
     periods_ticks = (turns[2:] - turns[:-2]).astype(np.float64)
-    sizes_nm = np.abs(np.diff(torques_nm[turns]))[:-1]
+    sizes_nm = np.abs(np.diff(peaks_nm))[:-1]
     if len(sizes_nm) < SWINGS:
         return np.array([], dtype=np.int64)
     sizes = _windows(sizes_nm)
@@ -127,8 +154,8 @@ def _regular_swings(turns: Integers, torques_nm: Floats) -> Integers:
     half = SWINGS // 2
     lasts = sizes[:, half:].mean(axis=1) >= LASTING * sizes[:, :half].mean(axis=1)
     starts = np.flatnonzero((alike.mean(axis=1) >= REGULAR) & lasts)
-    found = [start + np.flatnonzero(alike[start]) for start in starts]
-    return np.unique(np.concatenate([np.array([], dtype=np.int64), *found]))
+    window, offset = np.nonzero(alike[starts])
+    return np.flatnonzero(np.bincount(starts[window] + offset))
 
 
 def _windows(values: Floats) -> Floats:

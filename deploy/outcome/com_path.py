@@ -8,11 +8,13 @@ moved, and for one that has more samples on it.
 Rule: a path is points in a row, (S, 2), forward and up, joined by straight lines.
 """
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
 import numpy as np
 
-from deploy.columns import Floats
+from deploy.column_statistics import parts
+from deploy.columns import Floats, blocks, blockwise
 from deploy.outcome.indices import samples
 from deploy.recording.changing_body import as_it_was
 from deploy.recording.posture import com_m
@@ -41,13 +43,13 @@ def com_path(trajectory: Trajectory) -> ComPath:
     """Measure the path of a run, while its state is finite."""
     found = samples(trajectory)
     points_m = as_it_was(trajectory, found.states, found.orientations_rad, com_m)
-    return measured(CM_PER_M * points_m)
+    return measured(blockwise(len(points_m), lambda block: CM_PER_M * points_m[block]))
 
 
 def measured(points_cm: Floats) -> ComPath:
     """Measure any path."""
     return ComPath(
-        float(points_cm[:, 0].max()),
+        max(float(part[:, 0].max()) for part in parts(points_cm)),
         enclosed(points_cm),
         path_over_chord(points_cm),
         largest_backtrack(points_cm),
@@ -56,8 +58,8 @@ def measured(points_cm: Floats) -> ComPath:
 
 def enclosed(points: Floats) -> float:
     """Area of a path closed by its chord: |sum of x dy - y dx| / 2 (Green's theorem)."""
-    x, y = (points - points[0]).T
-    return float(abs(np.sum(x[:-1] * y[1:] - x[1:] * y[:-1]))) / 2.0
+    pieces = ((piece - points[0]).T for piece in _pieces(points))
+    return abs(sum(float(np.sum(x[:-1] * y[1:] - x[1:] * y[:-1])) for x, y in pieces)) / 2.0
 
 
 def path_over_chord(points: Floats) -> float | None:
@@ -74,8 +76,12 @@ def largest_backtrack(points: Floats) -> float | None:
     chord = _chord(points)
     if chord is None:
         return None
-    along = (points - points[0]) @ (chord / np.hypot(*chord))
-    return float((np.maximum.accumulate(along) - along).max())
+    farthest = backtrack = 0.0
+    for part in parts(points):
+        along = (part - points[0]) @ (chord / np.hypot(*chord))
+        reached = np.maximum(np.maximum.accumulate(along), farthest)
+        farthest, backtrack = reached[-1], max(backtrack, float((reached - along).max()))
+    return backtrack
 
 
 def _chord(points: Floats) -> Floats | None:
@@ -85,4 +91,9 @@ def _chord(points: Floats) -> Floats | None:
 
 
 def _length(points: Floats) -> float:
-    return float(np.hypot(*np.diff(points, axis=0).T).sum())
+    return sum(float(np.hypot(*np.diff(piece, axis=0).T).sum()) for piece in _pieces(points))
+
+
+def _pieces(points: Floats) -> Iterator[Floats]:
+    """Divide a path into pieces, each of which ends at the first point of the next."""
+    return (points[block.start : block.stop + 1] for block in blocks(len(points)))

@@ -9,7 +9,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from deploy.columns import Floats
+from deploy.column_statistics import parts
+from deploy.columns import Floats, blockwise
 from deploy.recording.changing_body import Boards, bodies
 from deploy.recording.trajectory import Trajectory
 from protocol.robot.events import Tipping
@@ -38,6 +39,15 @@ def cop_m(run: Trajectory) -> Floats:
 
     NaN while nobody drives it, or it lies at a stop, which may bear what nobody has measured.
     """
+
+    def of_block(block: slice) -> Floats:
+        before = min(block.start, 1)  # The weight on the foot depends on the previous tick.
+        return _cop_m(run.rows(slice(block.start - before, block.stop)))[before:]
+
+    return blockwise(run.ticks, of_block)
+
+
+def _cop_m(run: Trajectory) -> Floats:
     passive = run.scenario.boards[0].passive
     angle_rad, rate_rad_s = run.angles_rad[:-1, 0], run.rates_rad_s[:-1, 0]
     torque_nm = run.torques_nm[:, 0] - passive.damping_nm_s_rad * rate_rad_s
@@ -67,8 +77,9 @@ def margin_m(run: Trajectory) -> Floats | None:
     if foot is None:
         return None
     cop = cop_m(run)
-    margins_m: Floats = np.minimum(foot.ahead_m - cop, foot.behind_m + cop)
-    return margins_m
+    return blockwise(
+        run.ticks, lambda block: np.minimum(foot.ahead_m - cop[block], foot.behind_m + cop[block])
+    )
 
 
 def foot_margin(run: Trajectory) -> FootMargin | None:
@@ -76,21 +87,21 @@ def foot_margin(run: Trajectory) -> FootMargin | None:
     margins_m = margin_m(run)
     if margins_m is None:
         return None
-    known = margins_m[np.isfinite(margins_m)]
-    least_m = max(0.0, float(known.min())) if len(known) else None
-    return FootMargin(least_m, _tipping_ticks(run))
+    least_m = min(part[np.isfinite(part)].min(initial=np.inf) for part in parts(margins_m))
+    return FootMargin(max(0.0, float(least_m)) if least_m < np.inf else None, _tipping_ticks(run))
 
 
 def _tipping_ticks(run: Trajectory) -> int:
-    """From the plant's record of when it began and ended."""
+    """Count the ticks within the trajectory between the plant's tipping events."""
     ticks, since = 0, None
-    for tick, event in [*run.events, (run.ticks, Tipping(begins=False))]:
+    for tick, event in [*run.events, (run.end_tick, Tipping(begins=False))]:
         if not isinstance(event, Tipping):
             continue
+        clipped = min(max(tick, run.start_tick), run.end_tick)
         if event.begins:
-            since = tick
+            since = clipped
         elif since is not None:
-            ticks, since = ticks + tick - since, None
+            ticks, since = ticks + clipped - since, None
     return ticks
 
 

@@ -11,15 +11,16 @@ mirror image have the same indices.
 """
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from math import degrees, floor
+from math import ceil, degrees, floor
 from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from deploy.columns import Floats, Integers
+from deploy.column_statistics import matching_rows, parts
+from deploy.columns import ColumnBuffer, Floats, Integers
 from deploy.recording.changing_body import Measure, as_it_was
 from deploy.recording.epochs import NOT_KNOWN, Epochs, epochs
 from deploy.recording.posture import com_m
@@ -41,7 +42,7 @@ class Samples(NamedTuple):
     """The body at 100 Hz, S samples of N links."""
 
     times_s: Floats
-    """(S,), from 0."""
+    """(S,), since the release."""
     states: Integers
     """Index into the states of the trajectory, (S,): the nearest one when 10 ms is no tick."""
     orientations_rad: Floats
@@ -104,17 +105,35 @@ class Elections(NamedTuple):
     """Elections that ended with several boards enabled."""
 
 
+def finite_orientations(trajectory: Trajectory) -> Iterator[tuple[int, Floats]]:
+    """Yield the first row and the orientations of each block, up to the first non-finite state."""
+    for part in trajectory.blocks():
+        with np.errstate(over="ignore", invalid="ignore"):
+            orientations_rad = part.orientations_rad
+        if part.end_tick < trajectory.end_tick:
+            orientations_rad = orientations_rad[:-1]  # The next block starts with this state.
+        known = _leading(np.isfinite(orientations_rad).all(axis=1))
+        yield part.start_tick - trajectory.start_tick, orientations_rad[:known]
+        if known < len(orientations_rad):
+            return
+
+
 def samples(trajectory: Trajectory) -> Samples:
-    """Sample the body at 100 Hz while its state is finite; the start is always there."""
-    with np.errstate(over="ignore", invalid="ignore"):
-        orientations_rad = trajectory.orientations_rad
-    known = _leading(np.all(np.isfinite(orientations_rad), axis=1))
-    duration_s = trajectory.ticks * trajectory.tick_s
-    count = max(1, floor(duration_s * SAMPLES_PER_S + AT_REFERENCE_RAD))
-    times_s = np.arange(count) / SAMPLES_PER_S
-    states = np.rint(times_s / trajectory.tick_s).astype(np.int64)
-    kept = _leading(states < known)
-    return Samples(times_s[:kept], states[:kept], orientations_rad[states[:kept]])
+    """Sample the body at 100 Hz from its first state, for as long as the state is finite."""
+    tick_s = trajectory.tick_s
+    count = max(1, floor(trajectory.ticks * tick_s * SAMPLES_PER_S + AT_REFERENCE_RAD))
+    times, states = ColumnBuffer(np.float64), ColumnBuffer(np.int64)
+    orientations = ColumnBuffer(np.float64, trajectory.angles_rad.shape[1])
+    for first, orientations_rad in finite_orientations(trajectory):
+        end = first + len(orientations_rad)
+        numbers = np.arange(times.rows, min(count, ceil(end * tick_s * SAMPLES_PER_S)))
+        times_s = numbers / SAMPLES_PER_S
+        rows = np.rint(times_s / tick_s).astype(np.int64)
+        kept = rows < end
+        times.append(trajectory.start_tick * tick_s + times_s[kept])
+        states.append(rows[kept])
+        orientations.append(orientations_rad[rows[kept] - first])
+    return Samples(times.finish(), states.finish(), orientations.finish())
 
 
 def controlled_variables(trajectory: Trajectory) -> list[Variable]:
@@ -141,16 +160,17 @@ def _variables(scenario: Scenario, measured: Callable[[Measure], Floats]) -> lis
 
 
 def indices(times_s: Floats, variable: Variable) -> Indices:
-    """Judge one controlled variable (paper, Table II)."""
-    error_rad = variable.values_rad - variable.reference_rad
-    last_rad = variable.values_rad[-1]
-    to_last_rad = np.abs(variable.values_rad - last_rad)
-    band_rad = max(BAND * np.abs(error_rad).max(), AT_REFERENCE_RAD)
-    outside = np.abs(error_rad) > band_rad
+    """Compute the indices of one controlled variable (paper, Table II)."""
+    _, reference_rad, values_rad = variable
+    last_rad, last = values_rad[-1], len(values_rad) - 1
+    peak_rad = max(np.abs(part - reference_rad).max() for part in parts(values_rad))
+    band_rad = max(BAND * peak_rad, AT_REFERENCE_RAD)
+    outside = matching_rows(values_rad, lambda part: np.abs(part - reference_rad) > band_rad)
+    moving = matching_rows(values_rad, lambda part: np.abs(part - last_rad) > BAND * abs(last_rad))
     return Indices(
-        *_approach(times_s, error_rad),
-        settling_paper_s=_after_last(times_s, to_last_rad > BAND * abs(last_rad)),
-        settling_band_s=None if outside[-1] else _last(times_s, outside),
+        *_approach(times_s, variable),
+        settling_paper_s=float(times_s[min(moving.stop, last)]),
+        settling_band_s=None if last in outside else float(times_s[max(outside.stop - 1, 0)]),
     )
 
 
@@ -168,12 +188,14 @@ def energy(trajectory: Trajectory) -> Energy:
     The torque is held during a tick, so its work in it is exactly torque x (q' - q). Positive and
     absolute work are exact too, but for ticks in which a joint turns round.
     """
-    known = _leading(np.all(np.isfinite(trajectory.angles_rad), axis=1))
-    work_j = trajectory.torques_nm[: max(known - 1, 0)] * np.diff(
-        trajectory.angles_rad[:known], axis=0
-    )
-    positive_j = float(np.maximum(work_j, 0.0).sum())
-    return Energy(positive_j, float(np.abs(work_j).sum()), float(work_j.sum()))
+    sums_j = np.zeros(len(Energy._fields))
+    for part in trajectory.blocks():
+        known = _leading(np.isfinite(part.angles_rad).all(axis=1))
+        work_j = part.torques_nm[: max(known - 1, 0)] * np.diff(part.angles_rad[:known], axis=0)
+        sums_j += np.maximum(work_j, 0.0).sum(), np.abs(work_j).sum(), work_j.sum()
+        if known <= part.ticks:
+            break
+    return Energy(*sums_j.tolist())
 
 
 def elections(trajectory: Trajectory) -> Elections | None:
@@ -202,19 +224,24 @@ def counted(found: Epochs) -> Elections:
 
 
 def _approach(
-    times_s: Floats, error_rad: Floats
+    times_s: Floats, variable: Variable
 ) -> tuple[float | None, float | None, float | None]:
-    """Overshoot in degrees, rise and 90 % rise in seconds."""
-    start_rad = error_rad[0]
+    """Return the overshoot in degrees, and the rise and 90 % rise times in seconds."""
+    _, reference_rad, values_rad = variable
+    start_rad = float(values_rad[0] - reference_rad)
     if abs(start_rad) <= AT_REFERENCE_RAD:
-        return None, 0.0, 0.0
-    past_rad = -np.sign(start_rad) * error_rad
-    rise_s = _first(times_s, past_rad >= 0.0)
-    return (
-        None if rise_s is None else degrees(past_rad.max()),
-        rise_s,
-        _first(times_s, past_rad >= -0.1 * abs(start_rad)),
-    )
+        return None, float(times_s[0]), float(times_s[0])
+
+    def past_rad(part: Floats) -> Floats:
+        return part - reference_rad if start_rad < 0.0 else reference_rad - part
+
+    def reached_s(level_rad: float) -> float | None:
+        rows = matching_rows(values_rad, lambda part: past_rad(part) >= level_rad)
+        return float(times_s[rows[0]]) if rows else None
+
+    overshoot_deg = degrees(max(past_rad(part).max() for part in parts(values_rad)))
+    rise_s = reached_s(0.0)
+    return None if rise_s is None else overshoot_deg, rise_s, reached_s(-0.1 * abs(start_rad))
 
 
 def _controlled_rad(
@@ -246,19 +273,3 @@ def _name(controls: str, joint: str, link: str, board: int) -> str:
 def _leading(true: NDArray[np.bool_]) -> int:
     """How many values are true before the first that is not."""
     return len(true) if true.all() else int(true.argmin())
-
-
-def _first(times_s: Floats, where: NDArray[np.bool_]) -> float | None:
-    return float(times_s[where.argmax()]) if where.any() else None
-
-
-def _last(times_s: Floats, where: NDArray[np.bool_]) -> float:
-    """The time of the last sample that is so; 0 if none is."""
-    return float(times_s[where][-1]) if where.any() else 0.0
-
-
-def _after_last(times_s: Floats, where: NDArray[np.bool_]) -> float:
-    """The time of the sample after the last that is so, if there is one; 0 if none is so."""
-    if not where.any():
-        return 0.0
-    return float(times_s[min(int(np.flatnonzero(where)[-1]) + 1, len(times_s) - 1)])

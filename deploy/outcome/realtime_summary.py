@@ -4,6 +4,7 @@ from typing import TypedDict
 
 import numpy as np
 
+from deploy.column_statistics import finite_values, integer_sum
 from deploy.columns import Floats
 from deploy.recording.realtime_times import OwnTimeBoardTimes, RealtimeTimes
 
@@ -88,9 +89,9 @@ def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:
                 joints[other]: _spread(ages_ms) for other, ages_ms in board.neighbour_age_ms.items()
             },
         }
-    missed = sum(board.missed for board in times.boards)
+    missed = sum(keys["late"] + keys["skipped"] for keys in boards.values())
     return {
-        "missed_share": _share(missed, sum(board.periods for board in times.boards)),
+        "missed_share": _share(missed, sum(keys["periods"] for keys in boards.values())),
         "missed": times.policy,
         "round_ms": times.round_ms,
         "behind_ms_max": times.behind_ms_max,
@@ -100,14 +101,15 @@ def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:
 
 
 def _deadlines(board: OwnTimeBoardTimes) -> DeadlineKeys:
-    late, skipped = int(board.late.sum()), int(board.skipped.sum())
+    late, skipped = integer_sum(board.late), integer_sum(board.skipped)
+    periods = len(board.late) + skipped
     return {
         "rate_hz": board.rate_hz,
-        "periods": board.periods,
+        "periods": periods,
         "in_time": len(board.late) - late,
         "late": late,
         "skipped": skipped,
-        "missed_share": _share(board.missed, board.periods),
+        "missed_share": _share(late + skipped, periods),
         "period_ms": _spread(board.period_ms),
         "wake_late_ms": _spread(board.wake_late_ms),
         "busy_ms": _spread(board.busy_ms),
@@ -128,9 +130,10 @@ def _share(part: int, of: int) -> float | None:
     return part / of if of else None
 
 
-def _spread(values: Floats) -> Spread:
-    """The median, the 99th percentile and the largest; None of nothing."""
+def _spread(column: Floats) -> Spread:
+    """Return the median, 99th percentile and maximum; each is None for an empty column."""
+    values = finite_values(column)
     if not values.size:
         return {"p50": None, "p99": None, "max": None}
-    p50, p99, most = np.percentile(values, [50.0, 99.0, 100.0])
+    p50, p99, most = np.percentile(values, [50.0, 99.0, 100.0], overwrite_input=True)
     return {"p50": round(float(p50), 3), "p99": round(float(p99), 3), "max": round(float(most), 3)}

@@ -5,8 +5,6 @@ happened, or is no number, is null.
 """
 
 import json
-import os
-import tempfile
 from collections.abc import Iterator
 from math import isfinite
 from pathlib import Path
@@ -14,6 +12,8 @@ from typing import Any, Literal, TypedDict
 
 import numpy as np
 
+from deploy.atomic_file import atomic_file
+from deploy.column_statistics import matching_rows, parts
 from deploy.outcome.chatter import chatter
 from deploy.outcome.com_path import com_path
 from deploy.outcome.foot_margin import foot_margin
@@ -126,29 +126,18 @@ def summary(
 
 
 def _degraded(trajectory: Trajectory) -> Iterator[dict[str, Any]]:
-    """Boards whose torque was no number, so that the plant had to make do without."""
-    refused = ~np.isfinite(trajectory.asked_nm)
-    for joint, ticks in zip(trajectory.joints, refused.T, strict=True):
-        if ticks.any():
-            yield {"joint": joint, "tick": int(ticks.argmax()), "ticks": int(ticks.sum())}
+    """Yield the boards that commanded a non-finite torque."""
+    for joint, asked_nm in zip(trajectory.joints, trajectory.asked_nm.T, strict=True):
+        if rows := matching_rows(asked_nm, lambda part: ~np.isfinite(part)):
+            ticks = sum(int((~np.isfinite(part)).sum()) for part in parts(asked_nm))
+            yield {"joint": joint, "tick": trajectory.start_tick + rows[0], "ticks": ticks}
 
 
 def write_summary(path: Path, values: Summary) -> None:
     """Write a summary as JSON, whole or not at all. Raises OSError."""
     text = json.dumps(values, indent=2, allow_nan=False, ensure_ascii=False) + "\n"
-    with tempfile.NamedTemporaryFile(
-        "w", encoding="utf-8", dir=path.parent, prefix=f".{path.name}.", delete=False
-    ) as file:
-        unfinished = Path(file.name)
-        try:
-            file.write(text)
-            file.flush()
-            os.fsync(file.fileno())
-            unfinished.chmod(0o644)  # Temporary files are private; this one is a result.
-            unfinished.replace(path)
-        except BaseException:
-            unfinished.unlink(missing_ok=True)
-            raise
+    with atomic_file(path) as file:
+        file.write(text.encode())
 
 
 def _finite(value: Any) -> Any:

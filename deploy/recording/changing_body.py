@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 from msgspec.structs import replace
 
-from deploy.columns import Floats, Integers
+from deploy.columns import Floats, Integers, blockwise
 from deploy.recording.trajectory import Trajectory
 from protocol.robot.body_changes import Refit, heard_of
 from protocol.robot.scenario import BoardSettings
@@ -19,13 +19,13 @@ Measure = Callable[[Boards, Floats], Floats]
 
 
 def bodies(run: Trajectory) -> Iterator[tuple[int, Boards]]:
-    """The boards with the links that they had, and from which tick on; the first from tick 0."""
+    """Yield each version of the body with the row from which it applies, starting at row 0."""
     since, boards = 0, list(run.scenario.boards)
     for tick, event in run.events:
-        if isinstance(event, Refit):
-            if tick > since:
+        if isinstance(event, Refit) and tick <= run.end_tick:
+            if tick - run.start_tick > since:
                 yield since, tuple(boards)
-                since = tick
+                since = tick - run.start_tick
             link = heard_of(event.sheet, run.scenario.boards[event.link].link)
             boards[event.link] = replace(boards[event.link], link=link)
     yield since, tuple(boards)
@@ -37,10 +37,14 @@ def as_it_was(
     orientations_rad: Floats,
     measure: Measure,
 ) -> Floats:
-    """Measure a body in some states of a run, (S,), in their order, with the links of each."""
+    """Measure the body in the rows `states`, (S,), with the segments that it had in each."""
     (_, first), *later = bodies(run)
-    values = measure(first, orientations_rad)
-    for since, boards in later:
-        then = states >= since
-        values[then] = measure(boards, orientations_rad[then])
-    return values
+
+    def measured(block: slice) -> Floats:
+        values = measure(first, orientations_rad[block])
+        for since, boards in later:
+            then = states[block] >= since
+            values[then] = measure(boards, orientations_rad[block][then])
+        return values
+
+    return blockwise(len(states), measured)

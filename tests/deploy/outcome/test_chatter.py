@@ -94,7 +94,7 @@ def test_few_torques_are_no_chatter(quiet: Trajectory) -> None:
 
 def test_turning_points_are_a_swing_apart() -> None:
     values = np.array([0.0, 5.0, 4.5, 6.0, 6.0, 1.0, 1.5, 0.5, 7.0, 6.8])
-    assert turning_points(values, 2.0).tolist() == [0, 3, 7]
+    assert turning_points(values, 2.0)[0].tolist() == [0, 3, 7]
 
 
 @pytest.mark.slow
