@@ -1,7 +1,7 @@
-"""One joint board of decmesh: the DEC loop and the election, as a microcontroller would run them.
+"""One joint board: the DEC control loop and the election, structured as microcontroller firmware.
 
-Rule 1: a board is scalar. Only `math`; no numpy, no clock, no randomness, no I/O outside `process`.
-Rule 2: a board knows its own link, its own sensors, and what its neighbours said. Nothing else.
+A board uses scalar arithmetic only. Clocks and network I/O are confined to `process`.
+Its only inputs are its configuration, its own sensors and its neighbours' frames.
 """
 
 import sys

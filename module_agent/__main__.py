@@ -55,29 +55,34 @@ def _own_part(arguments: argparse.Namespace) -> tuple[BoardConfig, Rig]:
 def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="python -m module_agent",
-        description="One joint board: it finds its plant, enrols, and ticks until the run is over.",
+        description="Run one joint board: connect to the plant, enrol and control the joint until the "
+        "run ends.",
         epilog="Example: python -m module_agent knee --scenario paper",
     )
     parser.add_argument("joint", nargs="?", help="the joint to drive, such as knee")
     source = parser.add_mutually_exclusive_group(required=True)
-    source.add_argument("--scenario", help="a scenario by name, or a .toml or resolved .json file")
+    source.add_argument(
+        "--scenario", help="built-in scenario name, .toml file or resolved .json file"
+    )
     source.add_argument(
         "--configuration",
         type=Path,
         metavar="FILE",
-        help="what decmesh deploy has written for this board, instead of joint and scenario",
+        help="configuration file written by decmesh deploy; replaces the joint and --scenario",
     )
     parser.add_argument(
         "--set",
         action="append",
         default=[],
         metavar="KEY=VALUE",
-        help="change one value of the scenario; the plant needs the same",
+        help="override a scenario value; pass the same overrides to the plant",
     )
-    parser.add_argument("--lifeline", action="store_true", help="end when standard input ends")
+    parser.add_argument(
+        "--lifeline", action="store_true", help="exit when standard input is closed"
+    )
     arguments = parser.parse_args()
     if (arguments.joint is None) == (arguments.configuration is None):
-        parser.error("a board needs a joint and its --scenario, or a --configuration")
+        parser.error("specify a joint and --scenario, or --configuration")
     return arguments
 
 

@@ -1,7 +1,7 @@
-"""The body of a decmesh robot: dynamics, sensors, and the lockstep in which the boards drive it.
+"""The simulated robot: body dynamics, sensors, actuators and the tick loop.
 
-Rule 1: the plant owns the tick. Boards answer it; none of them knows the whole body.
-Rule 2: no BLAS and no threads in the loop, so that a trajectory is the same to the bit.
+The plant advances the tick and is the only process that has the whole body's state. The simulation
+step uses neither BLAS nor threads, so trajectories are bit-identical between runs.
 """
 
 import sys

@@ -145,7 +145,7 @@ def _report(
         _tell(last_line(outcome, tick_s))
     elif not options.progress:
         rate = outcome.tick / outcome.wall_s
-        print(f"plant: complete after {outcome.tick} ticks, {rate:.0f} a second")
+        print(f"plant: complete after {outcome.tick} ticks, {rate:.0f} ticks/s")
     if not options.progress:
         for line in lost.lines(tick_s):
             _tell(line)
@@ -155,61 +155,64 @@ def _report(
 def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="python -m plant_server",
-        description="The body in lockstep: it waits for a board for every joint, then ticks.",
+        description="Simulate the body. The run starts when a board has enrolled for every joint.",
         epilog="Example: python -m plant_server --scenario paper --spool run.spool",
     )
     parser.add_argument(
-        "--scenario", required=True, help="a scenario by name, or a .toml or resolved .json file"
+        "--scenario",
+        required=True,
+        help="built-in scenario name, .toml file or resolved .json file",
     )
     parser.add_argument(
         "--set",
         action="append",
         default=[],
         metavar="KEY=VALUE",
-        help="change one value of the scenario; the boards need the same",
+        help="override a scenario value; pass the same overrides to the boards",
     )
     parser.add_argument("--spool", type=Path, help="record every tick in this file")
     parser.add_argument(
         "--progress",
         action="store_true",
-        help="print tick and wall time since the release, now and then and at the end",
+        help="print the tick and the wall time since tick 0, periodically and at the end",
     )
     parser.add_argument(
         "--patience",
         type=duration_s,
         metavar="TIME",
-        help="go on without a board that is silent for so long, e.g. 200ms; default: never",
+        help="evict a board that does not respond within this timeout, e.g. 200ms; default: never",
     )
     parser.add_argument(
         "--plug-within",
         type=duration_s,
         metavar="TIME",
-        help="give up a board that takes longer to be plugged in or unplugged; default: 60s, and"
-        " 30s where a launcher starts it",
+        help="timeout for plugging in or unplugging a board; default: 60s, or 30s under a launcher",
     )
     parser.add_argument(
         "--pace",
         type=pace,
         metavar="FACTOR",
-        help="in lockstep, go no faster than so many seconds of the body in one of the wall",
+        help="lockstep speed limit, in simulated seconds per wall-clock second",
     )
     parser.add_argument(
         "--hold",
         action="store_true",
-        help="in lockstep, hold the body at its release until a terminal lets it go",
+        help="in lockstep, pause at tick 0 until a control client resumes the run",
     )
     parser.add_argument(
         "--by-hand",
         action="store_true",
-        help="with --progress: people start and end the boards, not whoever reads it",
+        help="with --progress: boards are started and stopped manually, not by a launcher",
     )
     parser.add_argument(
         "--zenoh-config",
         type=Path,
         metavar="FILE",
-        help="JSON5 with what else Zenoh is to do here: a router to dial, say",
+        help="JSON5 file with additional Zenoh settings, such as a router to connect to",
     )
-    parser.add_argument("--lifeline", action="store_true", help="end when standard input ends")
+    parser.add_argument(
+        "--lifeline", action="store_true", help="exit when standard input is closed"
+    )
     return parser.parse_args()
 
 

@@ -1,5 +1,5 @@
-"""What the processes of decmesh say to each other: frames, keys, and the resolved scenario.
+"""Definitions shared by all decmesh processes: frames, Zenoh keys and the resolved scenario.
 
-Rule 1: standard library, msgpack and msgspec only, so that a board stays small.
-Rule 2: nothing here knows what a torque does; it knows how one is written down.
+The package contains no control logic or dynamics. It depends only on the standard library, msgpack
+and msgspec, which keeps a board process small.
 """

@@ -1,1 +1,1 @@
-"""Controllers from outside: found by hash, and a wall around each."""
+"""Loading of custom controllers and election rules, and containment of their failures."""

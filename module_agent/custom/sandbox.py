@@ -136,7 +136,10 @@ def read(source: Source) -> bytes:
     except OSError as error:
         raise ScenarioError(f"{source.path}: cannot be read: {error.strerror}") from error
     if sha256(content).hexdigest() != source.sha256:
-        raise ScenarioError(f"{source.path}: has changed since the scenario was resolved")
+        raise ScenarioError(
+            f"{source.path}: has changed since the scenario was resolved; restore the file or "
+            "start a new run"
+        )
     return content
 
 
@@ -155,7 +158,9 @@ class _Loader(SourceLoader):
 
 def _torque(answer: Any) -> float:
     if not (isinstance(answer, Real) and isfinite(answer)):
-        raise ValueError(f"torque_nm answered {_shown(answer)}, which is no finite number")
+        raise ValueError(
+            f"invalid torque: torque_nm must return a finite number (got {_shown(answer)})"
+        )
     return float(answer)
 
 

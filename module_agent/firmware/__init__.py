@@ -1,1 +1,1 @@
-"""What one joint board computes. Pure: the tick is its only clock."""
+"""Deterministic board logic. It performs no I/O, and the tick is its only clock."""

@@ -1,4 +1,4 @@
-"""What a board knows at boot: one entry of the resolved scenario, as typed values."""
+"""Typed configuration of one board, derived from the resolved scenario."""
 
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -22,10 +22,10 @@ from protocol.wire.board_file import board_file, encode_board_file
 
 
 class ElectionConfig(NamedTuple):
-    """When boards elect, and what they do when they have not heard from everybody."""
+    """Election timing and the policy for incomplete epochs."""
 
     period_rounds: int
-    """From one opening of an epoch to the next; in lockstep there is a round in every tick."""
+    """Epoch length in rounds. In lockstep, a round lasts one tick."""
     rounds: int
     keeps_last: bool
     ticks_per_round: int = 1
@@ -37,45 +37,44 @@ class ElectionConfig(NamedTuple):
 
 
 class Source(NamedTuple):
-    """A class in somebody's own file."""
+    """Location and hash of a custom class."""
 
     reference: str
-    """As the scenario has it, such as `my_module:MyServo`."""
+    """Reference as written in the scenario, such as `my_module:MyServo`."""
     path: str
-    """Of the file, on this machine."""
+    """Path of the source file on this host."""
     sha256: str
-    """Of the file's bytes, in hex."""
+    """SHA-256 of the source file, in hex."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BoardConfig:
-    """One board: who it is, its own link, its sensors, its servo."""
+    """A board's identity, segment, sensors and servo. Passed to a custom class's constructor."""
 
     joint: str
     index: int
-    """Its number in the body, the joint on the ground being 0."""
+    """Board index; 0 is the joint on the ground."""
     boards: int
-    """How many boards the body has."""
+    """Number of boards in the body."""
     scenario_digest: bytes
-    """Of the whole scenario, which the plant has to share."""
+    """SHA-256 of the resolved scenario. It must match the plant's."""
     seed: int
-    """Of the faults of its links."""
+    """Random seed of the run, used for link faults."""
     standing_links: tuple[LinkParameters, ...]
-    """How bad the link from each neighbour is, until a command says otherwise."""
+    """Initial fault parameters of the link from each neighbour."""
     neighbours: tuple[int, ...]
-    """Indices of the boards that it hears and that hear it, the lower ones first."""
+    """Board indices of the neighbours, in ascending order."""
     neighbour_joints: tuple[str, ...]
     foreign_links: tuple[int, ...] = ()
-    """Places in `neighbours` of those that are other people's programs: only who hears them can
-    tell what they have said."""
+    """Positions in `neighbours` of external boards, whose frames are forwarded for recording."""
     above: tuple[int, ...]
-    """Boards whose links its joint carries, besides its own."""
+    """Indices of the other boards whose segments this joint supports."""
     tick_s: float
     controls: Controls
     reference_rad: float
     holds_orientation: bool
-    """What a disabled board holds: its link's orientation in space (the paper's figure 4), or the
-    controlled variable (its equation for epsilon)."""
+    """True: a disabled board holds its segment's orientation in space (figure 4 of the paper).
+    False: it holds the controlled variable (the paper's equation for epsilon)."""
     lumped_delay_ticks: int
     gains: ServoGains
     link: Link
@@ -84,25 +83,25 @@ class BoardConfig:
     election: ElectionConfig | None
     """None: every board stays enabled (the original DEC)."""
     controller: Source | None = None
-    """A servo from outside; None: ours."""
+    """Custom controller, or None for the built-in servo."""
     rule: Source | None = None
-    """An election from outside; None: ours."""
+    """Custom election rule, or None for the built-in rule."""
     cadence: Cadence | None = None
-    """None: lockstep."""
+    """Realtime loop periods, or None in lockstep."""
     clock: ClockSheet = STEADY
     sensor_sheet: SensorSheet = EXACT
     estimators: EstimatorSheet | None = None
-    """None: the paper's printed equation."""
+    """Disturbance estimators, or None for the control law as printed in the paper."""
     passive: PassiveElement = NO_ELEMENT
-    """The joint's own spring and damper, which its torque sensor does not feel."""
+    """Passive spring and damper of the joint. The torque sensor does not measure them."""
     air: Air | None = None
-    """What carries the election; None: cables."""
+    """Wireless channel of the election, or None for wired links."""
     no_cable_to: tuple[int, ...] = ()
-    """Neighbours over the air alone: nothing is said to them of the body."""
+    """Wireless-only neighbours, which receive no body samples."""
     torque_rate_nm_s: float | None = None
-    """How fast the motor's torque can change; None: at once."""
+    """Slew rate limit of the motor torque, or None for no limit."""
     file: bytes = b""
-    """The same as a program gets it that is not ours (`protocol.wire.board_file`)."""
+    """The JSON board configuration that external boards read (`protocol.wire.board_file`)."""
     arithmetic: ArithmeticName = "libm"
 
     @property
@@ -117,13 +116,13 @@ class BoardConfig:
 
     @property
     def standing(self) -> tuple[int, ...]:
-        """Boards whose joints stand on the end of its link."""
+        """Indices of the child boards, whose joints are mounted on this segment."""
         cables = (other for other in self.neighbours if other not in self.no_cable_to)
         return tuple(other for other in cables if other in self.above)
 
 
 def board_config(scenario: Scenario, joint: str) -> BoardConfig:
-    """What the board of a joint has to know. Raises ValueError for another joint."""
+    """Return the configuration of a joint's board. Raises ValueError for an unknown joint."""
     index = scenario.joints.index(joint)
     own, run, rule = scenario.boards[index], scenario.run, scenario.election
     adjacent, air = scenario.near[index], rule.air
@@ -171,7 +170,7 @@ def board_config(scenario: Scenario, joint: str) -> BoardConfig:
 
 
 def _source(scenario: Scenario, named: OutsideClass | None) -> Source | None:
-    """Join what class is meant, and with which bytes, with where its file is on this machine."""
+    """Combine a class reference and its hash with the file's path on this host."""
     if named is None:
         return None
     return Source(named.reference, scenario.rig.sources[named.module], named.sha256)

@@ -1,12 +1,10 @@
-"""The two doors for controllers: what a servo and an election get, and what they answer.
+"""Interfaces for controllers and election rules, used by built-in and custom classes alike.
 
-Rule 1: our own `Servo` and `MaxConsensus` come through these doors, as anybody's class does.
-Rule 2: a controller gets what its board may know, and nothing else. It is made once, with the
-        board's `BoardConfig`; then it is asked once a tick, in the order of the ticks.
-Rule 3: an answer follows from what it got so far. A controller that looks at a clock, at chance
-        or at a file makes a run that cannot be repeated.
+A class is instantiated once with the board's `BoardConfig` and called at most once per tick, in
+tick order. It receives only data that is local to its board. Its output must depend only on its
+inputs so far: reading a clock, a file or unseeded random numbers makes the run non-deterministic.
 
-`deploy/docs/own-controllers.md` has an example for each.
+`deploy/docs/own-controllers.md` has an example of each interface.
 """
 
 from collections.abc import Sequence
@@ -19,92 +17,95 @@ from protocol.wire.frames import Observation
 
 
 class ServoInput(NamedTuple):
-    """What a servo gets in one tick; all but `observation` is one lumped delay old."""
+    """Controller input for one tick. Measurements, except `observation`, lag one lumped delay."""
 
     tick: int
-    """The tick now; negative ones are never asked for."""
+    """Current tick. Never negative: controllers are not called during warm-up."""
     enabled: bool
     """The enabling variable y: whether to move to the reference, or to hold."""
     reference_rad: float
-    """Where the controlled variable should go while enabled."""
+    """Setpoint of the controlled variable while enabled."""
     error_rad: float
-    """The paper's epsilon: from the reference while enabled, else from the value that is held."""
+    """The paper's epsilon: measurement minus reference, or minus the held value while disabled."""
     rate_rad_s: float
-    """Rate of what the error is of."""
+    """Rate of the measurement in `error_rad`."""
     controlled: AngleAndRate
     """The controlled variable alpha: `rad` and `rad_s`."""
     body: BodySample
-    """Own `joint` and own `link` in space, and `supported`: mass and centre of mass of all that the
-    joint carries, seen from it."""
+    """Joint angle (`joint`), segment orientation in space (`link`), and the supported mass with
+    its centre of mass relative to the joint (`supported`)."""
     state: State
-    """How good that sample is: running, holding, extrapolating or reckoning."""
+    """Quality of that sample: running, holding, extrapolating or reckoning."""
     observation: Observation
-    """Own sensors as they came in this very tick, unchecked: `readings` has torque, force plate and
-    the rest."""
+    """This tick's raw sensor data, without delay or plausibility checks. `readings` includes the
+    joint torque and the force plate."""
 
 
 class FaultError(Exception):
-    """A controller from outside has failed; it concerns its own board alone."""
+    """A custom controller or election rule failed. Only its own board enters the fault state."""
 
     def __init__(self, code: FaultCode, *, summary: str, trace: str) -> None:
         super().__init__(summary)
         self.code = code
         self.summary = summary
-        """What was raised and where, without what differs between machines."""
+        """The exception and its location, without host-specific details."""
         self.trace = trace
-        """The traceback, for people."""
+        """The full traceback."""
 
 
 class Controller(Protocol):
-    """A servo: torque from what a board knows."""
+    """Interface of a joint controller."""
 
     def torque_nm(self, seen: ServoInput) -> float:
-        """Torque on the joint, positive turns the link above forwards. Never called when unsafe."""
+        """Return a finite torque in N m; positive turns the segment above the joint forward.
+
+        Not called in the syncing, safe and fault states.
+        """
         ...
 
 
 class Candidate(NamedTuple):
-    """Compared field by field, so that equal urgencies still have one maximum."""
+    """An urgency (0 to 1e6) and a board index. Ordered by urgency; the higher index wins a tie."""
 
     urgency: float
     board: int
 
 
 class Round(NamedTuple):
-    """What an election gets in one tick of an epoch: of its opening, and of each round."""
+    """Input of an election rule for one round."""
 
     tick: int
     epoch: int
     number: int
-    """0 opens the epoch; then rounds 1 to R, one a tick."""
+    """Round number: 0 opens the epoch, then 1 to R. In lockstep, one round per tick."""
     last: bool
     """Whether this is round R, after which y is latched."""
     urgency: float
-    """Own w, as it is in this tick: |controlled variable - reference|."""
+    """This board's current urgency w = |controlled variable - reference|, in rad."""
     heard: Sequence[Candidate]
-    """What neighbours have said of this epoch since the round before; none in round 0."""
+    """Candidates of this epoch received since the previous round. Empty in round 0."""
     complete: bool
-    """Whether in each round so far every neighbour that is there was heard."""
+    """Whether every present neighbour's frame was received in every round so far."""
     enabled: bool
-    """The enabling variable y as it is."""
+    """Current value of the enabling variable y."""
     sums: Superposition | None = None
-    """Over the air: all that arrived, in place of candidates. None: by cable, or round 0."""
+    """Wireless elections: the superposed signals, replacing `heard`. None if wired or round 0."""
 
 
 class Vote(NamedTuple):
-    """What an election answers."""
+    """Output of an election rule for one round."""
 
     best: Candidate
-    """What the neighbours hear of this epoch from now on."""
+    """Candidate to send to all neighbours."""
     enabled: bool
-    """The enabling variable y, if this is the last round; else it does not count."""
+    """Whether this joint may move (the enabling variable y). Used only in the last round."""
     speaks: bool = True
-    """Over the air: whether it may. If not, the neighbours hear nothing of it."""
+    """Whether the board transmits in a wireless election. Custom rules must leave it True."""
 
 
 class ElectionRule(Protocol):
-    """An election, one board's part of it."""
+    """Interface of an election rule. Each board has its own instance."""
 
     def vote(self, now: Round) -> Vote:
-        """Play one round."""
+        """Return this board's vote for one round."""
         ...

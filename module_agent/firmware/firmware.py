@@ -116,7 +116,9 @@ class Firmware(ABC):
     def check_roster(self, observation: Observation) -> None:
         """See whether a roster is of as many neighbours as there are. Raises `ProtocolError`."""
         if len(observation.neighbours) != len(self.config.neighbours):
-            raise ProtocolError(Reason.RANGE, f"a roster of {len(observation.neighbours)}")
+            raise ProtocolError(
+                Reason.RANGE, f"unexpected roster length {len(observation.neighbours)}"
+            )
 
     def could_observe(self, payload: bytes) -> bool:
         """Whether an observation may be of the tick to come, or of the one just answered."""

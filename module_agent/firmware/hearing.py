@@ -91,9 +91,9 @@ class LinkEnd(ABC):
         if frame.run_id != self.run_id:
             raise ProtocolError(Reason.RUN, f"run {frame.run_id:08x}, not {self.run_id:08x}")
         if frame.incarnation <= 0:
-            raise ProtocolError(Reason.INCARNATION, f"incarnation {frame.incarnation} is nobody")
+            raise ProtocolError(Reason.INCARNATION, f"invalid incarnation {frame.incarnation}")
         if frame.incarnation < self.incarnation:
-            raise ProtocolError(Reason.INCARNATION, f"incarnation {frame.incarnation} is gone")
+            raise ProtocolError(Reason.INCARNATION, f"stale incarnation {frame.incarnation}")
 
     def check_numbers(self, frame: LinkFrame, out_of_range: ProtocolError | None) -> None:
         """See whether what a frame says can be true of this body. Raises `ProtocolError`."""

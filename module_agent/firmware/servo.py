@@ -79,7 +79,7 @@ class SlewingServo(Servo):
 
     def __init__(self, config: BoardConfig) -> None:
         super().__init__(config)
-        assert config.torque_rate_nm_s is not None, "a motor without one has a plain servo"
+        assert config.torque_rate_nm_s is not None, "requires a torque rate limit"
         self._change_nm_max = config.torque_rate_nm_s * config.tick_s
         self._asked_nm = 0.0
 

@@ -41,9 +41,9 @@ def load(path: Path) -> Configuration:
     try:
         whole = msgspec.json.decode(path.read_bytes(), type=Configuration)
     except (OSError, msgspec.DecodeError) as error:
-        raise ScenarioError(f"{path}: no configuration of a board: {error}") from error
+        raise ScenarioError(f"{path}: invalid board configuration: {error}") from error
     if whole.version != VERSION:
-        line = f"is for version {whole.version} of the wire, and this board speaks {VERSION}"
+        line = f"is for protocol version {whole.version}, but this board uses version {VERSION}"
         raise ScenarioError(f"{path}: {line}; run decmesh deploy again")
     board, keys = whole.board, whole.rig.keys
     return whole._replace(

@@ -166,7 +166,7 @@ def _config(arguments: argparse.Namespace) -> ElectorConfig:
 def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="python -m module_agent.process.elector_runtime",
-        description="One board without a body: it elects with its neighbours, to measure that.",
+        description="Run one election-only board, without a body, to measure consensus.",
         epilog="Example, one process of a pair: python -m module_agent.process.elector_runtime"
         " --board 0 --neighbours 1 --boards 2 --rounds 1 --epochs 10",
     )
@@ -176,39 +176,48 @@ def _arguments() -> argparse.Namespace:
         type=indices,
         required=True,
         metavar="I,J",
-        help="indices of the boards it has links to",
+        help="indices of the neighbouring boards",
     )
-    parser.add_argument("--boards", type=int, required=True, help="how many there are")
+    parser.add_argument("--boards", type=int, required=True, help="total number of boards")
     parser.add_argument(
-        "--rounds", type=int, required=True, help="R: rounds until the boards latch"
+        "--rounds", type=int, required=True, help="number of rounds R before the result is latched"
     )
     parser.add_argument(
-        "--watched-rounds", type=int, default=0, help="play so many, to see late agreement"
+        "--watched-rounds",
+        type=int,
+        default=0,
+        help="total rounds to run, to observe agreement after the latch",
     )
     parser.add_argument(
         "--deaf",
         type=deaf_rounds,
         default={},
         metavar="I:R+R,J:R",
-        help="rounds of a schedule in which a neighbour is not heard",
+        help="rounds of the link schedule in which a neighbour's frames are dropped",
     )
     parser.add_argument(
-        "--schedule-rounds", type=int, default=1, help="after so many the schedule starts again"
+        "--schedule-rounds", type=int, default=1, help="period of the link schedule, in rounds"
     )
     parser.add_argument("--epochs", type=int, default=1000)
-    parser.add_argument("--seed", type=int, default=1, help="of urgencies and lost frames")
-    parser.add_argument("--loss", type=float, default=0.0, help="of every link, 0 to 1")
+    parser.add_argument(
+        "--seed", type=int, default=1, help="random seed for urgencies and frame loss"
+    )
+    parser.add_argument(
+        "--loss", type=float, default=0.0, help="frame loss probability of every link, 0 to 1"
+    )
     parser.add_argument("--host", default="127.0.0.1", help="address that all boards listen on")
     parser.add_argument(
-        "--base-port", type=int, default=17700, help="board I listens on this + 1 + I"
+        "--base-port", type=int, default=17700, help="base port; board I listens on base + 1 + I"
     )
-    parser.add_argument("--lifeline", action="store_true", help="end when standard input ends")
+    parser.add_argument(
+        "--lifeline", action="store_true", help="exit when standard input is closed"
+    )
     arguments = parser.parse_args()
     others = set(range(arguments.boards)) - {arguments.board}
     if arguments.board not in range(arguments.boards) or not others.issuperset(
         arguments.neighbours
     ):
-        parser.error("a board and its neighbours are different ones of --boards, counted from 0")
+        parser.error("--board and --neighbours must be distinct indices from 0 to --boards minus 1")
     return arguments
 
 

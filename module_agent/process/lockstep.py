@@ -191,7 +191,7 @@ class BoardLockstepLoop:
             if replaced.incarnation != 0:
                 line = "the plant has given this joint to another process"
                 raise FinishedError(ExitCode.REPLACED, line) from None
-            self.member.enrol_again("the plant went on without this board; enrolling again")
+            self.member.enrol_again("evicted by the plant; enrolling again")
         else:
             self._taken_up_ns = time.monotonic_ns()
 

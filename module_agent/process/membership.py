@@ -219,7 +219,7 @@ class Membership:
         try:
             answer = self.enrolling.answer(reply.ok.payload.to_bytes())
         except ProtocolError as error:
-            self.tell(f"cannot read the plant's answer: {error}")
+            self.tell(f"invalid reply from the plant: {error}")
             return
         if self.trouble is not None:
             raise FinishedError(ExitCode.NO_NETWORK, self.trouble)

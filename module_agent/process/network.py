@@ -163,7 +163,7 @@ class BoardNetwork:
     def report_trace(self, payload: bytes | None) -> None:
         """Tell the plant what this board has gone through, if there is a frame."""
         if payload is not None:
-            assert self._trace is not None, "among boards of ours in lockstep all can be computed"
+            assert self._trace is not None, "built-in boards in lockstep need no trace"
             self._trace.put(payload)
 
     def report(self, kind: type[Report], payload: bytes) -> None:

@@ -131,7 +131,7 @@ class BoardOwnTimeLoop:
         """Make the board that has been let in, and its loop."""
         if self.cycle is not None:
             self._report_rest()
-            self.member.tell("the plant went on without this board; beginning anew")
+            self.member.tell("evicted by the plant; restarting")
         board = assemble_on_own_time(self.config, run_id=run_id, incarnation=incarnation)
         self.cycle = Cycle(board, self.config)
         return self.cycle.board.board
@@ -179,7 +179,7 @@ class BoardOwnTimeLoop:
             ask()
 
     def _handle(self, event: "zenoh.Sample | Event") -> None:
-        assert isinstance(event, tuple), "observations are left elsewhere"
+        assert isinstance(event, tuple), "observations use a separate queue"
         self.member.handle(event)
 
     def _take_in(self) -> None:

@@ -1,1 +1,1 @@
-"""The mechanics: chains of links, what holds them, and what pushes them."""
+"""Rigid-body dynamics: segments, joint constraints, the support and disturbances."""

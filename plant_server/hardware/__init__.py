@@ -1,1 +1,1 @@
-"""What the parts are really like: sensors, motors and the foot, by their data sheets."""
+"""Models of the sensors, motors and foot, parameterised by their data sheets."""

@@ -233,14 +233,14 @@ class BoardProcesses:
             try:
                 request = _request_of(query)
             except ProtocolError as error:
-                line = f"cannot read an enrolment request: {error}"
+                line = f"invalid enrolment request: {error}"
                 self.console.tell_seldom(ENROLMENT_REQUESTS, line)
                 self.watch.count(ENROLMENT_REQUESTS, error.reason)
                 return
             reply = self.enrolment.decide(request)
             if reply.verdict != EnrolmentVerdict.ACCEPTED:
                 known = request.joint if request.joint in self.joints else None
-                line = f"refused a board for {request.joint}: {reply.reason}"
+                line = f"rejected a board for {request.joint}: {reply.reason}"
                 self.console.tell_seldom((known, reply.verdict), line)
             else:
                 board = self.joints.index(request.joint)
@@ -294,7 +294,7 @@ class BoardProcesses:
             self.driver.remove(board, "unplugged" if expected else "died")
             if not expected and not self._ending:
                 tick = self.driver.plant.tick
-                self.console.tell(f"{joint} died at tick {tick}; going on without it")
+                self.console.tell(f"{joint} died at tick {tick}; continuing without it")
 
 
 def _request_of(query: zenoh.Query) -> EnrolmentRequest:
@@ -302,5 +302,5 @@ def _request_of(query: zenoh.Query) -> EnrolmentRequest:
     request = decode_request(b"" if query.payload is None else query.payload.to_bytes())
     key = str(query.key_expr)
     if key not in (keys.ENROL, keys.enrol(request.joint)):
-        raise ProtocolError(Reason.RANGE, f"{key} is not for {request.joint}")
+        raise ProtocolError(Reason.RANGE, f"key {key} does not match joint {request.joint}")
     return request

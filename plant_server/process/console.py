@@ -41,7 +41,7 @@ class Console:
             return
         every_s = min(2.0 * every_s, TELL_EVERY_S_MAX) if more else TELL_EVERY_S
         self._seldom[kind] = now_s + every_s, every_s, 0
-        self.tell(f"{line}; {more} such lines left out" if more else line)
+        self.tell(f"{line}; {more} similar lines suppressed" if more else line)
 
     def say(self, line: str) -> None:
         """Tell the launcher, if there is one."""

@@ -65,7 +65,7 @@ class PlantLockstepLoop:
         pace = self._pace
         if pace.kept_throughout and pace.slipped_s > 0.0:
             self.boards.console.tell(
-                f"the run did not keep its pace: {pace.slipped_s:.2f} s of wall time were given up"
+                f"the run fell {pace.slipped_s:.2f} s behind the requested pace"
             )
 
     def _wait_until_due(self) -> None:
@@ -164,7 +164,7 @@ class PlantLockstepLoop:
             self.boards.watch.stuck[board] += 1
             joint = self.boards.joints[board]
             self.boards.console.tell(
-                f"{joint} is stuck in tick {frame.tick}; its own line says where"
+                f"{joint} is stuck in tick {frame.tick}; see its log for the location"
             )
         elif frame.sender in plant.roster.near[board]:
             if board not in self._starved:
@@ -209,7 +209,7 @@ class PlantLockstepLoop:
         """Give up on a silent board; should it wake up, it learns so, and may enrol again."""
         self._go_on_without(board, "silent")
         joint = self.boards.joints[board]
-        self.boards.console.tell(f"{joint} was silent for too long; going on without it")
+        self.boards.console.tell(f"{joint} was silent for too long; continuing without it")
 
     def _pull(self, board: int) -> None:
         """A terminal has sent a board away in the next tick, which it would keep from coming."""
@@ -217,9 +217,12 @@ class PlantLockstepLoop:
         boards.console.ask(f"kill {boards.joints[board]}")
         tick = self.lockstep.plant.tick
         self._go_on_without(board, "unplugged")
-        line = f"{boards.joints[board]} was unplugged in tick {tick}, which waited for it"
+        line = (
+            f"{boards.joints[board]} was unplugged in tick {tick} while the plant was waiting for "
+            "it"
+        )
         if not boards.plugs.launched:
-            line += "; end its process, or it enrols again when it wakes up"
+            line += "; end its process, or it will enrol again when it resumes"
         boards.console.tell(line)
 
     def _go_on_without(self, board: int, why: Why) -> None:

@@ -48,8 +48,8 @@ class PlantRealtimeLoop:
             self._recorder.keep_realtime(PLANT, account)
         if pace.slipped_s > 0.0:
             self.boards.console.tell(
-                "the host is too slow for realtime:"
-                f" {pace.slipped_s:.2f} s of wall time were given up"
+                f"the host is too slow for realtime: the run fell {pace.slipped_s:.2f} s behind "
+                "the wall clock"
             )
 
     def _wait_until_due(self) -> None:
@@ -100,6 +100,6 @@ class PlantRealtimeLoop:
             plant, boards = self.running.plant, self.boards
             age_ms = self.running.cadence.age_ticks_max * plant.config.run.tick_s * 1e3
             boards.console.tell(
-                f"{boards.joints[board]}'s torque was older than {age_ms:g} ms at tick"
-                f" {plant.tick - 1}, for no newer one had come; 0 N m until one does"
+                f"{boards.joints[board]}'s torque was older than {age_ms:g} ms at tick "
+                f"{plant.tick - 1}; applying 0 N m until a new one arrives"
             )

@@ -37,7 +37,7 @@ def with_users_own(session: dict[str, Any], file: Path) -> dict[str, Any]:
         wanted = json.loads(str(zenoh.Config.from_file(file)))
     except zenoh.ZError as error:
         reason = str(error).partition(" at /")[0]  # What follows is a line of Zenoh's own code.
-        raise ScenarioError(f"{file}: no configuration of Zenoh: {one_line(reason)}") from error
+        raise ScenarioError(f"{file}: invalid Zenoh configuration: {one_line(reason)}") from error
     usual = dict(_settings(json.loads(str(zenoh.Config()))))
     merged: dict[str, Any] = json.loads(json.dumps(session))
     for path, value in _settings(wanted):
@@ -45,7 +45,7 @@ def with_users_own(session: dict[str, Any], file: Path) -> dict[str, Any]:
             continue
         if not any(path[: len(own)] == own for own in LEFT_TO_USERS):
             free = ", ".join("/".join(own) for own in LEFT_TO_USERS)
-            line = f"{'/'.join(path)} is what boards and plant rely on; a file may say {free}"
+            line = f"{'/'.join(path)} cannot be overridden; allowed settings: {free}"
             raise ScenarioError(f"{file}: {line}")
         *parents, last = path
         table = merged

@@ -1,1 +1,1 @@
-"""The plant as the boards meet it: who is there, what is next, whose answer counts. Pure."""
+"""The plant's protocol logic, without I/O: enrolment, roster, commands and the tick barrier."""

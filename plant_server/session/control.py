@@ -73,7 +73,7 @@ class Control:
         if request == EVENTS:
             return _written(newest_events(self.driver.plant))
         if not may_command:
-            return _written({"refused": "this terminal may ask, and not command"})
+            return _written({"refused": "this client is read-only and cannot send commands"})
         reply = self._answers[payload] = _written(self._obey(request))
         while len(self._answers) > ANSWERS_MAX:
             self._answers.popitem(last=False)
@@ -105,7 +105,7 @@ class Control:
         """Let the body's time go on otherwise; when it will stand still, if it will."""
         pace, driver = self.watch.pace, self.driver
         if pace is None:
-            raise EventError("in realtime the body goes by the clock of the wall")
+            raise EventError("a realtime run cannot be paused, stepped or paced")
         if order.pace is not None:
             pace.change(order.pace)
         under_way = isinstance(driver, Lockstep) and driver.waiting
@@ -148,9 +148,9 @@ def _check_effect(plant: Plant, watch: PlantWatch, command: Command, tick: int) 
                 raise EventError(f"{joints[board]} has no {sensor}")
         case Plug():
             if plant.start_up.under_way(board) or watch.plugs.starting(board):
-                raise EventError(f"{joints[board]} is starting up already")
+                raise EventError(f"{joints[board]} is already starting")
             if roster.present(board):
-                silent = ", but says nothing; unplug it first" * (board in watch.late)
+                silent = ", but is not responding; unplug it first" * (board in watch.late)
                 raise EventError(f"{joints[board]} is plugged in already{silent}")
         case _:
             assert_never(command)

@@ -34,38 +34,39 @@ RUN_ENDS = (
         STOPPED,
         "any",
         ExitCode.STOPPED,
-        "Somebody stopped it: Ctrl-C or SIGTERM. The files hold the run until then.",
+        "Interrupted by Ctrl-C or SIGTERM. The files contain the run up to that point.",
     ),
     RunEnd(
         CUT_OFF,
         "any",
         ExitCode.PEER_LOST,
-        "The plant, or the twin, died. The files hold what had been recorded.",
+        "The plant or the in-process run crashed. The files contain the ticks recorded before "
+        "the crash.",
     ),
     RunEnd(
         DIVERGED,
         "any",
         ExitCode.DIVERGED,
-        "The integration could not follow the body, whose energy came from nowhere, which turned"
-        " by more than a radian in a step, or whose state was no number. The last ticks are no"
-        " motion of the body; more `run.substeps` show what would have been.",
+        "The integration diverged: the body gained spurious energy, turned by more than a radian "
+        "in one step, or reached a non-finite state. The last ticks are not physical; increase "
+        "`run.substeps`.",
     ),
     RunEnd(FELL, "any", ExitCode.FELL, "The body fell, with or without all of its boards."),
     RunEnd(
         COMPLETE,
         "died",
         ExitCode.PEER_LOST,
-        "All ticks were played; `deaths` names boards that ended, or were silent for too long,"
-        " without having been unplugged. The files are whole.",
+        "All ticks ran, but the boards listed in `deaths` exited or timed out without being "
+        "unplugged. The files are complete.",
     ),
     RunEnd(
         COMPLETE,
         "failed",
         ExitCode.FAULTED,
-        "All ticks were played; `faults` names boards whose controller or election failed. The"
-        " files are whole.",
+        "All ticks ran, but the controller or election rule failed on the boards listed in "
+        "`faults`. The files are complete.",
     ),
-    RunEnd(COMPLETE, "well", ExitCode.OK, "All ticks were played, and no board died or failed."),
+    RunEnd(COMPLETE, "well", ExitCode.OK, "All ticks ran, and no board died or failed."),
 )
 """Every way to end, the first that fits."""
 
@@ -98,7 +99,7 @@ class BoardLosses(NamedTuple):
         sentences = [*self._sentences(tick_s)]
         yield from islice(sentences, LINES_MAX)
         if len(sentences) > LINES_MAX:
-            yield f"and {len(sentences) - LINES_MAX} more; summary.json names all"
+            yield f"and {len(sentences) - LINES_MAX} more; see summary.json"
 
     def _sentences(self, tick_s: float) -> Iterator[str]:
         for joint, tick, why in self.deaths:

@@ -44,7 +44,7 @@ class FreeRunning:
     """A plant that waits for nobody."""
 
     def __init__(self, plant: Plant) -> None:
-        assert plant.config.cadence is not None, "the scenario is one of realtime"
+        assert plant.config.cadence is not None, "requires a realtime scenario"
         self.plant = plant
         self.cadence = plant.config.cadence
         self.stale_ticks = [0] * plant.size

@@ -107,7 +107,7 @@ class Plugs:
         self.failures[board] = failure
         going_on = "without" if failure.what == "plug" else "with"
         joint, done = self.joints[board], DONE[failure.what]
-        return f"{joint} could not be {done}: {why}; going on {going_on} it"
+        return f"{joint} could not be {done}: {why}; continuing {going_on} it"
 
     def failure(self, board: int, what: What) -> str | None:
         """Why the last try has come to nothing, if it has."""

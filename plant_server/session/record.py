@@ -16,8 +16,8 @@ BY_ITSELF = (COMPLETE, FELL, DIVERGED)
 
 
 NO_MOTION = (
-    "the integration cannot follow a motion so fast, and made up energy, a spin or numbers that are"
-    " none; more run.substeps show what would have been"
+    "the motion is too fast for the integration step, so the last ticks are not physical; "
+    "increase run.substeps"
 )
 
 

@@ -107,5 +107,5 @@ def _at_fault(config: PlantConfig, demand: StepDemand) -> tuple[str, str, str]:
 
 def _remedy(needed: int) -> str:
     if needed > SUBSTEPS_MAX:
-        return f"it would take {needed}, more than {SUBSTEPS_MAX}: a shorter run.tick_ms may do"
-    return f"run.substeps={needed} would do, or run.substeps=auto"
+        return f"{needed} substeps are needed, but the limit is {SUBSTEPS_MAX}; reduce run.tick_ms"
+    return f"set run.substeps={needed} or run.substeps=auto"

@@ -104,7 +104,7 @@ class Telemetry:
         if out_of_range is not None:
             raise out_of_range
         if not frame.text.replace("\n", "").isprintable():
-            raise ProtocolError(Reason.RANGE, "a text that cannot be printed")
+            raise ProtocolError(Reason.RANGE, "the text contains unprintable characters")
         if frame.part >= frame.parts:
             raise ProtocolError(Reason.RANGE, f"part {frame.part} of {frame.parts}")
         parts = self._parts[board]

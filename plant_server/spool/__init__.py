@@ -1,1 +1,1 @@
-"""What a run leaves behind while it goes on."""
+"""The spool: an append-only log of raw frames, written during a run."""

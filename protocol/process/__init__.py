@@ -1,1 +1,1 @@
-"""What every process of a robot shares: exit codes, stopping, what it runs on."""
+"""Process support for the plant and the boards: exit codes, signals, addresses, credentials."""

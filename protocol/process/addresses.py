@@ -16,7 +16,7 @@ def addresses(host: str) -> list[Address]:
     try:
         found = socket.getaddrinfo(host.strip("[]"), 0, type=socket.SOCK_STREAM)
     except UnicodeError as error:  # A part of the name that is empty, or longer than 63 letters.
-        raise socket.gaierror(socket.EAI_NONAME, "no name of a machine") from error
+        raise socket.gaierror(socket.EAI_NONAME, "invalid host name") from error
     return [(family, address) for family, _, _, _, address in found]  # type: ignore[misc]
 
 
@@ -33,7 +33,7 @@ def name_trouble(host: str) -> str | None:
     try:
         addresses(host)
     except OSError as error:
-        return f"{host}: {(error.strerror or str(error)).lower()}; is it spelled right?"
+        return f"{host}: {(error.strerror or str(error)).lower()}; check the host name"
     return None
 
 
@@ -47,7 +47,7 @@ def address_trouble(host: str) -> str | None:
             _bind(address, 0)
         except OSError as error:
             if error.errno == errno.EADDRNOTAVAIL:
-                return f"{host} is no address of this machine; set rig.host to one that is"
+                return f"{host} is not an address of this machine; set rig.host to a local address"
             return f"cannot listen at {host}: {error.strerror}"
     return None
 
@@ -70,8 +70,8 @@ def network_trouble(host: str, port: int, detail: str) -> str:
     """
     if "in use" in detail:
         return (
-            f"{host}:{port} is in use, perhaps by another run; end that one, or choose another"
-            " base port for every process"
+            f"{host}:{port} is in use, perhaps by another run; stop that run, or choose another "
+            "base port for every process"
         )
     return (
         address_trouble(host) or f"cannot listen at {host}:{port}: {detail.partition(' at /')[0]}"

@@ -13,7 +13,7 @@ from typing import Any
 from protocol.wire.access import ONLOOKER, OPERATOR
 
 CA = "ca"
-REMEDY = "make new ones with decmesh keys"
+REMEDY = "create new certificates with decmesh keys"
 REPLY_WITHIN_S = 1.0
 
 
@@ -36,15 +36,15 @@ def own_trouble(folder: str, role: str) -> str | None:
     own = pem_file(folder, role)
     for file in (pem_file(folder, CA), own):
         if not file.is_file():
-            return f"{file}: no such file; copy it from the folder that decmesh keys has made"
+            return f"{file}: no such file; copy it from the folder created by decmesh keys"
     try:
         known_as = _shake_hands(_side(folder, role, server=True), _side(folder, role, server=False))
     except ssl.SSLCertVerificationError as error:
-        return f"{own}: {error.verify_message}, as the clock of this machine is; {REMEDY}"
+        return f"{own}: {error.verify_message} according to this machine's clock; {REMEDY}"
     except (ssl.SSLError, OSError) as error:
-        return f"{own}: no certificate with its key: {error.strerror or error}; {REMEDY}"
+        return f"{own}: invalid certificate or private key: {error.strerror or error}; {REMEDY}"
     if known_as != role:
-        return f"{own}: a certificate for {known_as}, not for {role}; copy the right one"
+        return f"{own}: the certificate is for {known_as}, not for {role}; copy the correct file"
     return None
 
 
@@ -61,15 +61,21 @@ def peer_trouble(host: str, port: int, folder: str, role: str) -> str | None:
         ):
             secured.recv(1)  # What the other side makes of ours comes after the handshake.
     except ssl.SSLCertVerificationError as error:
-        why = f"its certificate does not go with {pem_file(folder, CA)}: {error.verify_message}"
+        why = (
+            f"the peer's certificate failed verification against {pem_file(folder, CA)}: "
+            f"{error.verify_message}"
+        )
     except ssl.SSLError as error:
         alert = (error.reason or str(error)).lower().replace("_", " ")
-        why = f"it refuses {pem_file(folder, role)}: {alert}"
+        why = f"the peer rejected {pem_file(folder, role)}: {alert}"
     except OSError:
         return None
     else:
         return None
-    return f"{host}:{port}: {why}; are both of one decmesh keys, and both clocks right?"
+    return (
+        f"{host}:{port}: {why}; check both clocks, and that both certificates come from the same "
+        "run of decmesh keys"
+    )
 
 
 def _side(folder: str, role: str, *, server: bool) -> ssl.SSLContext:

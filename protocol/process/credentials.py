@@ -95,5 +95,7 @@ def _with_certificate(session: dict[str, Any], rig: Rig, access: Access) -> dict
 
 def _keys(rig: Rig) -> str:
     if rig.keys is None:
-        raise ScenarioError("rig.keys: with mtls, name the folder that decmesh keys has made")
+        raise ScenarioError(
+            "rig.keys: required with mtls; set it to the folder created by decmesh keys"
+        )
     return rig.keys

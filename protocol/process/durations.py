@@ -12,7 +12,7 @@ def duration_s(text: str) -> float:
     """Read a time. Raises `argparse.ArgumentTypeError`, which is a ValueError's cousin."""
     match = re.fullmatch(r"([0-9]*\.?[0-9]+)(ms|s|min)", text.strip())
     if match is None or float(match[1]) <= 0.0:
-        raise argparse.ArgumentTypeError(f"{text!r} is no time; write it like 200ms or 1.5s")
+        raise argparse.ArgumentTypeError(f"invalid duration {text!r}; expected e.g. 200ms or 1.5s")
     return float(match[1]) * _UNITS_S[match[2]]
 
 
@@ -20,5 +20,7 @@ def pace(text: str) -> float:
     """Read a pace: seconds of the body in a second of the wall. Raises as `duration_s` does."""
     match = re.fullmatch(r"[0-9]*\.?[0-9]+", text.strip())
     if match is None or not PACE_MIN <= float(match[0]) <= PACE_MAX:
-        raise argparse.ArgumentTypeError(f"{text!r} is no pace; write a number, such as 1 or 0.25")
+        raise argparse.ArgumentTypeError(
+            f"invalid pace {text!r}; expected a positive number, e.g. 1 or 0.25"
+        )
     return float(match[0])

@@ -53,15 +53,20 @@ _NO_NETWORK = {
 _RUST_PANIC = "PanicException"
 """What a library in Rust raises where the system refuses what it takes for granted."""
 _LIMITS = {
-    errno.EMFILE: "too few open files are allowed; raise the limit: ulimit -n",
-    errno.ENFILE: "the system has no more files to open; end other programs",
-    errno.EAGAIN: "no more processes or threads are allowed; end others, or raise ulimit -u",
-    errno.ENOMEM: "memory is short; end other programs",
-    errno.ENOLCK: "the folder for rig files has no locks; set XDG_RUNTIME_DIR to one of yours",
+    errno.EMFILE: "the limit on open files is too low; raise it with ulimit -n",
+    errno.ENFILE: "the system-wide limit on open files was reached; close other programs",
+    errno.EAGAIN: (
+        "the limit on processes or threads was reached; close other programs or raise ulimit -u"
+    ),
+    errno.ENOMEM: "out of memory; close other programs",
+    errno.ENOLCK: (
+        "the folder for rig files does not support locks; set XDG_RUNTIME_DIR to a local folder "
+        "that you own"
+    ),
 }
 _RUNTIME = {
     "start new thread": (ExitCode.UNFIT, _LIMITS[errno.EAGAIN]),
-    "Symlink loop": (ExitCode.BAD_INPUT, "a link leads to itself; name another file"),
+    "Symlink loop": (ExitCode.BAD_INPUT, "symbolic link loop; specify another file"),
 }
 """What Python says of two refusals without telling that the system refused."""
 
@@ -129,7 +134,7 @@ def system_trouble(error: BaseException) -> tuple[ExitCode, str] | None:
         case RuntimeError():
             return next((ours for said, ours in _RUNTIME.items() if said in str(error)), None)
         case _ if type(error).__name__ == _RUST_PANIC:
-            return ExitCode.UNFIT, f"Zenoh cannot go on: {error}"
+            return ExitCode.UNFIT, f"Zenoh failed: {error}"
     return None
 
 
@@ -157,4 +162,6 @@ def _insist_on_working_folder() -> None:
     try:
         Path.cwd()
     except OSError as error:
-        raise OSError(error.errno, "it is gone; go to another", "the working folder") from error
+        raise OSError(
+            error.errno, "it no longer exists; change to another folder", "the working folder"
+        ) from error

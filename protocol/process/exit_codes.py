@@ -1,52 +1,50 @@
-"""How a process tells the one that started it why it ended."""
+"""Process exit codes."""
 
 from enum import IntEnum
 
 REFUSED_BASE = 10
-"""A board that the plant refuses ends with this and the verdict: 11 wrong version, and so on."""
+"""A rejected board exits with this value plus the verdict, e.g. 11 for a wrong version."""
 
 
 class ExitCode(IntEnum):
-    """Exit codes of the plant, of a board and of `decmesh`, but for refusals (see `refused`)."""
+    """Exit codes of the plant, a board and `decmesh`. For enrolment rejections, see `refused`."""
 
     OK = 0
-    """The run had all its ticks, and no board died or failed on the way."""
+    """Success. For a run: all ticks ran, and no board died or failed."""
     FAILED = 1
-    """Something that should not happen, with a traceback. Of `decmesh replay`: a value differs."""
+    """Internal error, with a traceback. For `decmesh replay`: a value differs."""
     BAD_INPUT = 2
-    """The command line or the scenario cannot be used; nothing was started."""
+    """Invalid command line or scenario; nothing was started."""
     FELL = 3
-    """The body fell: a result with its summary, not an error."""
+    """The body fell. The results and the summary are still written."""
     NO_NETWORK = 4
-    """A port is taken, a host is not known, or its address is none of this machine."""
+    """A port is in use, a host name is unknown, or an address is not local to this machine."""
     PEER_LOST = 5
-    """The plant died or does not answer, or a board died.
+    """The plant died or does not respond, or a board died.
 
-    A run that went on without it is complete, and `summary.json` names the board in `deaths`."""
+    A run that continued without the board is complete; `summary.json` lists it in `deaths`."""
     NO_OUTPUT = 6
-    """The folder for results cannot be written, holds results already, or is full; or standard
-    output is."""
+    """The output folder is not writable, is full or already contains results, or writing to
+    standard output failed."""
     REPLACED = 7
-    """Of a board: the plant has given its joint to another process."""
+    """Boards only: the plant assigned the joint to another process."""
     REFUSED = 8
-    """A command that a running robot cannot carry out."""
+    """The running robot rejected the command."""
     UNFIT = 9
-    """Something of this machine does not work, as standard error or `decmesh doctor` says: a
-    library is missing, a limit too low, a folder that is not for results cannot be used."""
+    """Environment problem: a missing library, a low resource limit, or an unusable folder other
+    than the output folder. See standard error or run `decmesh doctor`."""
     DIVERGED = 20
-    """The integration of the body diverged: its steps are too long, and what it gave is no motion.
-
-    `run.substeps` says how many there are in a tick."""
+    """The integration diverged because its step is too long. Increase `run.substeps`."""
     FAULTED = 21
-    """The run had all its ticks, but the controller or the election of a board failed.
+    """All ticks ran, but a board's controller or election rule failed.
 
-    `summary.json` names it in `faults`."""
+    `summary.json` lists the board in `faults`."""
     PARTLY_PROVED = 22
-    """Of `decmesh replay`: nothing differs, but part of the run could not be played again."""
+    """For `decmesh replay`: no difference was found, but part of the run could not be replayed."""
     STOPPED = 130
-    """Ctrl-C, SIGTERM, a terminal that closed, or whoever started this process is gone."""
+    """Interrupted by Ctrl-C, SIGTERM, a closed terminal or the exit of the parent process."""
 
 
 def refused(verdict: int) -> int:
-    """Exit code of a board that the plant refuses with an `EnrolmentVerdict` (`wire.enrolment`)."""
+    """Return the exit code of a board rejected with an `EnrolmentVerdict` (`wire.enrolment`)."""
     return REFUSED_BASE + verdict

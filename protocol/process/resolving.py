@@ -24,7 +24,7 @@ def load(source: str, overrides: list[str]) -> Scenario:
             return _with_keys(decode(Path(source).read_bytes()), Path(source).absolute().parent)
         except (OSError, ScenarioError) as error:
             raise ScenarioError(
-                f"{source}: no resolved scenario of this version: {error}"
+                f"{source}: not a valid resolved scenario for this version: {error}"
             ) from error
     settings = [word for override in overrides for word in ("--set", override)]
     command = [sys.executable, "-m", "deploy", "check", source, "--resolved", *settings]

@@ -25,12 +25,12 @@ def rig_folder() -> Path:
     with suppress(FileExistsError):
         found.mkdir(mode=0o700, parents=True)
     if found.is_symlink():
-        raise PermissionError(errno.EPERM, "it is a link", str(found))
+        raise PermissionError(errno.EPERM, "it is a symbolic link", str(found))
     descriptor = os.open(found, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
     try:
         about = os.fstat(descriptor)
         if about.st_uid != os.geteuid():
-            line = f"it belongs to another user, {about.st_uid}"
+            line = f"it belongs to another user (uid {about.st_uid})"
             raise PermissionError(errno.EPERM, line, str(found))
         if about.st_mode & 0o077:
             os.fchmod(descriptor, 0o700)

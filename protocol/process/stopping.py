@@ -165,7 +165,7 @@ def restarted_when_stuck(patience_s: float = START_PATIENCE_S) -> Iterator[None]
     def restart() -> None:
         with suppress(OSError):
             os.chdir(_FOLDER)  # A controller may have gone to another.
-        print("stuck while it joined the network; starting again", file=sys.stderr, flush=True)
+        print("timed out while joining the network; restarting", file=sys.stderr, flush=True)
         os.execv(sys.executable, sys.orig_argv)  # noqa: S606 - it is this very program
 
     watchdog = threading.Timer(patience_s, restart)

@@ -1,1 +1,1 @@
-"""What the frames talk of: scenario, commands, sensors, states, clocks and chance."""
+"""The robot's data model: scenario, commands, sensors, states, clocks and seeded randomness."""

@@ -25,7 +25,7 @@ LOAD_KG_MAX = 1e4
 ROUNDING = 1e-9
 """An inertia that is less than nothing by no more than this share of what was there is 0."""
 
-OfLink = Annotated[int, Meta(ge=0, lt=BOARDS_MAX, description="a link, 0 is the lowest")]
+OfLink = Annotated[int, Meta(ge=0, lt=BOARDS_MAX, description="segment index; 0 is the lowest")]
 
 
 class LoadError(ValueError):
@@ -41,7 +41,7 @@ class Load(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag
         Meta(
             ge=-LOAD_KG_MAX,
             le=LOAD_KG_MAX,
-            description="of what is put on; negative: of what is taken off",
+            description="mass to add; negative removes mass",
             extra={"unit": "kg"},
         ),
     ]
@@ -50,7 +50,7 @@ class Load(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag
         Meta(
             ge=0.0,
             le=1e3,
-            description="where its centre of mass is, from the link's joint",
+            description="distance from the segment's joint to the load's centre of mass",
             extra={"unit": "m"},
         ),
     ]
@@ -59,19 +59,25 @@ class Load(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag
         Meta(
             ge=0.0,
             le=1e6,
-            description="about its own centre of mass",
+            description="moment of inertia about the centre of mass",
             extra={"unit": "kg m²"},
         ),
     ]
 
 
-SheetMass = Annotated[Mass, Meta(description="of the new link", extra={"unit": "kg"})]
-SheetLength = Annotated[Length, Meta(description="from joint to joint", extra={"unit": "m"})]
+SheetMass = Annotated[Mass, Meta(description="mass of the new segment", extra={"unit": "kg"})]
+SheetLength = Annotated[
+    Length, Meta(description="segment length, joint to joint", extra={"unit": "m"})
+]
 SheetCom = Annotated[
-    Length, Meta(description="from the joint to its centre of mass", extra={"unit": "m"})
+    Length,
+    Meta(
+        description="distance from the joint to the segment's centre of mass", extra={"unit": "m"}
+    ),
 ]
 SheetInertia = Annotated[
-    NotNegative, Meta(description="about its own centre of mass", extra={"unit": "kg m²"})
+    NotNegative,
+    Meta(description="moment of inertia about the centre of mass", extra={"unit": "kg m²"}),
 ]
 
 
@@ -96,7 +102,7 @@ class Refit(_NewLink, frozen=True, tag="refit"):
     """A link is another than before, with all that it carries; its board is told so."""
 
     energy_j: Annotated[
-        float, Meta(description="what came into the body with it", extra={"unit": "J"})
+        float, Meta(description="energy added to the body by the change", extra={"unit": "J"})
     ]
 
 
@@ -143,7 +149,7 @@ def refitted(links: Sequence[Link], command: BodyCommand) -> tuple[Link, ...]:
     elif links[place].com_forward_m == 0.0:
         new = command.sheet
     else:
-        raise LoadError("a link whose centre of mass lies beside its line cannot be exchanged")
+        raise LoadError("cannot swap a segment whose centre of mass is off its axis")
     return (*links[:place], new, *links[place + 1 :])
 
 
@@ -151,7 +157,7 @@ def loaded(link: Link, load: Load) -> Link:
     """A link with a load on it, or without one that was on it. Raises `LoadError`."""
     mass_kg = link.mass_kg + load.mass_kg
     if mass_kg <= 0.0:
-        raise LoadError(f"{-load.mass_kg:g} kg cannot be taken off what weighs {link.mass_kg:g} kg")
+        raise LoadError(f"cannot remove {-load.mass_kg:g} kg from a segment of {link.mass_kg:g} kg")
     com_m = (link.mass_kg * link.com_m + load.mass_kg * load.at_m) / mass_kg
     apart_m = load.at_m - link.com_m
     own_kg_m2 = load.inertia_kg_m2 if load.mass_kg >= 0.0 else -load.inertia_kg_m2
@@ -173,4 +179,6 @@ def loaded(link: Link, load: Load) -> Link:
         return msgspec.convert(values, Link)
     except msgspec.ValidationError as error:
         what = f"{load.mass_kg:+g} kg at {load.at_m:g} m"
-        raise LoadError(f"{what} would leave what is no link: no such load is there") from error
+        raise LoadError(
+            f"{what} would leave a physically invalid segment; check the load's mass and position"
+        ) from error

@@ -58,34 +58,42 @@ class LinkParameters(NamedTuple):
 
     loss: Annotated[Probability, Meta(description="probability that a frame is lost")] = 0.0
     burst_start: Annotated[
-        Probability, Meta(description="Gilbert-Elliott: of changing from good to bad")
+        Probability, Meta(description="Gilbert-Elliott transition probability, good to bad")
     ] = 0.0
     burst_end: Annotated[
-        Probability, Meta(description="Gilbert-Elliott: of changing from bad to good")
+        Probability, Meta(description="Gilbert-Elliott transition probability, bad to good")
     ] = 1.0
     burst_loss: Annotated[
-        Probability, Meta(description="of loss in the bad state, on top of `loss`")
+        Probability, Meta(description="loss probability in the bad state, in addition to `loss`")
     ] = 1.0
-    delay_ticks: Annotated[WholeTicks, Meta(description="how late a frame is", extra=TICKS)] = 0.0
-    jitter_ticks: Annotated[
-        WholeTicks, Meta(description="up to so much later, all equally likely", extra=TICKS)
+    delay_ticks: Annotated[
+        WholeTicks, Meta(description="fixed delay of every frame", extra=TICKS)
     ] = 0.0
-    duplicate: Annotated[Probability, Meta(description="that a frame comes twice")] = 0.0
+    jitter_ticks: Annotated[
+        WholeTicks, Meta(description="maximum additional delay, uniformly distributed", extra=TICKS)
+    ] = 0.0
+    duplicate: Annotated[
+        Probability, Meta(description="probability that a frame is duplicated")
+    ] = 0.0
     reorder: Annotated[
         Probability,
-        Meta(description="that a frame is held back for a tick, so that the next overtakes it"),
+        Meta(
+            description="probability that a frame is delayed by one more tick, so that the next overtakes it"
+        ),
     ] = 0.0
-    corrupt: Annotated[Probability, Meta(description="that a bit is flipped on the way")] = 0.0
-    cut: Annotated[Probability, Meta(description="1: nothing arrives", multiple_of=1.0)] = 0.0
+    corrupt: Annotated[
+        Probability, Meta(description="probability that one bit of a frame is flipped")
+    ] = 0.0
+    cut: Annotated[Probability, Meta(description="1: all frames are lost", multiple_of=1.0)] = 0.0
 
 
 PERFECT = LinkParameters()
 IN_TICKS = frozenset({"delay_ticks", "jitter_ticks"})
 
-Board = Annotated[int, Meta(ge=0, lt=BOARDS_MAX, description="a board, 0 is the lowest")]
+Board = Annotated[int, Meta(ge=0, lt=BOARDS_MAX, description="board index; 0 is the lowest")]
 Pairs = Annotated[
     tuple[tuple[Board, Board], ...],
-    Meta(description="directed links, [sender, receiver] each; none: all"),
+    Meta(description="directed links as [sender, receiver]; empty: all links"),
 ]
 Radians = Annotated[float, Meta(ge=-RAD_MAX, le=RAD_MAX, extra=_unit("rad"))]
 
@@ -100,7 +108,7 @@ class LinkChange(_Array, frozen=True, tag="link"):
     pairs: Pairs
     changes: Annotated[
         dict[str, float],
-        Meta(min_length=1, description="what of the links' parameters is to be otherwise"),
+        Meta(min_length=1, description="link parameters to change"),
     ]
 
     def __post_init__(self) -> None:
@@ -118,7 +126,7 @@ class ReferenceChange(_Array, frozen=True, tag="reference"):
     """A board gets another reference."""
 
     board: Board
-    reference_rad: Annotated[Radians, Meta(description="of its controlled variable")]
+    reference_rad: Annotated[Radians, Meta(description="setpoint of the controlled variable")]
 
 
 class Push(_Array, frozen=True, tag="push"):
@@ -129,13 +137,15 @@ class Push(_Array, frozen=True, tag="push"):
         float,
         Meta(ge=-FORCE_N_MAX, le=FORCE_N_MAX, description="forward positive", extra=_unit("N")),
     ]
-    ticks: Annotated[int, Meta(ge=1, le=LAST_TICKS_MAX, description="for how long", extra=TICKS)]
+    ticks: Annotated[int, Meta(ge=1, le=LAST_TICKS_MAX, description="duration", extra=TICKS)]
 
 
 Force = Annotated[float, Meta(ge=-FORCE_N_MAX, le=FORCE_N_MAX)]
 Begun = Annotated[
     Stimulus,
-    Meta(description="how it goes on from this tick (`protocol.robot.stimuli`), for a size of 1"),
+    Meta(
+        description="waveform of unit amplitude, starting in this tick (`protocol.robot.stimuli`)"
+    ),
 ]
 
 
@@ -145,12 +155,17 @@ class Wrench(_Array, frozen=True, tag="wrench"):
     link: OfLink
     at_m: Annotated[
         float,
-        Meta(ge=0.0, le=1e3, description="the point, from the link's joint", extra=_unit("m")),
+        Meta(
+            ge=0.0,
+            le=1e3,
+            description="distance from the segment's joint to the point of application",
+            extra=_unit("m"),
+        ),
     ]
-    forward_n: Annotated[Force, Meta(description="at the value 1", extra=_unit("N"))]
-    up_n: Annotated[Force, Meta(description="at the value 1", extra=_unit("N"))]
+    forward_n: Annotated[Force, Meta(description="force at stimulus value 1", extra=_unit("N"))]
+    up_n: Annotated[Force, Meta(description="force at stimulus value 1", extra=_unit("N"))]
     moment_nm: Annotated[
-        Force, Meta(description="at the value 1; forward positive", extra=_unit("N m"))
+        Force, Meta(description="moment at stimulus value 1; forward positive", extra=_unit("N m"))
     ]
     stimulus: Begun
 
@@ -189,15 +204,15 @@ class SensorFault(_Array, frozen=True, tag="sensor"):
     """A sensor of a board fails, or is whole again (`protocol.robot.sensors`)."""
 
     board: Board
-    sensor: Annotated[sensors.Faultable, Meta(description="which of its sensors")]
-    fault: Annotated[sensors.FaultKind, Meta(description="how it fails; ok: it is whole again")]
+    sensor: Annotated[sensors.Faultable, Meta(description="affected sensor")]
+    fault: Annotated[sensors.FaultKind, Meta(description="failure mode; ok ends the fault")]
     amount: Annotated[
         float,
-        Meta(description="ticks of slow and delayed, probability of intermittent, else 0"),
+        Meta(description="ticks for slow and delayed, probability for intermittent, otherwise 0"),
     ]
     ticks: Annotated[
         int,
-        Meta(ge=0, le=LAST_TICKS_MAX, description="for how long; 0: for good", extra=TICKS),
+        Meta(ge=0, le=LAST_TICKS_MAX, description="duration; 0: permanent", extra=TICKS),
     ]
 
     def __post_init__(self) -> None:
@@ -230,13 +245,13 @@ class Admission(_Array, frozen=True, tag="admitted"):
 
     board: Board
     incarnation: Annotated[
-        int, Meta(ge=1, lt=2**32, description="how many boards the joint has had")
+        int, Meta(ge=1, lt=2**32, description="number of boards admitted for this joint so far")
     ]
 
 
 Why = Annotated[
     Literal["unplugged", "died", "silent"],
-    Meta(description="it was sent away, its process ended, or the plant has given up on it"),
+    Meta(description="cause: the board was unplugged, exited or was evicted"),
 ]
 
 
@@ -257,23 +272,23 @@ class MidwayDeparture(_Array, frozen=True, tag="gone_midway"):
 class Excuse(_Array, frozen=True, tag="excused"):
     """A board goes on without a frame that it has waited for."""
 
-    sender: Annotated[Board, Meta(description="whose frame it is")]
-    receiver: Annotated[Board, Meta(description="who goes on")]
+    sender: Annotated[Board, Meta(description="board that sent the frame")]
+    receiver: Annotated[Board, Meta(description="board that continues without the frame")]
 
 
 class EnergyLoss(_Array, frozen=True, tag="energy_lost_j"):
     """A joint without a board was braked, or one came to its stop in the tick before."""
 
     board: Board
-    energy_j: Annotated[float, Meta(description="what that took", extra=_unit("J"))]
+    energy_j: Annotated[float, Meta(description="energy dissipated", extra=_unit("J"))]
 
 
 class BoardFault(_Array, frozen=True, tag="fault"):
     """A board's controller or election has failed."""
 
     board: Board
-    code: Annotated[FaultCode, Meta(description="what has failed")]
-    text: Annotated[str, Meta(description="why and where, for people")]
+    code: Annotated[FaultCode, Meta(description="fault code")]
+    text: Annotated[str, Meta(description="error message and location")]
 
 
 class Sides(_Array, frozen=True, tag="sides"):
@@ -281,14 +296,14 @@ class Sides(_Array, frozen=True, tag="sides"):
 
     sides: Annotated[
         tuple[tuple[Board, ...], ...],
-        Meta(description="the boards that are there, grouped by who reaches whom"),
+        Meta(description="present boards, grouped into connected components"),
     ]
 
 
 class Tipping(_Array, frozen=True, tag="tipping"):
     """The foot begins to tip over its edge, or is flat again."""
 
-    begins: Annotated[bool, Meta(description="whether it begins")]
+    begins: Annotated[bool, Meta(description="whether the condition starts or ends")]
 
 
 class StaleTorque(_Array, frozen=True, tag="torque_stale"):
@@ -390,7 +405,7 @@ def check_event(event: Event, joints: list[str], near: Near) -> None:
     event_of(values_of(event))  # One that was made here has not been through this yet.
     for board in _boards_of(event):
         if board >= len(joints):
-            raise EventError(f"there is no board {board}; the body has {', '.join(joints)}")
+            raise EventError(f"unknown board {board}; the body has {', '.join(joints)}")
     if isinstance(event, LinkCommand):
         for sender, receiver in event.pairs:
             if sender not in near[receiver]:
@@ -401,7 +416,9 @@ def check_changes(changes: dict[str, float]) -> None:
     """Raise `EventError` if no link can have one of these parameters."""
     for name, value in changes.items():
         if name not in _PARAMETERS:
-            raise EventError(f"a link has no {name[:40]!r}; it has {', '.join(_PARAMETERS)}")
+            raise EventError(
+                f"unknown link parameter {name[:40]!r}; expected one of {', '.join(_PARAMETERS)}"
+            )
         try:
             msgspec.convert(value, _PARAMETERS[name])
         except msgspec.ValidationError as error:
@@ -428,15 +445,15 @@ class LinkOrder(_Array, frozen=True, tag=1):
 
     sender: Annotated[
         int,
-        Meta(ge=ANY, lt=BOARDS_MAX, description="whose frames are meant; -1: every neighbour's"),
+        Meta(ge=ANY, lt=BOARDS_MAX, description="sending neighbour; -1: all neighbours"),
     ]
-    parameters: Annotated[LinkParameters, Meta(description="all, in their order")]
+    parameters: Annotated[LinkParameters, Meta(description="all link parameters, in order")]
 
 
 class ReferenceOrder(_Array, frozen=True, tag=2):
     """A board gets another reference."""
 
-    reference_rad: Annotated[Radians, Meta(description="of its controlled variable")]
+    reference_rad: Annotated[Radians, Meta(description="setpoint of the controlled variable")]
 
 
 BoardCommand = LinkOrder | ReferenceOrder | LinkSheetOrder
@@ -478,14 +495,14 @@ def _complaint(text: str, values: Any, known: dict[str, type[Event]]) -> str:
     if not isinstance(tag, str):
         return f"not [what, ...]: {str(values)[:40]}"
     if tag not in known:
-        return f"there is no {tag[:40]!r}; there are {', '.join(known)}"
+        return f"unknown kind {tag[:40]!r}; expected one of {', '.join(known)}"
     if found["place"] is None:
         return f"{tag}: {_reason(text)}"
     field = known[tag].__struct_fields__[int(found["place"]) - 1]
     reason = _reason(found["reason"])
     hint = get_type_hints(known[tag])[field]
     if get_origin(hint) is Literal:
-        reason = f"{reason[:60]}; there are {', '.join(get_args(hint))}"
+        reason = f"{reason[:60]}; expected one of {', '.join(get_args(hint))}"
     return f"{tag}: {field}: {reason}"
 
 

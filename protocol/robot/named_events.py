@@ -72,6 +72,6 @@ def event_from(what: str, fields: dict[str, Any], scenario: Scenario) -> Event:
 
 def _place(name: Any, known: Any) -> int:
     if name not in known:
-        raise EventError(f"there is no {name!r:.40}; the body has {', '.join(known)}")
+        raise EventError(f"unknown name {name!r:.40}; the body has {', '.join(known)}")
     place: int = list(known).index(name)
     return place

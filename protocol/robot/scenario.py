@@ -376,7 +376,7 @@ def check(scenario: Scenario) -> None:
     try:
         written = canonical(scenario)
     except ValueError as error:
-        raise ScenarioError(f"a value is no number: {error}") from error
+        raise ScenarioError(f"a value is not a finite number: {error}") from error
     decode(written)
 
 
@@ -391,7 +391,7 @@ def decode(payload: bytes) -> Scenario:
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
         raise ScenarioError(_complaint(str(error))) from error
     except RecursionError as error:
-        raise ScenarioError("tables in tables in tables: nested too deep") from error
+        raise ScenarioError("tables are nested too deeply") from error
 
 
 def _complaint(text: str) -> str:
@@ -417,17 +417,17 @@ def _conflicts(scenario: Scenario) -> Iterator[str]:
     round_ticks = 1 if realtime is None else realtime.ticks_per_round
     if election.enabled and election.rounds >= election.period_ticks // round_ticks:
         yield (
-            f"election.rounds: {election.rounds} rounds, and one to begin, do not fit into a period"
-            f" of {election.period_ticks} ticks"
+            f"election.rounds: {election.rounds} rounds plus the opening round do not fit into a "
+            f"period of {election.period_ticks} ticks"
         )
     if len(scenario.link_names) != len(boards):
         yield f"link_names: {len(scenario.link_names)} names for {len(boards)} boards"
     first: dict[str, int] = {}
     for i, board in enumerate(boards):
         if first.setdefault(board.joint, i) != i:
-            yield f"board.{i}.joint: {board.joint!r} is already another's"
+            yield f"board.{i}.joint: duplicate joint name {board.joint!r}"
         if (board.ticks_per_period is None) != (scenario.realtime is None):
-            yield f"board.{i}.ticks_per_period: goes with realtime, and nothing else does"
+            yield f"board.{i}.ticks_per_period: required in realtime and not allowed in lockstep"
     for i, link in enumerate(scenario.link_faults):
         pairs = ((link.sender, link.receiver),)
         yield from _command_conflicts(f"link.{i}", LinkRepair(pairs), joints, near)
@@ -439,11 +439,11 @@ def _conflicts(scenario: Scenario) -> Iterator[str]:
 def _parent_conflicts(boards: Sequence[BoardSettings]) -> Iterator[str]:
     for i, board in enumerate(boards):
         if board.parent is not None and board.parent >= i:
-            yield f"board.{i}.parent: board {board.parent} does not come before it"
+            yield f"board.{i}.parent: board {board.parent} must be listed before its child"
             return
     for i, others in enumerate(structure_of(boards).near):
         if len(others) > NEIGHBOURS_MAX:
-            yield f"board.{i}: {len(others)} neighbours are more than {NEIGHBOURS_MAX}"
+            yield f"board.{i}: {len(others)} neighbours exceed the limit of {NEIGHBOURS_MAX}"
 
 
 def _rig_conflicts(scenario: Scenario, joints: list[str]) -> Iterator[str]:
@@ -454,7 +454,7 @@ def _rig_conflicts(scenario: Scenario, joints: list[str]) -> Iterator[str]:
     outside = [scenario.election.rule, *(board.controller for board in scenario.boards)]
     for named in outside:
         if named is not None and named.module not in scenario.rig.sources:
-            yield f"rig.sources: there is no file of {named.module}"
+            yield f"rig.sources: no file is listed for module {named.module}"
 
 
 def _command_conflicts(path: str, command: Command, joints: list[str], near: Near) -> Iterator[str]:

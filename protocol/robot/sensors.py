@@ -57,20 +57,20 @@ class Readings(NamedTuple):
     joint_rad: Annotated[
         float,
         Meta(
-            description="joint angle: orientation of the link above minus that of the link below",
+            description="joint angle: orientation of the segment above minus that of the segment below",
             extra={"unit": "rad"},
         ),
         Reading("encoder", full_scale=3.2),
     ]
     joint_rad_s: Annotated[
         float,
-        Meta(description="its rate", extra={"unit": "rad/s"}),
+        Meta(description="joint angular velocity", extra={"unit": "rad/s"}),
         Reading("gyroscope", full_scale=35.0, noise=Noise("joint_rate_noise_rad_s_per_sqrt_hz", 3)),
     ]
     joint_torque_nm: Annotated[
         float,
         Meta(
-            description="what acted on the joint during the tick before",
+            description="joint torque during the previous tick",
             extra={"unit": "N m"},
         ),
         Reading("torque", full_scale=1000.0, noise=Noise("torque_noise_nm_per_sqrt_hz", 7)),
@@ -78,21 +78,24 @@ class Readings(NamedTuple):
     imu_rad: Annotated[
         float,
         Meta(
-            description="orientation in space of the link above the joint; 0 without an IMU",
+            description="orientation in space of the segment above the joint; 0 without an IMU",
             extra={"unit": "rad"},
         ),
         Reading("imu", full_scale=3.2, noise=Noise("imu_noise_rad_per_sqrt_hz", 4)),
     ]
     imu_rad_s: Annotated[
         float,
-        Meta(description="its rate; 0 without an IMU", extra={"unit": "rad/s"}),
+        Meta(
+            description="angular velocity of that segment; 0 without an IMU",
+            extra={"unit": "rad/s"},
+        ),
         Reading("imu", full_scale=35.0, noise=Noise("imu_rate_noise_rad_s_per_sqrt_hz", 5)),
     ]
     foot_force_n: Annotated[
         float,
         Meta(
             description=(
-                "vertical force on the force plate, mean of the tick before; 0 without one"
+                "vertical force on the force plate, averaged over the previous tick; 0 without one"
             ),
             extra={"unit": "N"},
         ),
@@ -110,8 +113,8 @@ class Readings(NamedTuple):
         float,
         Meta(
             description=(
-                "specific force at the IMU, its acceleration less that of gravity: forward, at"
-                " right angles to the link; 0 without an IMU"
+                "specific force at the IMU (acceleration minus gravity), perpendicular to the "
+                "segment, forward; 0 without an IMU"
             ),
             extra={"unit": "m/s²"},
         ),
@@ -120,7 +123,7 @@ class Readings(NamedTuple):
     imu_along_m_s2: Annotated[
         float,
         Meta(
-            description="the same up along the link; 9.81 at rest and upright",
+            description="specific force along the segment, upward; 9.81 at rest and upright",
             extra={"unit": "m/s²"},
         ),
         Reading("imu", full_scale=160.0, noise=Noise("imu_force_noise_m_s2_per_sqrt_hz", 11)),

@@ -1,10 +1,7 @@
-"""What a board can be doing, what can be wrong with it, and what it counts.
+"""Board states, fault codes and counters.
 
-Rule 1: a state is entered by a transition of the table below, and by no other; anything else is an
-        error of the firmware.
-Rule 2: numbers on the wire keep their meaning; new ones come behind.
-
-`protocol/README.md` draws the table.
+A state change that is not in `TRANSITIONS` is a firmware bug. Numbers used on the wire keep their
+meaning; new ones are appended. `protocol/README.md` shows the state diagram.
 """
 
 from enum import IntEnum
@@ -12,7 +9,7 @@ from typing import NamedTuple
 
 
 class State(IntEnum):
-    """Firmware state of a board. What is not in `ON_WIRE` is before its first torque frame."""
+    """Firmware state of a board. `BOOT` and `ENROLLING` precede the first torque frame."""
 
     SYNCING = 1
     """Fills its delay line; its torque is 0."""
@@ -23,25 +20,25 @@ class State(IntEnum):
     EXTRAPOLATING = 4
     """Drives on samples extrapolated by their rates (S9)."""
     RECKONING = 5
-    """Takes what lies above for rigid, and its orientation from the foot up (S9)."""
+    """Dead reckoning: treats the segments above as rigid and sums angles from the foot up (S9)."""
     SAFE = 6
-    """Its sensors have said nothing plausible for too long: no torque, and not enabled."""
+    """Sensor readings were implausible for too long. Disabled, with zero torque."""
     FAULT = 7
-    """Its controller or its election has failed: no torque, not enabled, until it is replaced."""
+    """The controller or election rule failed. Disabled, with zero torque, until replaced."""
     BOOT = 8
-    """Starts; nobody knows of it yet."""
+    """Starting; not yet connected."""
     ENROLLING = 9
-    """Asks the plant to be let in, and waits for its first observation."""
+    """Requests admission and waits for the first observation."""
 
 
 ON_WIRE = tuple(state for state in State if state not in (State.BOOT, State.ENROLLING))
-"""States that a torque frame can tell."""
+"""States that a torque frame can report."""
 DRIVING = (State.RUNNING, State.HOLDING, State.EXTRAPOLATING, State.RECKONING)
 """States in which the servo is asked for a torque."""
 
 
 class Transition(NamedTuple):
-    """From any of some states into another, and why."""
+    """A permitted state change and its cause."""
 
     before: tuple[State, ...]
     after: State
@@ -49,70 +46,70 @@ class Transition(NamedTuple):
 
 
 TRANSITIONS = (
-    Transition((State.BOOT,), State.ENROLLING, "it is on the network"),
-    Transition((State.ENROLLING,), State.SYNCING, "its first tick has come"),
+    Transition((State.BOOT,), State.ENROLLING, "the Zenoh session is open"),
+    Transition((State.ENROLLING,), State.SYNCING, "the first observation arrives"),
     Transition(
         (State.SYNCING, State.HOLDING, State.EXTRAPOLATING, State.RECKONING, State.SAFE),
         State.RUNNING,
-        "the sample that it needs is complete",
+        "the required sample is complete",
     ),
     Transition(
         (State.SYNCING, State.RUNNING, State.EXTRAPOLATING, State.RECKONING, State.SAFE),
         State.HOLDING,
-        "that sample is not; the newest complete one is up to 5 ticks older",
+        "the newest complete sample is 1 to 5 ticks older than required",
     ),
     Transition(
         (State.SYNCING, State.HOLDING, State.RECKONING, State.SAFE),
         State.EXTRAPOLATING,
-        "the newest complete one is 6 to 25 ticks older",
+        "the newest complete sample is 6 to 25 ticks older than required",
     ),
     Transition(
         (State.SYNCING, State.EXTRAPOLATING, State.SAFE),
         State.RECKONING,
-        "there is none of the last 25 ticks",
+        "no complete sample is within 25 ticks of the required one",
     ),
     Transition(
         (State.SYNCING, *DRIVING),
         State.SAFE,
-        "its own sensors have said nothing plausible for more than 10 ticks",
+        "sensor readings were implausible for more than 10 ticks",
     ),
-    Transition((*DRIVING, State.SAFE), State.FAULT, "its controller or its election has failed"),
+    Transition((*DRIVING, State.SAFE), State.FAULT, "the controller or the election rule failed"),
     Transition(
         (State.SYNCING, *DRIVING, State.SAFE, State.FAULT),
         State.ENROLLING,
-        "the plant is gone, or has gone on without it",
+        "the plant disconnected or evicted the board",
     ),
     Transition(
         (State.RUNNING,),
         State.EXTRAPOLATING,
-        "6 to 25 ticks older at one go: turns were left out, in realtime",
+        "as 5, after skipped loop iterations in realtime",
     ),
     Transition(
         (State.RUNNING, State.HOLDING),
         State.RECKONING,
-        "older than that at one go: turns were left out, in realtime",
+        "as 6, after skipped loop iterations in realtime",
     ),
 )
 _LEGAL = frozenset((before, row.after) for row in TRANSITIONS for before in row.before)
 
 
 def entered(before: State, after: State) -> State:
-    """The state after a transition, which the table must have."""
-    assert (before, after) in _LEGAL, f"no way from {before.name} to {after.name}"
+    """Assert that the transition is permitted and return the new state."""
+    assert (before, after) in _LEGAL, f"invalid transition from {before.name} to {after.name}"
     return after
 
 
 class FaultCode(IntEnum):
-    """What has failed on a board in state `FAULT`."""
+    """Cause of the `FAULT` state."""
 
     CONTROLLER_RAISED = 1
-    """The controller raised an exception, when it was made or when it was asked."""
+    """The controller raised an exception in its constructor or in `torque_nm`."""
     CONTROLLER_NO_TORQUE = 2
-    """The controller answered with what is no finite number."""
+    """The controller did not return a finite number."""
     ELECTION_RAISED = 3
-    """The election raised an exception, when it was made or when it was asked."""
+    """The election rule raised an exception in its constructor or in `vote`."""
     ELECTION_NO_VOTE = 4
-    """The election answered with what no vote can be."""
+    """The election rule returned an invalid vote."""
 
     @property
     def title(self) -> str:
@@ -121,19 +118,18 @@ class FaultCode(IntEnum):
 
 
 class Counters(NamedTuple):
-    """Everything that a board counts, since its admission.
+    """A board's counters since admission.
 
-    It is also the telemetry: a torque frame carries one of these, the next tick the next, and so on
-    around. Numbers keep their meaning: new ones come behind.
+    Each torque frame carries one counter, in rotation. Positions are fixed; append new counters.
     """
 
     held_ticks: int = 0
     extrapolated_ticks: int = 0
     reckoned_ticks: int = 0
     implausible_samples: int = 0
-    """Own sensors that said what no body can have."""
+    """Sensor samples that were non-finite or out of range."""
     incomplete_epochs: int = 0
-    """Elections in which not everybody was heard."""
+    """Elections in which a neighbour's frame was missing."""
     refused_size: int = 0
     refused_corrupt: int = 0
     refused_version: int = 0
@@ -143,11 +139,11 @@ class Counters(NamedTuple):
     refused_epoch: int = 0
     refused_tick: int = 0
     refused_range: int = 0
-    """Frames, by the reason for which they were refused."""
+    """Rejected frames, by reason."""
     inconsistent_samples: int = 0
-    """Own sensors of which one contradicts another, or itself a moment ago."""
+    """Samples in which an angle contradicted its rate or its previous value."""
     stuck_samples: int = 0
-    """An own sensor that says the same for ever, though the joint must have moved."""
+    """Samples in which an angle stayed constant although the joint moved."""
 
 
 COUNTERS = Counters._fields

@@ -36,11 +36,11 @@ def _seconds(about: str, *, least: float = 1e-3) -> Any:
     return Meta(ge=least, le=1e5, description=about, extra={"unit": "s"})
 
 
-RiseTime = Annotated[float, _seconds("how long a step of its velocity takes")]
+RiseTime = Annotated[float, _seconds("rise time of a velocity step")]
 HoldTime = Annotated[
     Annotated[float, Meta(ge=0.0, le=1e5)] | None,
     Meta(
-        description="how long it stays out before it comes back; none: for good",
+        description="hold time before the return; none: no return",
         extra={"unit": "s"},
     ),
 ]
@@ -113,11 +113,11 @@ class _Shape(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
 class Prts(_Shape, frozen=True, tag="prts"):
     """A pseudo-random ternary sequence as velocity, over and over."""
 
-    states: Annotated[Literal[80, 242], Meta(description="how many states a period has")]
-    state_s: Annotated[float, _seconds("how long a state lasts", least=0.01)]
-    cycles: Annotated[int, Meta(ge=1, le=10_000, description="how many periods")]
+    states: Annotated[Literal[80, 242], Meta(description="number of states per period")]
+    state_s: Annotated[float, _seconds("duration of one state", least=0.01)]
+    cycles: Annotated[int, Meta(ge=1, le=10_000, description="number of periods")]
     rise_s: RiseTime
-    seed: Annotated[Seed, Meta(description="how many states after the published one it begins")]
+    seed: Annotated[Seed, Meta(description="offset into the published sequence, in states")]
 
     @property
     def period_s(self) -> float:
@@ -158,7 +158,7 @@ class Prts(_Shape, frozen=True, tag="prts"):
 class RaisedCosine(_Shape, frozen=True, tag="raised-cosine"):
     """Out by 1 with a velocity that is a raised cosine, and back in the same way."""
 
-    out_s: Annotated[float, _seconds("how long the way out takes")]
+    out_s: Annotated[float, _seconds("duration of the outward movement")]
     hold_s: HoldTime
 
     @property
@@ -177,7 +177,7 @@ class RaisedCosine(_Shape, frozen=True, tag="raised-cosine"):
 class Ramp(_Shape, frozen=True, tag="ramp"):
     """Out by 1 at a constant velocity, and back in the same way."""
 
-    ramp_s: Annotated[float, _seconds("1 over its velocity")]
+    ramp_s: Annotated[float, _seconds("ramp duration, the inverse of its velocity")]
     rise_s: RiseTime
     hold_s: HoldTime
 
@@ -222,22 +222,30 @@ class Sines(_Shape, frozen=True, tag="sines"):
 
     frequencies_hz: Annotated[
         tuple[Annotated[float, Meta(gt=0.0, le=1e3)], ...],
-        Meta(min_length=1, max_length=SINES_MAX, description="of the sines", extra={"unit": "Hz"}),
+        Meta(
+            min_length=1,
+            max_length=SINES_MAX,
+            description="frequencies of the sines",
+            extra={"unit": "Hz"},
+        ),
     ]
     weights: Annotated[
         tuple[Annotated[float, Meta(ge=-1e3, le=1e3)], ...],
         Meta(description="peak-to-peak amplitude of each; none: 1 for all"),
     ]
-    length_s: Annotated[float, _seconds("how long, fading in and out included")]
-    fade_s: Annotated[float, _seconds("how long it takes to fade in, and to fade out")]
-    seed: Annotated[Seed, Meta(description="of their phases; 0: all begin with 0")]
+    length_s: Annotated[float, _seconds("duration, including fade-in and fade-out")]
+    fade_s: Annotated[float, _seconds("duration of each fade")]
+    seed: Annotated[Seed, Meta(description="random seed for the phases; 0: all phases are 0")]
 
     def __post_init__(self) -> None:
         """Refuse what does not go together. Raises ValueError."""
         if self.weights and len(self.weights) != len(self.frequencies_hz):
-            raise ValueError(f"{len(self.weights)} weights of {len(self.frequencies_hz)} sines")
+            raise ValueError(
+                f"{len(self.weights)} weights for {len(self.frequencies_hz)} sines; specify one "
+                "weight per sine"
+            )
         if 2.0 * self.fade_s > self.length_s:
-            raise ValueError(f"{self.length_s:g} s are too short to fade in and out")
+            raise ValueError(f"a length of {self.length_s:g} s is too short to fade in and out")
 
     @property
     def duration_s(self) -> float:
@@ -285,10 +293,10 @@ def sine_phases_rad(count: int, seed: int) -> tuple[float, ...]:
 class Points(_Shape, frozen=True, tag="points"):
     """Given point by point, counted from the first: a smooth curve through all of them."""
 
-    interval_s: Annotated[float, _seconds("from one point to the next", least=1e-4)]
+    interval_s: Annotated[float, _seconds("interval between points", least=1e-4)]
     values: Annotated[
         tuple[Annotated[float, Meta(ge=-1e6, le=1e6)], ...],
-        Meta(min_length=2, max_length=VALUES_MAX, description="the points"),
+        Meta(min_length=2, max_length=VALUES_MAX, description="values at the points"),
     ]
 
     @property

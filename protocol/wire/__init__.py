@@ -1,1 +1,1 @@
-"""What is on the wire: frames, keys, and who listens where. Bytes and names, nothing else."""
+"""The wire protocol: frame encoding, Zenoh keys and network topology."""

@@ -18,21 +18,24 @@ from protocol.wire.wiring import board_session, rig_of
 class BoardFile(NamedTuple):
     """One board of a resolved scenario."""
 
-    version: Annotated[int, field("of the wire")]
+    version: Annotated[int, field("protocol version")]
     rig: Annotated[str, field("name of the rig, as in keys")]
-    joint: Annotated[str, field("the joint that it drives")]
-    board: Annotated[int, field("its number, 0 is the lowest")]
-    boards: Annotated[int, field("how many boards there are")]
-    neighbours: Annotated[tuple[str, ...], field("joints of its neighbours, the lower one first")]
-    neighbour_boards: Annotated[tuple[int, ...], field("their numbers")]
+    joint: Annotated[str, field("name of the board's joint")]
+    board: Annotated[int, field("board index; 0 is the lowest")]
+    boards: Annotated[int, field("number of boards")]
+    neighbours: Annotated[
+        tuple[str, ...], field("joint names of the neighbours, by ascending index")
+    ]
+    neighbour_boards: Annotated[tuple[int, ...], field("board indices of the neighbours")]
     scenario_digest: Annotated[str, field("SHA-256 of the resolved scenario, in hex")]
-    listen: Annotated[str, field("where it listens")]
-    dial: Annotated[tuple[str, ...], field("where it dials: the plant, then neighbours")]
+    listen: Annotated[str, field("endpoint to listen on")]
+    dial: Annotated[tuple[str, ...], field("endpoints to connect to: the plant, then neighbours")]
     session: Annotated[
-        str, field("file with the whole configuration of its Zenoh session, the run's secret too")
+        str,
+        field("path of the complete Zenoh session configuration, which includes the run's secret"),
     ]
     lease_ms: Annotated[int, field("lease of its Zenoh session", unit="ms")]
-    seed: Annotated[int, field("of all chance, for the faults of its links")]
+    seed: Annotated[int, field("random seed for link faults")]
     tick_s: Annotated[float, field("length of a tick", unit="s")]
     link_faults: Annotated[
         tuple[float, ...],
@@ -41,51 +44,74 @@ class BoardFile(NamedTuple):
     controls: Annotated[
         str, field("controlled variable: body-sway, joint-angle or link-orientation")
     ]
-    reference_rad: Annotated[float, field("of the controlled variable", unit="rad")]
-    lumped_delay_ticks: Annotated[int, field("from a sample to its torque", unit="ticks")]
-    imu: Annotated[int, field("1: its link carries one")]
-    imu_height_m: Annotated[float, field("where on the link, from the joint", unit="m")]
-    encoder_step_rad: Annotated[float, field("of the joint's angle; 0: exact", unit="rad")]
-    differentiates: Annotated[
-        int, field("1: the joint's rate is the encoder's own difference, 0: a sensor's of its own")
+    reference_rad: Annotated[float, field("setpoint of the controlled variable", unit="rad")]
+    lumped_delay_ticks: Annotated[
+        int, field("delay from a sample to the torque computed from it", unit="ticks")
     ]
-    joint_rate_noise_rad_s_per_sqrt_hz: Annotated[float, field("of that sensor", unit="rad/s/√Hz")]
-    imu_noise_rad_per_sqrt_hz: Annotated[float, field("of the IMU's angle", unit="rad/√Hz")]
-    imu_rate_noise_rad_s_per_sqrt_hz: Annotated[float, field("of its rate", unit="rad/s/√Hz")]
-    imu_rate_bias_rad_s: Annotated[float, field("of its rate", unit="rad/s")]
-    mass_kg: Annotated[float, field("of the link above the joint", unit="kg")]
-    length_m: Annotated[float, field("its length, joint to joint", unit="m")]
-    com_m: Annotated[float, field("from the joint to its centre of mass", unit="m")]
-    inertia_kg_m2: Annotated[float, field("about its centre of mass", unit="kg m²")]
+    imu: Annotated[int, field("1: the segment has an IMU")]
+    imu_height_m: Annotated[float, field("distance from the joint to the IMU", unit="m")]
+    encoder_step_rad: Annotated[float, field("encoder resolution; 0: exact", unit="rad")]
+    differentiates: Annotated[
+        int,
+        field("1: the joint rate is differentiated from the encoder; 0: it has a separate sensor"),
+    ]
+    joint_rate_noise_rad_s_per_sqrt_hz: Annotated[
+        float, field("noise density of the joint rate sensor", unit="rad/s/√Hz")
+    ]
+    imu_noise_rad_per_sqrt_hz: Annotated[
+        float, field("noise density of the IMU angle", unit="rad/√Hz")
+    ]
+    imu_rate_noise_rad_s_per_sqrt_hz: Annotated[
+        float, field("noise density of the IMU rate", unit="rad/s/√Hz")
+    ]
+    imu_rate_bias_rad_s: Annotated[float, field("bias of the IMU rate", unit="rad/s")]
+    mass_kg: Annotated[float, field("mass of the segment above the joint", unit="kg")]
+    length_m: Annotated[float, field("segment length, joint to joint", unit="m")]
+    com_m: Annotated[
+        float, field("distance from the joint to the segment's centre of mass", unit="m")
+    ]
+    inertia_kg_m2: Annotated[
+        float, field("moment of inertia about the centre of mass", unit="kg m²")
+    ]
     kp_nm_rad: Annotated[float, field("K_p", unit="N m/rad")]
     kd_nm_s_rad: Annotated[float, field("K_d", unit="N m s/rad")]
     ki_nm_rad_s: Annotated[float, field("K_i", unit="N m/(rad s)")]
-    g_servo: Annotated[float, field("G, a factor on all three")]
-    gravity_nm_rad: Annotated[float, field("G_g, of gravity compensation", unit="N m/rad")]
-    torque_limit_nm: Annotated[float, field("of the motor", unit="N m")]
+    g_servo: Annotated[float, field("G, common factor of K_p, K_d and K_i")]
+    gravity_nm_rad: Annotated[float, field("G_g, gravity compensation gain", unit="N m/rad")]
+    torque_limit_nm: Annotated[float, field("motor torque limit", unit="N m")]
     period_ticks: Annotated[int, field("T, length of an epoch; 0: there are no elections")]
     rounds: Annotated[int, field("R, rounds of an epoch")]
     keeps_last: Annotated[int, field("1: the policy of incomplete epochs is `keep-last`")]
     holds_orientation: Annotated[
-        int, field("1: a disabled board holds its link's orientation, not its controlled variable")
+        int,
+        field(
+            "1: a disabled board holds its segment's orientation instead of its controlled variable"
+        ),
     ]
-    realtime: Annotated[int, field("1: nobody is waited for; 0: lockstep")]
-    ticks_per_period: Annotated[int, field("of its own loop; 1 in lockstep", unit="ticks")]
-    neighbour_periods: Annotated[tuple[int, ...], field("the same of each neighbour", unit="ticks")]
-    longest_period: Annotated[int, field("of its own and all that it carries", unit="ticks")]
-    ticks_per_round: Annotated[int, field("of an election; 1 in lockstep", unit="ticks")]
-    age_ticks_max: Annotated[
-        int, field("what is older is not acted on; 0 in lockstep", unit="ticks")
+    realtime: Annotated[int, field("1: realtime; 0: lockstep")]
+    ticks_per_period: Annotated[
+        int, field("loop period of this board; 1 in lockstep", unit="ticks")
     ]
+    neighbour_periods: Annotated[
+        tuple[int, ...], field("loop period of each neighbour", unit="ticks")
+    ]
+    longest_period: Annotated[
+        int,
+        field("longest loop period among this board and the boards that it supports", unit="ticks"),
+    ]
+    ticks_per_round: Annotated[
+        int, field("length of an election round; 1 in lockstep", unit="ticks")
+    ]
+    age_ticks_max: Annotated[int, field("maximum age of usable data; 0 in lockstep", unit="ticks")]
     ahead_ticks_max: Annotated[
-        int, field("what is further ahead of time is refused; 0 in lockstep", unit="ticks")
+        int, field("frames further in the future are rejected; 0 in lockstep", unit="ticks")
     ]
     plain: Annotated[
         int,
         field(
-            "1: this is all; 0: the board has more in the scenario (gains that are heard of,"
-            " estimators, another reading of the servo, its own clock, a slow motor, elections over"
-            " the air, periods to be made up for, a centre of mass beside the link's line)"
+            "1: this file describes the board completely; 0: the scenario uses further features "
+            "(load-dependent gains, estimators, a servo variant, a clock model, a torque rate "
+            "limit, wireless elections, period compensation or an off-axis centre of mass)"
         ),
     ]
     portable: Annotated[int, field("1: portable arithmetic; 0 or absent: the platform's libm")] = 0

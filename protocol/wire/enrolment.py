@@ -41,35 +41,41 @@ class EnrolmentVerdict(IntEnum):
 class EnrolmentRequest(NamedTuple):
     """A board's application, with the anthropometrics of its own link."""
 
-    version: Annotated[int, field("of the board's wire")]
+    version: Annotated[int, field("protocol version of the board")]
     rig: Annotated[str, field("name of the rig")]
     joint: Annotated[str, field("name of the joint")]
-    incarnation: Annotated[int, field("the one granted before; 0 for a board that has just booted")]
+    incarnation: Annotated[int, field("incarnation granted earlier; 0 after boot")]
     scenario_digest: Annotated[bytes, field("SHA-256 of the resolved scenario, 32 bytes")]
     boot: Annotated[
         int,
-        field("random number of this start of the firmware, below 2**63, as in the `@alive` key"),
+        field("random identifier of this boot, below 2**63, as in the `@alive` key"),
     ]
     links_up: Annotated[
-        int, field("bit n: frames put for the n-th of this board's neighbours will be heard by it")
+        int, field("bit n: the publisher for the n-th neighbour has a matching subscriber")
     ]
     former_run: Annotated[
-        int, field("the run in which it last played a tick; 0: none since it booted")
+        int, field("run in which the board last completed a tick; 0: none since boot")
     ]
-    mass_kg: Annotated[float, field("of the link above the joint", unit="kg")]
-    length_m: Annotated[float, field("its length, joint to joint", unit="m")]
-    com_m: Annotated[float, field("from the joint to its centre of mass", unit="m")]
-    inertia_kg_m2: Annotated[float, field("about its centre of mass", unit="kg m²")]
+    mass_kg: Annotated[float, field("mass of the segment above the joint", unit="kg")]
+    length_m: Annotated[float, field("segment length, joint to joint", unit="m")]
+    com_m: Annotated[
+        float, field("distance from the joint to the segment's centre of mass", unit="m")
+    ]
+    inertia_kg_m2: Annotated[
+        float, field("moment of inertia about the centre of mass", unit="kg m²")
+    ]
 
 
 class EnrolmentReply(NamedTuple):
     """The plant's answer; `reason` names both sides of a refusal."""
 
-    version: Annotated[int, field("of the plant's wire")]
-    verdict: Annotated[int, field("whether the board is let in, else why not")]
-    reason: Annotated[str, field("names both sides of a refusal; empty when accepted")]
-    run_id: Annotated[int, field("goes into every frame")]
-    incarnation: Annotated[int, field("goes into every frame; 0 when refused")]
+    version: Annotated[int, field("protocol version of the plant")]
+    verdict: Annotated[int, field("0: accepted; otherwise the cause of rejection")]
+    reason: Annotated[
+        str, field("explanation with the board's and the plant's values; empty when accepted")
+    ]
+    run_id: Annotated[int, field("run identifier to use in every frame")]
+    incarnation: Annotated[int, field("incarnation to use in every frame; 0 when rejected")]
 
 
 LASTING = 5
@@ -119,5 +125,5 @@ def _read(decoder: Any, body: bytes) -> tuple[Any, ...]:
     try:
         found = decoder.decode(body)
     except (msgspec.DecodeError, ValueError, OverflowError) as error:
-        raise ProtocolError(Reason.MALFORMED, f"not of an enrolment: {error}") from error
+        raise ProtocolError(Reason.MALFORMED, f"invalid enrolment message: {error}") from error
     return found if isinstance(found, tuple) else msgspec.structs.astuple(found)

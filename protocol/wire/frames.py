@@ -44,20 +44,22 @@ FAULT_TEXT_BYTES_MAX = 160
 FAULT_PARTS_MAX = 10
 
 
-RunId = Annotated[int, field("the run, as granted at enrolment; 2**31 to 2**32 - 1")]
-OfSender = Annotated[int, field("of the sender, from 1")]
+RunId = Annotated[int, field("run identifier from enrolment; 2**31 to 2**32 - 1")]
+OfSender = Annotated[int, field("sender's incarnation, from 1")]
 _MAGNITUDE = {"ge": -MAGNITUDE_MAX, "le": MAGNITUDE_MAX}
 
 
 class Neighbour(NamedTuple):
     """What the plant tells a board of one mechanical neighbour (an entry of the roster)."""
 
-    incarnation: Annotated[int, field("who is there; 0: nobody", ge=0, le=INCARNATION_MAX)]
+    incarnation: Annotated[
+        int, field("neighbour's incarnation; 0: absent", ge=0, le=INCARNATION_MAX)
+    ]
     completed_tick: Annotated[
         int,
         field(
-            "the last tick whose torque of this neighbour reached the plant, later frames are void;"
-            " NO_TICK: none yet",
+            "last tick for which the plant received this neighbour's torque; later frames are "
+            "void; NO_TICK: none yet",
             le=TICK_MAX,
         ),
     ]
@@ -70,13 +72,13 @@ class Observation(NamedTuple):
     run_id: RunId
     incarnation: Annotated[
         int,
-        field("of the board that is addressed, from 1; another one has been replaced and stops"),
+        field("recipient's incarnation, from 1; for any other value see section 5"),
     ]
     tick: Annotated[int, field("below 0 in warm-up; tick 0 releases the body")]
-    readings: Annotated[Readings, field("what its own sensors say")]
-    command: Annotated[bytes, field("a board command to obey in this tick; empty: none")]
+    readings: Annotated[Readings, field("the board's sensor readings")]
+    command: Annotated[bytes, field("board command to apply in this tick; empty: none")]
     neighbours: Annotated[
-        tuple[Neighbour, ...], field("the roster: each neighbour of the board, the lower one first")
+        tuple[Neighbour, ...], field("roster: one entry per neighbour, by ascending index")
     ]
 
     # Controllers written for wire 1 read the sensors directly from the observation.
@@ -101,14 +103,14 @@ class LinkFrame(NamedTuple):
 
     run_id: RunId
     incarnation: OfSender
-    tick: Annotated[int, field("in which it is sent")]
+    tick: Annotated[int, field("tick in which the frame is sent")]
     heard_tick: Annotated[
-        int, field("newest tick of a frame used from the addressee; NO_TICK: none yet")
+        int, field("tick of the newest frame consumed from the recipient; NO_TICK: none yet")
     ]
     epoch: Annotated[
-        int, field("epoch of the election; NO_EPOCH: none, and the next three fields mean nothing")
+        int, field("election epoch; NO_EPOCH: none, and the next three fields are ignored")
     ]
-    round: Annotated[int, field("rounds of max-consensus ended in this epoch, 0 to R")]
+    round: Annotated[int, field("max-consensus rounds completed in this epoch, 0 to R")]
     urgency: Annotated[
         float,
         field(
@@ -118,37 +120,40 @@ class LinkFrame(NamedTuple):
             le=MAGNITUDE_MAX,
         ),
     ]
-    candidate: Annotated[
-        int, field("board whose urgency that is, 0 is the lowest, boards - 1 the highest", ge=0)
-    ]
+    candidate: Annotated[int, field("index of the board with that urgency", ge=0)]
     sample_tick: Annotated[
         int,
-        field("when the values below were sampled; NO_TICK: they then mean nothing and are 0"),
+        field(
+            "tick in which the following values were sampled; NO_TICK: no sample, and they are 0"
+        ),
     ]
     felt: Annotated[
         int,
         field(
-            "1: the accelerations and forces at the end are known; 0: they are not, and are 0, as"
-            " in a frame that goes up",
+            "1: fields 17 to 22 are valid; 0: they are 0, as in every upward frame",
             ge=0,
             le=1,
         ),
     ]
     lower_link_rad: Annotated[
-        float, field("orientation in space of the lower link", unit="rad", **_MAGNITUDE)
+        float, field("orientation in space of the lower segment", unit="rad", **_MAGNITUDE)
     ]
-    lower_link_rad_s: Annotated[float, field("its rate", unit="rad/s", **_MAGNITUDE)]
+    lower_link_rad_s: Annotated[
+        float, field("angular velocity of the lower segment", unit="rad/s", **_MAGNITUDE)
+    ]
     mass_kg: Annotated[
         float,
         field(
-            "all that the shared joint carries; 0 in a frame that goes up, as all below",
+            "mass supported by the shared joint; this and all later fields are 0 in an upward "
+            "frame",
             unit="kg",
             ge=0,
             le=MAGNITUDE_MAX,
         ),
     ]
     com_x_m: Annotated[
-        float, field("its centre of mass from the shared joint, forward", unit="m", **_MAGNITUDE)
+        float,
+        field("centre of that mass relative to the shared joint, forward", unit="m", **_MAGNITUDE),
     ]
     com_y_m: Annotated[float, field("upward", unit="m", **_MAGNITUDE)]
     com_x_m_s: Annotated[
@@ -161,7 +166,7 @@ class LinkFrame(NamedTuple):
     ]
     com_y_m_s: Annotated[float, field("upward", unit="m/s", **_MAGNITUDE)]
     lower_link_rad_s2: Annotated[
-        float, field("angular acceleration of the lower link", unit="rad/s²", **_MAGNITUDE)
+        float, field("angular acceleration of the lower segment", unit="rad/s²", **_MAGNITUDE)
     ]
     joint_x_m_s2: Annotated[
         float,
@@ -171,8 +176,7 @@ class LinkFrame(NamedTuple):
     force_x_n: Annotated[
         float,
         field(
-            "force that moves all that the shared joint carries as it is seen to move, against its"
-            " weight, forward",
+            "force required for the measured motion of the supported mass under gravity, forward",
             unit="N",
             **_MAGNITUDE,
         ),
@@ -180,7 +184,7 @@ class LinkFrame(NamedTuple):
     force_y_n: Annotated[float, field("upward", unit="N", **_MAGNITUDE)]
     moment_nm: Annotated[
         float,
-        field("moment about the shared joint that does so, forward", unit="N m", **_MAGNITUDE),
+        field("corresponding moment about the shared joint, forward", unit="N m", **_MAGNITUDE),
     ]
 
 
@@ -201,8 +205,8 @@ class LinkUse(NamedTuple):
     unheard_ticks: Annotated[
         int,
         field(
-            "tick - 1 - heard_tick of the newest frame heard from this neighbour: how long it"
-            " has not heard this board; 0 until one is heard",
+            "tick - 1 - heard_tick of this neighbour's newest consumed frame: time since it last "
+            "received from this board; 0 before its first frame",
             ge=0,
             le=UNHEARD_TICKS_MAX,
         ),
@@ -214,10 +218,10 @@ class TorqueFrame(NamedTuple):
 
     run_id: RunId
     incarnation: OfSender
-    tick: Annotated[int, field("of the observation that this answers")]
+    tick: Annotated[int, field("tick of the observation being answered")]
     torque_nm: Annotated[
         float,
-        field("asked of the joint; positive turns the link above forward", unit="N m"),
+        field("commanded torque; positive turns the segment above forward", unit="N m"),
     ]
     state: Annotated[
         int,
@@ -239,23 +243,25 @@ class TorqueFrame(NamedTuple):
     ]
     epoch: Annotated[
         int,
-        field("as in the link frames of this tick, as the next three", ge=NO_EPOCH, le=TICK_MAX),
+        field(
+            "election epoch; this and the next three fields are as in this tick's link frames",
+            ge=NO_EPOCH,
+            le=TICK_MAX,
+        ),
     ]
-    round: Annotated[int, field("rounds of max-consensus ended in it", ge=0, le=TICK_MAX)]
-    urgency: Annotated[float, field("largest |error| known in it", unit="rad")]
-    candidate: Annotated[int, field("board whose urgency that is, 0 is the lowest", ge=0)]
+    round: Annotated[int, field("max-consensus rounds completed in this epoch", ge=0, le=TICK_MAX)]
+    urgency: Annotated[float, field("largest |error| known in this epoch", unit="rad")]
+    candidate: Annotated[int, field("index of the board with that urgency", ge=0)]
     counter: Annotated[
         int,
         field(
-            "which counter the next field tells: tick modulo their number, not negative",
+            "index of the reported counter: tick modulo the number of counters, non-negative",
             ge=0,
             le=len(COUNTERS) - 1,
         ),
     ]
-    counted: Annotated[int, field("its value, since the board began", ge=0, le=INT64_MAX)]
-    links: Annotated[
-        tuple[LinkUse, ...], field("receipts: one for each neighbour, the lower one first")
-    ]
+    counted: Annotated[int, field("value of that counter since admission", ge=0, le=INT64_MAX)]
+    links: Annotated[tuple[LinkUse, ...], field("receipts: one per neighbour, by ascending index")]
 
 
 def shortened(text: str) -> str:
@@ -270,23 +276,18 @@ class End(NamedTuple):
     """Plant to every board: the run is over, go home."""
 
     run_id: RunId
-    reason: Annotated[str, field("why the run is over, for the user")]
+    reason: Annotated[str, field("human-readable termination reason")]
 
 
 class StallReport(NamedTuple):
     """Board to plant: it cannot tick, because a neighbour's frame is not there (S6)."""
 
     run_id: RunId
-    incarnation: Annotated[int, field("of the board that waits")]
-    tick: Annotated[
-        int, field("the tick it cannot play; the frame it waits for was sent in the tick before")
-    ]
+    incarnation: Annotated[int, field("sender's incarnation")]
+    tick: Annotated[int, field("blocked tick; the missing frame belongs to the previous tick")]
     sender: Annotated[
         int,
-        field(
-            "number of the board whose frame that is; the board's own: it does not come back from"
-            " something"
-        ),
+        field("index of the board whose frame is missing; the reporter's own index if it hangs"),
     ]
 
 
@@ -294,23 +295,23 @@ class Fault(NamedTuple):
     """Board to plant, before the torque of the tick in which it entered state `FAULT`."""
 
     run_id: RunId
-    incarnation: Annotated[int, field("of the board that has failed")]
-    tick: Annotated[int, field("in which it failed")]
+    incarnation: Annotated[int, field("sender's incarnation")]
+    tick: Annotated[int, field("tick of the failure")]
     code: Annotated[
-        int, field("what has failed (section 13)", ge=int(min(FaultCode)), le=int(max(FaultCode)))
+        int, field("fault code (section 13)", ge=int(min(FaultCode)), le=int(max(FaultCode)))
     ]
     part: Annotated[
         int,
         field(
-            "which part of the text this is, below `parts`; they come in this order",
+            "index of this part, below `parts`; parts are sent in order",
             ge=0,
             le=FAULT_PARTS_MAX - 1,
         ),
     ]
-    parts: Annotated[int, field("how many there are", ge=1, le=FAULT_PARTS_MAX)]
+    parts: Annotated[int, field("number of parts", ge=1, le=FAULT_PARTS_MAX)]
     text: Annotated[
         str,
-        field("for people: printable, and line feeds; the parts put together are the text"),
+        field("part of the error message: printable characters and line feeds"),
     ]
 
 
@@ -462,7 +463,7 @@ def _refusal(
     except (msgspec.DecodeError, UnicodeDecodeError):
         version = _elements(body)[0]
         if version != VERSION:
-            detail = f"version {version!r}, this is version {VERSION}"
+            detail = f"version {version!r}, expected version {VERSION}"
             return None, ProtocolError(Reason.VERSION, detail)
         detail = f"not a {expected.__name__}: {error}"
         return None, ProtocolError(Reason.MALFORMED, detail)

@@ -31,8 +31,7 @@ class Storm(NamedTuple):
 
     def __str__(self) -> str:
         return (
-            f"a storm: {self.per_s:,.0f} {self.origin} a second are refused,"
-            f" mostly as {self.reason}"
+            f"flood: rejecting {self.per_s:,.0f} {self.origin} per second, mostly as {self.reason}"
         )
 
 

@@ -36,12 +36,12 @@ class PaceOrder(
 class TerminalRequest(NamedTuple):
     """A request, sealed like a frame: one flat array that begins with its version."""
 
-    version: Annotated[int, field("of the terminal's wire")]
+    version: Annotated[int, field("protocol version of the client")]
     request: Annotated[str, field("`status`, `events`, or a command as JSON")]
     number: Annotated[
         int,
         field(
-            "drawn at random for each request, and the same when it is repeated",
+            "random request identifier, unchanged in a retransmission",
             ge=0,
             le=NUMBER_MAX,
         ),
@@ -60,7 +60,7 @@ def decode_terminal_request(payload: bytes) -> TerminalRequest:
     """Parse a request of this version. Raises `ProtocolError`."""
     version, *_ = unseal(payload)
     if version != VERSION:
-        detail = f"this plant speaks version {VERSION}, not {str(version)[:20]}"
+        detail = f"this plant uses protocol version {VERSION}, not {str(version)[:20]}"
         raise ProtocolError(Reason.VERSION, detail)
     try:
         return _decode(opened(payload))

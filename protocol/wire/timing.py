@@ -20,12 +20,18 @@ class TickTiming(NamedTuple):
     """One tick of a board, in microseconds after the frame's `base_ns`."""
 
     taken_up_us: Annotated[
-        int, field("when the observation was read, after `base_ns`", unit="µs", ge=0, le=INT64_MAX)
+        int,
+        field(
+            "time at which the observation was read, relative to `base_ns`",
+            unit="µs",
+            ge=0,
+            le=INT64_MAX,
+        ),
     ]
     decided_us: Annotated[
         int,
         field(
-            "when the tick was thought through and the first frame about to be put",
+            "time at which computation ended, before the first frame was sent",
             unit="µs",
             ge=0,
             le=INT64_MAX,
@@ -33,13 +39,15 @@ class TickTiming(NamedTuple):
     ]
     said_us: Annotated[
         int,
-        field("when the last frame, the torque, had been put", unit="µs", ge=0, le=INT64_MAX),
+        field(
+            "time at which the last frame, the torque, had been sent", unit="µs", ge=0, le=INT64_MAX
+        ),
     ]
     arrived_us: Annotated[
         tuple[Annotated[int, Meta(ge=NOT_HEARD, le=INT64_MAX)], ...],
         field(
-            "of each neighbour, the lower one first: when the frame arrived that it sent in the"
-            " tick before; -1: none",
+            "per neighbour, by ascending index: arrival time of its frame of the previous tick; "
+            "-1: none",
             unit="µs",
         ),
     ]
@@ -48,19 +56,17 @@ class TickTiming(NamedTuple):
 class Timing(NamedTuple):
     """When a board did what in some ticks, on its own monotonic clock, and what it has used."""
 
-    run_id: Annotated[int, field("the run, as granted at enrolment")]
-    incarnation: Annotated[int, field("of the sender")]
-    tick: Annotated[
-        int, field("of the first entry; the others are of the ticks that follow, without gaps")
-    ]
+    run_id: Annotated[int, field("run identifier from enrolment")]
+    incarnation: Annotated[int, field("sender's incarnation")]
+    tick: Annotated[int, field("tick of the first entry; entries cover consecutive ticks")]
     base_ns: Annotated[
         int, field("a reading of the board's monotonic clock", unit="ns", ge=0, le=INT64_MAX)
     ]
     clock: Annotated[
         int,
         field(
-            "names that clock, in 32 bits: two boards with the same number, but 0, read the same"
-            " clock; 0: unknown",
+            "32-bit clock identifier; boards with the same non-zero value share a clock; 0: "
+            "unknown",
             ge=0,
             le=INT64_MAX,
         ),
@@ -68,9 +74,5 @@ class Timing(NamedTuple):
     cpu_us: Annotated[
         int, field("processor time of the board's process so far", unit="µs", ge=0, le=INT64_MAX)
     ]
-    memory_kb: Annotated[
-        int, field("the most memory that it has had resident", unit="KiB", ge=0, le=INT64_MAX)
-    ]
-    ticks: Annotated[
-        tuple[TickTiming, ...], field("at least one, and no more than fit into the frame")
-    ]
+    memory_kb: Annotated[int, field("peak resident memory", unit="KiB", ge=0, le=INT64_MAX)]
+    ticks: Annotated[tuple[TickTiming, ...], field("one entry per tick; at least one")]

@@ -34,13 +34,13 @@ class TakenFrames(NamedTuple):
     newest_tick: Annotated[
         int,
         field(
-            "of the newest frame taken of this neighbour so far; NO_TICK: none; unchanged: nothing"
-            " new",
+            "tick of the newest frame consumed from this neighbour; NO_TICK: none; unchanged: no "
+            "new frame",
             difference=True,
         ),
     ]
     before: Annotated[
-        int, field("bit j: with it, the frame sent j + 1 of its sender's periods before was taken")
+        int, field("bit j: the frame sent j + 1 sender periods earlier was consumed with it")
     ]
 
 
@@ -48,33 +48,30 @@ class TickTrace(NamedTuple):
     """One tick of a board."""
 
     slot: Annotated[
-        int, field("the board's own period that it is, counted from the release", difference=True)
+        int, field("index of the board's loop period, counted from tick 0", difference=True)
     ]
     woke_us: Annotated[
-        int, field("when it began, on the board's monotonic clock", unit="µs", difference=True)
+        int, field("wake-up time on the board's monotonic clock", unit="µs", difference=True)
     ]
     late_us: Annotated[
         int,
-        field("how long after it, or the first of the periods skipped for it, was due", unit="µs"),
+        field(
+            "wake-up delay, from the due time of this period or of the first skipped one", unit="µs"
+        ),
     ]
-    busy_us: Annotated[int, field("how long until its torque was on the way", unit="µs")]
+    busy_us: Annotated[int, field("time from wake-up until the torque was sent", unit="µs")]
     phase_us: Annotated[
         int,
         field(
-            "time since the slot began by the plant's ticks, as the board knew them when it woke",
+            "wake-up time within the slot, by the board's estimate of plant time",
             unit="µs",
         ),
     ]
-    seen_tick: Annotated[int, field("of the observation that it used", difference=True)]
-    skipped: Annotated[
-        int, field("own periods left out before it, in which the board should have ticked")
-    ]
+    seen_tick: Annotated[int, field("tick of the observation used", difference=True)]
+    skipped: Annotated[int, field("periods skipped before this one")]
     marks: Annotated[
         int,
-        field(
-            "bits: 1 said after the period's end; 2 opened an epoch; 4 latched; 8 too late for an"
-            " epoch"
-        ),
+        field("bits: 1 missed the deadline; 2 opened an epoch; 4 latched; 8 too late for an epoch"),
     ]
     taken: Annotated[tuple[TakenFrames, ...], field("per neighbour, which of its frames were used")]
 
@@ -82,15 +79,15 @@ class TickTrace(NamedTuple):
 class Trace(NamedTuple):
     """Some ticks of one board, in order."""
 
-    run_id: Annotated[int, field("the run, as granted at enrolment")]
-    incarnation: Annotated[int, field("of the sender")]
-    lived: Annotated[tuple[TickTrace, ...], field("slots played, at least one, in order")]
+    run_id: Annotated[int, field("run identifier from enrolment")]
+    incarnation: Annotated[int, field("sender's incarnation")]
+    lived: Annotated[tuple[TickTrace, ...], field("executed slots, in order; at least one")]
 
 
 class HeardFrame(NamedTuple):
     """A link frame that a board has taken of a neighbour that cannot tell of it itself."""
 
-    run_id: Annotated[int, field("the run, as granted at enrolment")]
-    incarnation: Annotated[int, field("of the board that tells it")]
-    sender: Annotated[int, field("number of the board that said it, 0 is the lowest")]
-    frame: Annotated[bytes, field("its link frame as it came, CRC included")]
+    run_id: Annotated[int, field("run identifier from enrolment")]
+    incarnation: Annotated[int, field("sender's incarnation")]
+    sender: Annotated[int, field("index of the board that sent the link frame")]
+    frame: Annotated[bytes, field("the link frame as received, including its CRC")]

@@ -79,7 +79,9 @@ def decode_trace(payload: bytes) -> Trace:
     trace = decode(Trace, payload)
     links = {len(lived.taken) for lived in trace.lived}
     if len(links) != 1 or max(links) > NEIGHBOURS_MAX:
-        raise ProtocolError(Reason.MALFORMED, f"turns with {sorted(links)} links")
+        raise ProtocolError(
+            Reason.MALFORMED, f"inconsistent neighbour counts per iteration: {sorted(links)}"
+        )
     return trace._replace(lived=tuple(summed(trace.lived)))
 
 

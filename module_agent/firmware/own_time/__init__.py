@@ -1,1 +1,1 @@
-"""A board on a clock of its own: the same firmware, and nobody is waited for."""
+"""Realtime operation: the firmware runs on its own clock and never waits for a peer."""

@@ -60,7 +60,9 @@ class OwnTimeBoard:
         if observation.tick == self.seen_tick:
             raise AnsweredError
         if observation.tick < self.seen_tick:
-            raise ProtocolError(Reason.TICK, f"tick {observation.tick} has been overtaken")
+            raise ProtocolError(
+                Reason.TICK, f"tick {observation.tick} is older than the latest observation"
+            )
         self.board.check_roster(observation)
         self._latest = observation
         if observation.command:

@@ -68,8 +68,8 @@ class DeadlineReporter:
     def _silent_lines(self) -> Iterator[str]:
         if self._silent_ns:
             yield (
-                f"no observation for up to {self._silent_ns * MS:.0f} ms, and no torque"
-                f" meanwhile: the plant is held up, or not to be reached"
+                f"no observation for up to {self._silent_ns * MS:.0f} ms, and no torque "
+                "meanwhile: the plant is stalled or unreachable"
             )
 
     def _missed_lines(self, since_ns: int) -> Iterator[str]:
@@ -78,8 +78,8 @@ class DeadlineReporter:
             return
         if self._computing_ns >= self.period_ns:
             why = (
-                f"a turn takes up to {self._computing_ns * MS:.1f} ms of computing,"
-                f" its period is {self.period_ns * MS:g} ms; choose a lower rate_hz"
+                f"a loop iteration takes up to {self._computing_ns * MS:.1f} ms, but the period "
+                f"is {self.period_ns * MS:g} ms; choose a lower rate_hz"
             )
         else:
             why = "the host is busy"

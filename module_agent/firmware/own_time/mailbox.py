@@ -105,7 +105,7 @@ class Mailbox(LinkEnd):
     def check_tick(self, tick: int) -> None:
         """See whether it is one in which the sender says something."""
         if tick % self._sender_period_ticks:
-            raise ProtocolError(Reason.TICK, f"tick {tick} begins no period")
+            raise ProtocolError(Reason.TICK, f"tick {tick} is not the start of a period")
 
     def _age(self, arrived: ArrivedFrame, newest_tick: int) -> int:
         """How many of its sender's periods before the newest one a frame was said."""

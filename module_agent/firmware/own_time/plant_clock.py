@@ -37,6 +37,6 @@ class PlantClock:
 
     def tick_at(self, now_ns: int) -> float:
         """The plant's tick at a time, with its fraction. Needs one observation before."""
-        assert self._older_ns is not None, "nothing has been heard of the plant"
+        assert self._older_ns is not None, "no observation has been received"
         least_late_ns = min(self._older_ns, self._newer_ns)
         return (now_ns - max(least_late_ns, self._newest_ns - LATE_NS)) / self.tick_ns

@@ -20,7 +20,7 @@ class OwnTime:
     """Slots of one board, and ticks of the plant."""
 
     def __init__(self, config: BoardConfig) -> None:
-        assert config.cadence is not None, "the scenario is one of realtime"
+        assert config.cadence is not None, "requires a realtime scenario"
         self.cadence: Cadence = config.cadence
         self.ticks_per_period = self.cadence.ticks_per_period[config.index]
         self.config = self._in_own_periods(config)
