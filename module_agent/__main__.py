@@ -75,7 +75,7 @@ def _arguments() -> argparse.Namespace:
         action="append",
         default=[],
         metavar="KEY=VALUE",
-        help="override a scenario value; pass the same overrides to the plant",
+        help="override a scenario value; must match the plant",
     )
     parser.add_argument(
         "--lifeline", action="store_true", help="exit when standard input is closed"

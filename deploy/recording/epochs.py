@@ -3,7 +3,7 @@
 Rule 1: an epoch counts when its last round was played before the run ended.
 Rule 2: only boards that began an epoch have a say in it; the others are no members of it.
 Rule 3: to know the maximum is to know the largest urgency, and whose it is, of what the members
-        began with (eq. achievedMaxCons); ties go to the higher board.
+        began with (eq. 6); ties go to the higher board.
 Rule 4: in realtime there is no barrier, and so no tick in which all have played a round. Boards are
         compared at the end of an epoch, when all have long decided; its members are those that were
         in it then, and the maximum is the largest that any of them ever knew.

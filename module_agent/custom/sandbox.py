@@ -165,12 +165,37 @@ def _torque(answer: Any) -> float:
 
 
 def _vote(answer: Any, boards: int) -> Vote:
+    """Validate a custom rule's result. Raises ValueError naming the requirement it violates."""
     match answer:
-        case [[Real() as urgency, Integral() as board], bool(enabled), *air] if air in ([], [True]):
-            best = Candidate(float(urgency), int(board))
-            if 0.0 <= best.urgency <= URGENCY_MAX and 0 <= best.board < boards:
-                return Vote(best, enabled)
-    raise ValueError(f"vote answered {_shown(answer)}, which no vote can be")
+        case [best, enabled, *speaks]:
+            candidate = _candidate(best, boards)
+            if not isinstance(enabled, bool):
+                raise _invalid_vote("enabled must be a Python bool", enabled)
+            if speaks not in ([], [True]):
+                raise _invalid_vote("speaks must be True or omitted", speaks[-1])
+            return Vote(candidate, enabled)
+    raise _invalid_vote("vote must return Vote(best, enabled)", answer)
+
+
+def _candidate(best: Any, boards: int) -> Candidate:
+    match best:
+        case [urgency, board]:
+            if not (isinstance(urgency, Real) and isfinite(urgency)):
+                raise _invalid_vote("urgency must be a finite number", urgency)
+            if float(urgency) < 0.0:
+                raise _invalid_vote("urgency must be >= 0", float(urgency))
+            if float(urgency) > URGENCY_MAX:
+                raise _invalid_vote(f"urgency must be <= {URGENCY_MAX:.0f}", float(urgency))
+            if not isinstance(board, Integral):
+                raise _invalid_vote("board must be an integer", board)
+            if not 0 <= int(board) < boards:
+                raise _invalid_vote(f"board must be from 0 to {boards - 1}", int(board))
+            return Candidate(float(urgency), int(board))
+    raise _invalid_vote("best must be Candidate(urgency, board)", best)
+
+
+def _invalid_vote(requirement: str, value: object) -> ValueError:
+    return ValueError(f"invalid vote: {requirement} (got {_shown(value)})")
 
 
 def _shown(answer: Any) -> str:

@@ -72,7 +72,7 @@ class OwnAngles(NamedTuple):
 
 
 class BodySample(NamedTuple):
-    """The body as of one tick: this board's joint and link, and all that the joint carries."""
+    """One tick's sample of this board's joint, its segment and the mass that it supports."""
 
     joint: AngleAndRate
     link: AngleAndRate

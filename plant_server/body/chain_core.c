@@ -47,7 +47,7 @@ static void gather(int n, double *values) {
 static int pose_of(const equations_t *of, int n, const double *q, double theta, pose_t *pose) {
     for (int i = 0; i < n; i++) {
         theta += q[i];
-        if (isinf(theta)) return PyErr_SetString(PyExc_ValueError, "an endless angle"), -1;
+        if (isinf(theta)) return PyErr_SetString(PyExc_ValueError, "infinite angle"), -1;
         sincos_t both = arithmetic_sincos(of->portable, theta);
         pose->sine[i] = both.sine;
         pose->cosine[i] = both.cosine;

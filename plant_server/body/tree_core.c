@@ -28,7 +28,7 @@ typedef struct link {
 static int place(link_t *link, bool portable) {
     link->theta = link->parent->theta + link->given[ANGLE];
     link->omega = link->parent->omega + link->given[RATE];
-    if (isinf(link->theta)) return PyErr_SetString(PyExc_ValueError, "an endless angle"), -1;
+    if (isinf(link->theta)) return PyErr_SetString(PyExc_ValueError, "infinite angle"), -1;
     sincos_t both = arithmetic_sincos(portable, link->theta);
     double x = both.sine, y = both.cosine;
     link->sx = link->is.moment * x;

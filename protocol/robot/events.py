@@ -77,9 +77,7 @@ class LinkParameters(NamedTuple):
     ] = 0.0
     reorder: Annotated[
         Probability,
-        Meta(
-            description="probability that a frame is delayed by one more tick, so that the next overtakes it"
-        ),
+        Meta(description="probability of one more tick of delay, which reorders frames"),
     ] = 0.0
     corrupt: Annotated[
         Probability, Meta(description="probability that one bit of a frame is flipped")

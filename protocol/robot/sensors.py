@@ -94,9 +94,7 @@ class Readings(NamedTuple):
     foot_force_n: Annotated[
         float,
         Meta(
-            description=(
-                "vertical force on the force plate, averaged over the previous tick; 0 without one"
-            ),
+            description=("mean vertical force in the previous tick; 0 without a force plate"),
             extra={"unit": "N"},
         ),
         Reading("foot", full_scale=2000.0, noise=Noise("foot_force_noise_n_per_sqrt_hz", 8)),

@@ -39,7 +39,7 @@ from tests.protocol.events_drawn import of_kind
 
 REFUSED = {
     "sensor": " has no ",
-    "load": "no such load is there|cannot be taken off|too fast for",
+    "load": "invalid segment|cannot remove|too fast for",
     "swap": "too fast for",
 }
 """Commands that may not fit the robot, and what is said of them."""

@@ -101,7 +101,7 @@ def connected_graphs(size: int) -> list[tuple[Graph, int]]:
 
 @pytest.mark.slow
 def test_auth_var() -> None:
-    """eq. authVar: y_i(k) is 0 or 1, and one value for all of I_k.
+    """eq. 2: y_i(k) is 0 or 1, and one value for all of I_k.
 
     The interval is (k T_e, (k+1) T_e]; the protocol's two iterations are played at its beginning,
     so here it runs from one latch to the next.
@@ -114,7 +114,7 @@ def test_auth_var() -> None:
 
 @pytest.mark.slow
 def test_exclusive_y() -> None:
-    """eq. exclusiveY: from the first election on, exactly one module is enabled at any time."""
+    """eq. 3: from the first election on, exactly one module is enabled at any time."""
     assert (run().enabled[ROUNDS:].sum(axis=1) == 1).all()
 
 
@@ -135,7 +135,7 @@ def test_without_elections_all_stay_enabled() -> None:
 
 
 def test_choose_y() -> None:
-    """eq. chooseY: enabled is the module whose controlled variable has the largest error.
+    """eq. 4: enabled is the module whose controlled variable has the largest error.
 
     Reckoned from the whole body at k T_e, as known then: one lumped delay old, and during the
     first delay that is the initial posture. Also for the references of the figure: upright.
@@ -151,7 +151,7 @@ def test_choose_y() -> None:
 
 
 def test_w_is_the_error_of_the_controlled_variable() -> None:
-    """w_i0 is what chooseY says it is, in numbers: BS, KNEE and TS up to rounding.
+    """w_i0 is what eq. 4 says it is, in numbers: BS, KNEE and TS up to rounding.
 
     Each board sums angles in its own order; angles are below 1 rad, so 1e-14 is some 50 roundings.
     """
@@ -165,7 +165,7 @@ def test_w_is_the_error_of_the_controlled_variable() -> None:
 
 
 def test_cons_prot() -> None:
-    """eq. consProt: w_i(kappa+1) is the maximum of w_j(kappa) over i and whom it hears.
+    """eq. 5: w_i(kappa+1) is the maximum of w_j(kappa) over i and whom it hears.
 
     In every epoch of the twin, iteration by iteration, one a tick, to the bit.
     """
@@ -181,7 +181,7 @@ def test_cons_prot() -> None:
 
 
 def test_achieved_max_cons() -> None:
-    """eq. achievedMaxCons: after two iterations every module of the paper's chain knows w*.
+    """eq. 6: after two iterations every module of the paper's chain knows w*.
 
     And stays with it: nothing is played on until the next epoch.
     """
@@ -224,7 +224,7 @@ urgencies_st = st.tuples(*[st.floats(0.0, 4.0)] * 3)
 @settings(deadline=None)
 @given(urgencies_st)
 def test_compute_y(urgencies: tuple[float, ...]) -> None:
-    """eq. computeY: y_i = 1 if and only if w_i0 = w*.
+    """eq. 7: y_i = 1 if and only if w_i0 = w*.
 
     Of several that are equal, which the paper excludes, it is the last in the chain alone.
     """
@@ -238,7 +238,7 @@ def test_compute_y(urgencies: tuple[float, ...]) -> None:
 @settings(deadline=None)
 @given(st.lists(st.floats(0.0, 4.0), min_size=2, max_size=7, unique=True))
 def test_proposition_2(urgencies: list[float]) -> None:
-    """Prop. 2: where no two w are equal, computeY implies exclusiveY; for chains of any length."""
+    """Prop. 2: where no two w are equal, eq. 7 implies eq. 3; for chains of any length."""
     size = len(urgencies)
     line = tuple(tuple(j for j in (i - 1, i + 1) if 0 <= j < size) for i in range(size))
     assert len(elected(tuple(urgencies), line, size - 1)) == 1
@@ -251,7 +251,7 @@ def test_exclusive_y_does_not_need_assumption_2() -> None:
 
 
 def test_an_epoch_hears_nothing_of_another() -> None:
-    """w^(k) is of epoch k (consProt's superscript): gossip that comes late does not elect."""
+    """w^(k) is of epoch k (eq. 5's superscript): gossip that comes late does not elect."""
     node = elect(0, 0.1, ROUNDS)
     for epoch in (2, 4, -1):
         node.hear(Gossip(epoch, 0, Candidate(9.9, 1)))

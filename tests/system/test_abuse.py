@@ -220,14 +220,14 @@ def test_a_storm_is_flagged_by_whoever_it_hits(make_rig: Callable[..., Rig]) -> 
         raging = threading.Thread(target=rage, args=(session,))
         raging.start()
         try:
-            eventually(lambda: "knee: a storm: " in said(boards["knee"]))
-            eventually(lambda: "plant: a storm: " in said(plant))
-            assert re.search(r"[\d,]+ frames of hip a second are refused", said(boards["knee"]))
-            assert re.search(r"[\d,]+ frames of hip a second are refused", said(plant))
+            eventually(lambda: "knee: flood: " in said(boards["knee"]))
+            eventually(lambda: "plant: flood: " in said(plant))
+            assert re.search(r"[\d,]+ frames of hip per second", said(boards["knee"]))
+            assert re.search(r"[\d,]+ frames of hip per second", said(plant))
             eventually(lambda: shown().get("frames of hip") == "corrupt")
         finally:
             over.set()
             raging.join()
             boards["hip"].send_signal(signal.SIGCONT)
-    assert said(boards["ankle"]).count("a storm") == 0
+    assert said(boards["ankle"]).count("flood") == 0
     eventually(lambda: shown() == {}, patience_s=60.0)

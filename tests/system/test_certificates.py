@@ -49,7 +49,7 @@ def test_a_board_with_the_certificates_of_another_robot_says_so(
     file.write_text(json.dumps(scenario))
     knee = rig.start("module_agent", "knee", "--scenario", str(file))
     assert knee.wait(PATIENCE_S) == ExitCode.NO_NETWORK
-    assert "its certificate does not go with" in said(knee)
+    assert "failed verification" in said(knee)
     assert f"127.0.0.1:{rig.scenario.rig.base_port}" in said(knee)
 
 

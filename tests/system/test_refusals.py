@@ -67,7 +67,7 @@ def test_a_board_of_another_version_is_told_so(make_rig: Callable[..., Rig]) -> 
     command = [sys.executable, "-c", OF_ANOTHER_VERSION, "knee", "--scenario", str(rig.file)]
     done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=PATIENCE_S)
     assert done.returncode == refused(EnrolmentVerdict.WRONG_VERSION)
-    line = f"knee: refused: the board speaks version {VERSION + 1}, the plant version {VERSION}\n"
+    line = f"knee: refused: the board uses protocol version {VERSION + 1}, the plant version {VERSION}\n"
     assert done.stderr == line
 
 

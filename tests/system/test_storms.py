@@ -98,7 +98,7 @@ def test_a_robot_goes_on_through_storms_of_requests_and_rubbish(
         grown_mb = resident_mb(plant) - before_mb
     assert max(shares) > 0.5
     assert grown_mb < GROWTH_MB_MAX
-    lines = [line for line in said(plant).splitlines() if "refused a board for knee" in line]
+    lines = [line for line in said(plant).splitlines() if "rejected a board for knee" in line]
     assert 0 < len(lines) <= 3 * len(shares) < sent / 10
 
 

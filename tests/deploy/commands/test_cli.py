@@ -110,7 +110,7 @@ def test_every_command_has_its_facts_for_programs(words: tuple[str, ...]) -> Non
         (["run"], "decmesh run: Missing argument 'scenario'; see decmesh run --help"),
         (["run", "paper", "--twins"], "decmesh run: No such option: --twins"),
         (["run", "papr"], "papr: no such scenario; did you mean 'paper'?"),
-        (["run", "paper", "--patience", "5"], "write it like 200ms or 1.5s"),
+        (["run", "paper", "--patience", "5"], "200ms or 1.5s"),
         (["check", "paper", "--set", "run.secs=1"], "run.secs: unknown key"),
         (["check", "none.toml"], "none.toml: no such file"),
         (["push", "40"], "decmesh push: Invalid value: '40'"),

@@ -96,9 +96,9 @@ def test_a_board_that_is_somebody_elses_program_is_refused() -> None:
 @pytest.mark.parametrize(
     ("content", "complaint"),
     [
-        (b"", "no configuration of a board: Input data was truncated"),
-        (b"[2, null, null]", "no configuration"),
-        (b"\xff", "no configuration"),
+        (b"", "Input data was truncated"),
+        (b"[2, null, null]", "invalid board configuration"),
+        (b"\xff", "invalid board configuration"),
     ],
 )
 def test_what_is_none_is_one_line(tmp_path: Path, content: bytes, complaint: str) -> None:

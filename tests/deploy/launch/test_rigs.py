@@ -150,7 +150,10 @@ def test_no_ports_at_all_is_one_line(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("host", "line"),
     [
-        ("192.0.2.1", "192.0.2.1 is no address of this machine; set rig.host to one that is"),
+        (
+            "192.0.2.1",
+            "192.0.2.1 is not an address of this machine; set rig.host to a local address",
+        ),
         ("nohost.invalid", "nohost.invalid: "),
     ],
 )

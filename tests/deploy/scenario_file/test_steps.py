@@ -75,7 +75,7 @@ def test_auto_is_the_least_that_is_accepted_and_a_number_in_the_recording(
 def test_what_no_number_of_steps_follows_is_refused(substeps: str) -> None:
     line = complaint("board.1.passive.damping_nm_s_rad=1e7", f"run.substeps={substeps}")
     assert line.startswith("board.1.passive.damping_nm_s_rad: 1e+07 moves the knee")
-    assert f"more than {SUBSTEPS_MAX}: a shorter run.tick_ms may do" in line
+    assert f"{SUBSTEPS_MAX}; reduce run.tick_ms" in line
 
 
 @pytest.mark.parametrize("name", available())

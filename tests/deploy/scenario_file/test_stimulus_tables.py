@@ -120,7 +120,7 @@ def test_a_wrench_acts_on_the_centre_of_mass_or_where_it_is_said() -> None:
         ),
         (
             ("do='tilt'", "peak_to_peak_deg=1", SINES.replace("}", ", weights=[1.0]}")),
-            "event.0.stimulus: 1 weights of 2 sines",
+            "event.0.stimulus: 1 weights for 2 sines",
         ),
         (("do='wrench'", "segment='trunk'", PRTS), "event.0.forward_n"),
         (("do='wrench'", "segment='arm'", "up_n=1", PRTS), "segment: unknown segment 'arm'"),

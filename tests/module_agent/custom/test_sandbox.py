@@ -7,6 +7,7 @@ import pytest
 
 from module_agent.assembly import assemble
 from module_agent.custom import sandbox as foreign
+from module_agent.custom.sandbox import _vote
 from module_agent.firmware.config import Source
 from module_agent.firmware.firmware import Actuation
 from protocol.process.stopping import StoppedError
@@ -153,11 +154,11 @@ FAILURES = [
         "RuntimeError: \\xe4\\x1b[31m",
     ),
     ("return self.torque_nm(seen)", FaultCode.CONTROLLER_RAISED, "RecursionError: maximum"),
-    ("return float('nan')", FaultCode.CONTROLLER_NO_TORQUE, "torque_nm answered nan, which"),
-    ("return float('-inf')", FaultCode.CONTROLLER_NO_TORQUE, "torque_nm answered -inf, which"),
+    ("return float('nan')", FaultCode.CONTROLLER_NO_TORQUE, "got nan"),
+    ("return float('-inf')", FaultCode.CONTROLLER_NO_TORQUE, "got -inf"),
     ("return 10 ** 400", FaultCode.CONTROLLER_NO_TORQUE, "OverflowError: int too large"),
-    ("return None", FaultCode.CONTROLLER_NO_TORQUE, "torque_nm answered a NoneType, which"),
-    ("return '3'", FaultCode.CONTROLLER_NO_TORQUE, "torque_nm answered a str, which"),
+    ("return None", FaultCode.CONTROLLER_NO_TORQUE, "got a NoneType"),
+    ("return '3'", FaultCode.CONTROLLER_NO_TORQUE, "got a str"),
 ]
 
 
@@ -317,3 +318,22 @@ def test_a_file_may_be_called_like_any_module(tmp_path: Path) -> None:
     mine = written(tmp_path / "json.py", "class Mine:\n    here = True\n")
     assert foreign.load(mine).here
     assert __import__("json") is json
+
+
+@pytest.mark.parametrize(
+    ("vote", "facts"),
+    [
+        (None, "Vote.*NoneType"),
+        ((0.5, True), "best.*0.5"),
+        (((float("nan"), 0), True), "urgency.*finite.*nan"),
+        (((-0.998, 0), True), "urgency.*>= 0.*-0.998"),
+        (((2e6, 0), True), "urgency.*1000000.*2000000"),
+        (((0.1, "knee"), True), "board.*integer.*str"),
+        (((0.1, 3), True), "board.*0 to 2.*3"),
+        (((0.1, 0), 1), "enabled.*bool.*1"),
+        (((0.1, 0), True, False), "speaks.*False"),
+    ],
+)
+def test_an_invalid_vote_names_the_field_and_its_value(vote, facts):
+    with pytest.raises(ValueError, match=facts):
+        _vote(vote, boards=3)

@@ -104,7 +104,7 @@ def cases(draw: st.DrawFn) -> tuple[Graph, list[float]]:
 def test_all_agree_after_as_many_rounds_as_the_network_is_wide(
     case: tuple[Graph, list[float]],
 ) -> None:
-    """Equation achievedMaxCons; every board latches in the same, last, round."""
+    """Equation 6; every board latches in the same, last, round."""
     graph, urgencies = case
     rounds = max(1, diameter(graph))
     boards = begin(urgencies, rounds)
@@ -118,7 +118,7 @@ def test_all_agree_after_as_many_rounds_as_the_network_is_wide(
 @LAW
 @given(cases())
 def test_exactly_one_is_elected_ties_included(case: tuple[Graph, list[float]]) -> None:
-    """Equation computeY, without the paper's assumption 2 (that urgencies differ)."""
+    """Equation 7, without the paper's assumption 2 (that urgencies differ)."""
     graph, urgencies = case
     rounds = max(1, diameter(graph))
     boards = begin(urgencies, rounds)

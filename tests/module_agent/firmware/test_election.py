@@ -1,4 +1,4 @@
-"""The election as boards live it: S11, S12, and how often it fails on lossy links (issue 3)."""
+"""The election as boards live it: S11, S12, and how often it fails on lossy links."""
 
 import random
 from collections import Counter
@@ -216,7 +216,7 @@ EPOCHS = 7000
 
 @pytest.mark.parametrize("p", [0.9, 0.8, 0.5])
 def test_several_are_enabled_after_two_rounds_as_often_as_theory_says(p: float) -> None:
-    """Issue 3, dec.md section 5: w at random, each frame heard with probability p.
+    """Urgencies are random and each frame is received with probability p.
 
     1 - (1 - q^2)^2 of the epochs; 1 - p^2 when maximum and runner-up sit at the two ends, since
     the one has to reach the other in exactly two hops. Within the binomial 99 % interval.

@@ -57,7 +57,7 @@ def play(boards: list[Elector], epochs: int) -> list[list[Ballot]]:
 
 @pytest.mark.parametrize("graph", GRAPHS)
 def test_on_any_graph_all_agree_after_as_many_rounds_as_it_is_wide(graph: str) -> None:
-    """Equation achievedMaxCons, frames and all; one board takes itself for the largest."""
+    """Equation 6, frames and all; one board takes itself for the largest."""
     near, hops = GRAPHS[graph]
     epochs = play(electors(near, rounds=hops), 40)
     assert [ballots[0].epoch for ballots in epochs] == list(range(40))

@@ -41,10 +41,10 @@ def test_what_is_as_usual_changes_nothing(tmp_path: Path) -> None:
     ("text", "complaint"),
     [
         ("{transport: {unicast: {qos: {enabled: false}}}}", "transport/unicast/qos/enabled is"),
-        ("{scouting: {gossip: {enabled: true}}}", "scouting/gossip/enabled is what boards"),
-        ("{mode: 'client'}", "mode is what boards and plant rely on"),
-        ("{nonsense: 1}", "no configuration of Zenoh: .*unknown field `nonsense`"),
-        ("{", "no configuration of Zenoh"),
+        ("{scouting: {gossip: {enabled: true}}}", "scouting/gossip/enabled cannot"),
+        ("{mode: 'client'}", "mode cannot"),
+        ("{nonsense: 1}", "invalid Zenoh configuration: .*unknown field `nonsense`"),
+        ("{", "invalid Zenoh configuration"),
     ],
 )
 def test_what_robots_rely_on_is_refused_by_name(tmp_path: Path, text: str, complaint: str) -> None:

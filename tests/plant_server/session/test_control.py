@@ -110,9 +110,9 @@ REFUSED: list[tuple[object, str]] = [
     (Plug(1), "knee is plugged in already"),
     (Unplug(2), "hip is not plugged in"),
     (ReferenceChange(2, 0.1), "hip is not plugged in"),
-    (Unplug(3), "there is no board 3; the body has ankle, knee, hip"),
-    (Load(3, 5.0, 0.3, 0.0), "there is no board 3; the body has ankle, knee, hip"),
-    (Load(2, -10.0, 0.25, 0.0), "trunk: 10 kg cannot be taken off what weighs 10 kg"),
+    (Unplug(3), "unknown board 3; the body has ankle, knee, hip"),
+    (Load(3, 5.0, 0.3, 0.0), "unknown board 3; the body has ankle, knee, hip"),
+    (Load(2, -10.0, 0.25, 0.0), "trunk: cannot remove 10 kg"),
     (Swap(2, 1e-3, 1e-4, 1e-4, 0.0), "trunk: run.tick_ms: gravity moves the trunk within 3.19 ms"),
     (Push(-1, 40.0, 100), "push: link: expected int >= 0"),
     (Push(2, 40.0, 0), "push: ticks: expected int >= 1"),
@@ -121,7 +121,7 @@ REFUSED: list[tuple[object, str]] = [
     (ReferenceChange(1, 9.0), "reference: reference_rad: expected float <= 3.2"),
     (ReferenceChange(1, float("nan")), "reference: reference_rad: expected float"),
     (LinkChange(((0, 2),), {"cut": 1.0}), "ankle and hip have no link"),
-    (["link", [[0, 1]], {"cuts": 1.0}], "link: a link has no 'cuts'; it has loss"),
+    (["link", [[0, 1]], {"cuts": 1.0}], "link: unknown link parameter 'cuts'"),
     (["link", [[0, 1]], {"loss": 1.5}], "link: loss: expected float <= 1.0"),
     (["link", [[0, 1]], {"loss": float("nan")}], "link: loss: expected float"),
     (["link", [[0, 1]], {"delay_ticks": 1.5}], "link: delay_ticks: expected float that's a multi"),
@@ -129,8 +129,8 @@ REFUSED: list[tuple[object, str]] = [
     (["link", [[0, 1]], {}], "link: changes: expected object of length >= 1"),
     (["link", [[0]], {"cut": 1.0}], "link: pairs: expected array of length 2, got 1"),
     (["sensor", 1, "encoder", "drunk", 0.0, 0], "sensor: fault: invalid enum value 'drunk'; there"),
-    (["ready", 1], "there is no 'ready'; there are link, heal"),
-    (["dance"], "there is no 'dance'; there are link, heal"),
+    (["ready", 1], "unknown kind 'ready'; expected one of link, heal"),
+    (["dance"], "unknown kind 'dance'; expected one of link, heal"),
     ([], "not [what, ...]: []"),
     (7, "not [what, ...]: 7"),
     ({"do": "cut"}, "not [what, ...]: {'do': 'cut'}"),
@@ -163,7 +163,7 @@ def test_a_command_for_after_the_end_is_refused() -> None:
 def test_another_version_is_refused_whatever_it_asks(version: object, request_: object) -> None:
     lockstep = plant()
     said = ask(lockstep, request_, version)
-    refused = f"version: this plant speaks version {VERSION}, not {version}"
+    refused = f"version: this plant uses protocol version {VERSION}, not {version}"
     assert said == {"refused": refused}
     assert not happened(play(lockstep), "heal")
 
@@ -226,14 +226,14 @@ def test_the_status_tells_of_boards_that_are_being_plugged_in_or_could_not_be() 
 
     assert knee() == [[], False, None]
     watch.plugs.begin(KNEE, "plug", 0.0)
-    line = "knee could not be plugged in: its process ended with code 2; going on without it"
+    line = "knee could not be plugged in: its process ended with code 2; continuing without it"
     assert watch.plugs.fail(KNEE, "its process ended with code 2") == line
     assert knee() == [[], False, "its process ended with code 2"]
     assert ask(lockstep, Plug(KNEE), watch=watch) == {"tick": 2}
     assert knee() == [[], True, None]
     watch.plugs.begin(KNEE, "plug", 0.0)
     assert knee() == [["knee"], True, None]
-    assert ask(lockstep, Plug(KNEE), watch=watch) == {"refused": "knee is starting up already"}
+    assert ask(lockstep, Plug(KNEE), watch=watch) == {"refused": "knee is already starting"}
 
 
 def test_who_repeats_a_command_is_answered_as_at_first_and_it_is_carried_out_once() -> None:
@@ -304,7 +304,7 @@ def test_what_comes_after_a_tick_that_waits_for_a_board_is_promised_with_that() 
     assert ask(lockstep, Unplug(HIP), watch=watch) == {"tick": 2, **waits}
     assert ask(lockstep, Unplug(KNEE), watch=watch) == {"tick": 3}
     assert watch.plugs.pulled == {HIP, KNEE}
-    refused = {"refused": "knee is plugged in already, but says nothing; unplug it first"}
+    refused = {"refused": "knee is plugged in already, but is not responding; unplug it first"}
     assert ask(lockstep, Plug(KNEE), watch=watch) == refused
     assert ask(lockstep, STATUS, watch=watch)["late"] == ["knee"]
 

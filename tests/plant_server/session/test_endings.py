@@ -81,7 +81,7 @@ def test_each_loss_is_a_line_and_many_are_counted() -> None:
     ]
     many = [*BoardLosses([DEATH] * 100).lines(0.001)]
     assert len(many) == LINES_MAX + 1
-    assert many[-1] == f"and {100 - LINES_MAX} more; summary.json names all"
+    assert many[-1] == f"and {100 - LINES_MAX} more; see summary.json"
 
 
 def test_a_plant_knows_whom_it_has_lost_in_ticks_that_are_over() -> None:

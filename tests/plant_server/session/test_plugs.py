@@ -51,7 +51,7 @@ def test_what_came_to_nothing_is_told_until_it_is_tried_again() -> None:
     by_hand = plugs()
     by_hand.begin(HIP, "unplug", 0.0)
     assert by_hand.ending(HIP)
-    line = "hip could not be unplugged: it stays; going on with it"
+    line = "hip could not be unplugged: it stays; continuing with it"
     assert by_hand.fail(HIP, "it stays") == line
     assert (by_hand.failure(HIP, "unplug"), by_hand.failure(HIP, "plug")) == ("it stays", None)
     assert by_hand.waited_for == []

@@ -38,7 +38,7 @@ def test_a_name_that_is_not_known_is_named(host: str) -> None:
 
 def test_an_address_of_another_machine_is_said_to_be_none_of_this() -> None:
     assert name_trouble(ELSEWHERE) is None
-    expected = f"{ELSEWHERE} is no address of this machine; set rig.host to one that is"
+    expected = f"{ELSEWHERE} is not an address of this machine; set rig.host to a local address"
     assert address_trouble(ELSEWHERE) == expected
     assert network_trouble(ELSEWHERE, 17_700, "os error 99 at /build/tcp.rs") == expected
 

@@ -20,5 +20,5 @@ def test_a_time_has_a_number_and_a_unit(text: str, seconds: float) -> None:
     ["", "5", "ms", "0s", "0.0ms", "-1s", "1e3s", "nan s", "inf s", "1 s", "1h", "1.s", "1s2"],
 )
 def test_anything_else_is_refused_with_an_example(text: str) -> None:
-    with pytest.raises(argparse.ArgumentTypeError, match="write it like 200ms"):
+    with pytest.raises(argparse.ArgumentTypeError, match="200ms"):
         duration_s(text)

@@ -55,10 +55,10 @@ def test_a_link_without_inertia_gets_rid_of_its_load_again() -> None:
 @pytest.mark.parametrize(
     ("load", "why"),
     [
-        (Load(0, -40.0, 0.25, 0.0), "40 kg cannot be taken off what weighs 30 kg"),
-        (Load(0, -30.0, 0.25, 0.0), "30 kg cannot be taken off what weighs 30 kg"),
-        (Load(0, -20.0, 0.5, 0.0), "-20 kg at 0.5 m would leave what is no link"),
-        (Load(0, -20.0, 0.25, 5.0), "-20 kg at 0.25 m would leave what is no link"),
+        (Load(0, -40.0, 0.25, 0.0), "40 kg .* 30 kg"),
+        (Load(0, -30.0, 0.25, 0.0), "30 kg .* 30 kg"),
+        (Load(0, -20.0, 0.5, 0.0), "-20 kg at 0.5 m .* invalid"),
+        (Load(0, -20.0, 0.25, 5.0), "-20 kg at 0.25 m .* invalid"),
     ],
 )
 def test_what_is_not_there_cannot_be_taken_off(load: Load, why: str) -> None:
@@ -68,7 +68,7 @@ def test_what_is_not_there_cannot_be_taken_off(load: Load, why: str) -> None:
 
 def test_a_link_with_its_mass_beside_its_line_is_not_exchanged() -> None:
     """Nobody could say of the next one where its mass is."""
-    with pytest.raises(LoadError, match="beside its line"):
+    with pytest.raises(LoadError, match="off its axis"):
         refitted([Link(30.0, 0.5, 0.25, 0.6, 0.02)], Swap(0, 40.0, 0.6, 0.3, 1.2))
 
 

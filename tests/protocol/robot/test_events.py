@@ -111,7 +111,7 @@ def test_an_event_with_a_field_too_few_or_too_many_is_refused(tag: str) -> None:
 
 @pytest.mark.parametrize("tag", [tag for tag in EVENTS if tag not in COMMANDS])
 def test_what_only_the_plant_says_is_no_command(tag: str) -> None:
-    with pytest.raises(EventError, match=f"there is no '{tag}'; there are link, heal"):
+    with pytest.raises(EventError, match=f"'{tag}'; expected one of link, heal"):
         command_of([tag, 1])
 
 
@@ -140,23 +140,23 @@ IMPOSSIBLE: list[tuple[Any, str]] = [
     ({}, "not [what, ...]"),
     ("unplug", "not [what, ...]"),
     ([["unplug"], 1], "not [what, ...]"),
-    (["dance"], "there is no 'dance'; there are link, heal"),
-    (["x" * 400], "there is no 'xxx"),
+    (["dance"], "unknown kind 'dance'; expected one of link, heal"),
+    (["x" * 400], "unknown kind 'xxx"),
     (["unplug"], "unplug: expected array of at least length 2"),
     (["unplug", "knee"], "unplug: board: expected int, got str"),
     (["unplug", 1, 2], "unplug: expected array of at most length"),
-    (["unplug", 3], "there is no board 3; the body has ankle, knee, hip"),
+    (["unplug", 3], "unknown board 3; the body has ankle, knee, hip"),
     (["plug", -1], "plug: board: expected int >= 0"),
     (["plug", True], "plug: board: expected int, got bool"),
     (["link", [[0, 2]], {"loss": 0.1}], "ankle and hip have no link"),
     (["link", [[1, 1]], {"loss": 0.1}], "knee and knee have no link"),
-    (["link", [[0, 3]], {"loss": 0.1}], "there is no board 3"),
+    (["link", [[0, 3]], {"loss": 0.1}], "unknown board 3"),
     (["link", [[True, False]], {"loss": 0.1}], "link: pairs: expected int, got bool"),
     (["link", [[0]], {"loss": 0.1}], "link: pairs: expected array of length 2"),
     (["link", [0, 1], {"loss": 0.1}], "link: pairs: expected array, got int"),
     (["link", "all", {"loss": 0.1}], "link: pairs: expected array, got str"),
     (["link", [], {}], "link: changes: expected object of length >= 1"),
-    (["link", [], {"lose": 0.1}], "a link has no 'lose'; it has loss, burst_start"),
+    (["link", [], {"lose": 0.1}], "'lose'; expected one of loss, burst_start"),
     (["link", [], {"loss": "0.1"}], "link: changes: expected float, got str"),
     (["link", [], {"loss": True}], "link: changes: expected float, got bool"),
     *((["link", [], {"loss": value}], "link: loss: expected float") for value in (-0.1, 1.1, nan)),
@@ -167,20 +167,20 @@ IMPOSSIBLE: list[tuple[Any, str]] = [
         for value in (-1, 32, inf, nan)
     ),
     (["heal", [[2, 0]]], "hip and ankle have no link"),
-    (["reference", 3, 0.0], "there is no board 3"),
+    (["reference", 3, 0.0], "unknown board 3"),
     (["reference", 0, "5deg"], "reference: reference_rad: expected float, got str"),
     *((["reference", 0, value], "reference_rad: expected float") for value in (3.3, -3.3, nan)),
-    (["push", 3, 40.0, 10], "there is no board 3"),
+    (["push", 3, 40.0, 10], "unknown board 3"),
     *((["push", 0, 1.0, ticks], "push: ticks: expected int") for ticks in (0, -1, 10**8, True)),
     (["push", 0, 1.0, 1.5], "push: ticks: expected int, got float"),
-    (["wrench", 3, 0.3, 1.0, 0.0, 0.0, ["ramp", 0.5, 0.01, 1.0]], "there is no board 3"),
+    (["wrench", 3, 0.3, 1.0, 0.0, 0.0, ["ramp", 0.5, 0.01, 1.0]], "unknown board 3"),
     (["tilt", 0.8, ["ramp", 0.5, 0.01, 1.0]], "tilt: size_rad: expected float <= 0.7"),
     (["tilt", nan, ["ramp", 0.5, 0.01, 1.0]], "tilt: size_rad: expected float"),
     (["tilt", 0.1, ["ramp", 0.001, 0.01, 1.0]], "tilt: stimulus: a ramp of 0.001 s is shorter"),
     (["tilt", 0.1, ["ramp", nan, 0.01, 1.0]], "tilt: stimulus: expected float"),
     (["tilt", 0.1, ["square", 1.0]], "tilt: stimulus: invalid value 'square'"),
     (["translation", 0.1, "prts"], "translation: stimulus: expected array, got str"),
-    (["sensor", 3, "encoder", "off", 0.0, 0], "there is no board 3"),
+    (["sensor", 3, "encoder", "off", 0.0, 0], "unknown board 3"),
     (["sensor", 0, "nose", "off", 0.0, 0], "invalid enum value 'nose'; there are encoder, gyro"),
     (["sensor", 0, "x" * 400, "off", 0.0, 0], "sensor: invalid enum value 'xxx"),
     (["sensor", 0, "imu", "drunk", 0.0, 0], "invalid enum value 'drunk'; there are ok, off"),

@@ -18,7 +18,7 @@ def after(seconds: float, ticks: int, **refused: int) -> Storms:
 def test_a_storm_is_named_by_origin_and_main_reason() -> None:
     (storm,) = after(2.0, 100, corrupt=9000, size=200, tick=1000).raging
     assert storm == (KNEE, 5100.0, Reason.CORRUPT)
-    assert str(storm) == ("a storm: 5,100 frames of knee a second are refused, mostly as corrupt")
+    assert str(storm) == ("flood: rejecting 5,100 frames of knee per second, mostly as corrupt")
 
 
 def test_what_comes_at_the_pace_of_the_ticks_is_a_bad_link_and_no_storm() -> None:

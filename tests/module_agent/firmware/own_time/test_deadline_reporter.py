@@ -36,7 +36,7 @@ def test_a_line_says_how_many_how_late_and_why() -> None:
 def test_a_turn_that_computes_for_too_long_has_itself_to_blame() -> None:
     (_, line), *_ = told(2, 1, computing_ns=2_300_000)
     assert line.endswith(
-        "a turn takes up to 2.3 ms of computing, its period is 2 ms; choose a lower rate_hz"
+        "a loop iteration takes up to 2.3 ms, but the period is 2 ms; choose a lower rate_hz"
     )
 
 
@@ -44,7 +44,7 @@ def test_a_plant_that_is_silent_is_told_of_too() -> None:
     (_, line), *_ = told(2, 0, silent_ns=SILENT_NS + 30_000_000)
     assert line == (
         "no observation for up to 80 ms, and no torque meanwhile:"
-        " the plant is held up, or not to be reached"
+        " the plant is stalled or unreachable"
     )
     (_, both), *_ = told(2, 1, silent_ns=SILENT_NS + 1)
     assert "deadlines missed" in both
