@@ -55,8 +55,7 @@ def _own_part(arguments: argparse.Namespace) -> tuple[BoardConfig, Rig]:
 def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="python -m module_agent",
-        description="Run one joint board: connect to the plant, enrol and control the joint until the "
-        "run ends.",
+        description="Run one board: enrol with the plant and control a joint until the run ends.",
         epilog="Example: python -m module_agent knee --scenario paper",
     )
     parser.add_argument("joint", nargs="?", help="the joint to drive, such as knee")
@@ -68,7 +67,7 @@ def _arguments() -> argparse.Namespace:
         "--configuration",
         type=Path,
         metavar="FILE",
-        help="configuration file written by decmesh deploy; replaces the joint and --scenario",
+        help="file written by decmesh deploy; replaces the joint and --scenario",
     )
     parser.add_argument(
         "--set",

@@ -36,12 +36,7 @@ from protocol.process.stopping import (
 )
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.access import plant_access
-from protocol.wire.wiring import (
-    SPARE_SESSIONS_PLANT,
-    plant_session,
-    rig_of,
-    set_runtime_threads,
-)
+from protocol.wire.wiring import SPARE_SESSIONS_PLANT, plant_session, rig_of, set_runtime_threads
 
 
 def main() -> int:
@@ -159,9 +154,7 @@ def _arguments() -> argparse.Namespace:
         epilog="Example: python -m plant_server --scenario paper --spool run.spool",
     )
     parser.add_argument(
-        "--scenario",
-        required=True,
-        help="built-in scenario name, .toml file or resolved .json file",
+        "--scenario", required=True, help="scenario name, .toml file or resolved .json file"
     )
     parser.add_argument(
         "--set",

@@ -44,7 +44,7 @@ const char *read_board_file(const char *text, board_file_t *file) {
     const int64_t *other = file->neighbour_boards.at, *end = other + file->neighbours.count;
     while (other < end) above += *other++ > file->board;
     if (file->version != WIRE_VERSION) return "version";
-    if (file->plain != 1) return "plain: 0; the C board supports only plain: 1";
+    if (file->plain != 1) return "plain: 0, so the scenario asks for more";
     if (above > 1) return "neighbours: the C board does not support branching";
     return file->lumped_delay_ticks > LUMPED_DELAY_TICKS_MAX ? "lumped_delay_ticks" : NULL;
 }

@@ -98,7 +98,7 @@ class Enrolment:
     def _verdict(self, request: EnrolmentRequest) -> tuple[EnrolmentVerdict, str]:
         if request.version != VERSION:
             return EnrolmentVerdict.WRONG_VERSION, (
-                f"the board uses protocol version {request.version}, the plant version {VERSION}"
+                f"the board uses version {request.version}, the plant version {VERSION}"
             )
         if request.rig != self.rig:
             return EnrolmentVerdict.WRONG_RIG, (

@@ -21,6 +21,6 @@ def pace(text: str) -> float:
     match = re.fullmatch(r"[0-9]*\.?[0-9]+", text.strip())
     if match is None or not PACE_MIN <= float(match[0]) <= PACE_MAX:
         raise argparse.ArgumentTypeError(
-            f"invalid pace {text!r}; expected a positive number, e.g. 1 or 0.25"
+            f"invalid pace {text!r}; expected a number from {PACE_MIN:g} to {PACE_MAX:g}"
         )
     return float(match[0])

@@ -58,30 +58,27 @@ class LinkParameters(NamedTuple):
 
     loss: Annotated[Probability, Meta(description="probability that a frame is lost")] = 0.0
     burst_start: Annotated[
-        Probability, Meta(description="Gilbert-Elliott transition probability, good to bad")
+        Probability, Meta(description="Gilbert-Elliott probability, good to bad")
     ] = 0.0
     burst_end: Annotated[
-        Probability, Meta(description="Gilbert-Elliott transition probability, bad to good")
+        Probability, Meta(description="Gilbert-Elliott probability, bad to good")
     ] = 1.0
     burst_loss: Annotated[
-        Probability, Meta(description="loss probability in the bad state, in addition to `loss`")
+        Probability, Meta(description="extra loss probability in the bad state")
     ] = 1.0
     delay_ticks: Annotated[
         WholeTicks, Meta(description="fixed delay of every frame", extra=TICKS)
     ] = 0.0
     jitter_ticks: Annotated[
-        WholeTicks, Meta(description="maximum additional delay, uniformly distributed", extra=TICKS)
+        WholeTicks, Meta(description="maximum extra delay, uniform", extra=TICKS)
     ] = 0.0
     duplicate: Annotated[
         Probability, Meta(description="probability that a frame is duplicated")
     ] = 0.0
-    reorder: Annotated[
-        Probability,
-        Meta(description="probability of one more tick of delay, which reorders frames"),
-    ] = 0.0
-    corrupt: Annotated[
-        Probability, Meta(description="probability that one bit of a frame is flipped")
-    ] = 0.0
+    reorder: Annotated[Probability, Meta(description="probability of one extra tick of delay")] = (
+        0.0
+    )
+    corrupt: Annotated[Probability, Meta(description="probability of a bit flip")] = 0.0
     cut: Annotated[Probability, Meta(description="1: all frames are lost", multiple_of=1.0)] = 0.0
 
 
@@ -105,8 +102,7 @@ class LinkChange(_Array, frozen=True, tag="link"):
 
     pairs: Pairs
     changes: Annotated[
-        dict[str, float],
-        Meta(min_length=1, description="link parameters to change"),
+        dict[str, float], Meta(min_length=1, description="link parameters to change")
     ]
 
     def __post_init__(self) -> None:
@@ -124,7 +120,7 @@ class ReferenceChange(_Array, frozen=True, tag="reference"):
     """A board gets another reference."""
 
     board: Board
-    reference_rad: Annotated[Radians, Meta(description="setpoint of the controlled variable")]
+    reference_rad: Annotated[Radians, Meta(description="new setpoint")]
 
 
 class Push(_Array, frozen=True, tag="push"):
@@ -153,17 +149,12 @@ class Wrench(_Array, frozen=True, tag="wrench"):
     link: OfLink
     at_m: Annotated[
         float,
-        Meta(
-            ge=0.0,
-            le=1e3,
-            description="distance from the segment's joint to the point of application",
-            extra=_unit("m"),
-        ),
+        Meta(ge=0.0, le=1e3, description="distance from the segment's joint", extra=_unit("m")),
     ]
     forward_n: Annotated[Force, Meta(description="force at stimulus value 1", extra=_unit("N"))]
     up_n: Annotated[Force, Meta(description="force at stimulus value 1", extra=_unit("N"))]
     moment_nm: Annotated[
-        Force, Meta(description="moment at stimulus value 1; forward positive", extra=_unit("N m"))
+        Force, Meta(description="forward moment at stimulus 1", extra=_unit("N m"))
     ]
     stimulus: Begun
 
@@ -209,8 +200,7 @@ class SensorFault(_Array, frozen=True, tag="sensor"):
         Meta(description="ticks for slow and delayed, probability for intermittent, otherwise 0"),
     ]
     ticks: Annotated[
-        int,
-        Meta(ge=0, le=LAST_TICKS_MAX, description="duration; 0: permanent", extra=TICKS),
+        int, Meta(ge=0, le=LAST_TICKS_MAX, description="duration; 0: permanent", extra=TICKS)
     ]
 
     def __post_init__(self) -> None:
@@ -242,9 +232,7 @@ class Admission(_Array, frozen=True, tag="admitted"):
     """A joint has a board from here on."""
 
     board: Board
-    incarnation: Annotated[
-        int, Meta(ge=1, lt=2**32, description="number of boards admitted for this joint so far")
-    ]
+    incarnation: Annotated[int, Meta(ge=1, lt=2**32, description="boot count of this joint")]
 
 
 Why = Annotated[
@@ -292,16 +280,13 @@ class BoardFault(_Array, frozen=True, tag="fault"):
 class Sides(_Array, frozen=True, tag="sides"):
     """Who can reach whom is otherwise than before."""
 
-    sides: Annotated[
-        tuple[tuple[Board, ...], ...],
-        Meta(description="present boards, grouped into connected components"),
-    ]
+    sides: Annotated[tuple[tuple[Board, ...], ...], Meta(description="connected groups of boards")]
 
 
 class Tipping(_Array, frozen=True, tag="tipping"):
     """The foot begins to tip over its edge, or is flat again."""
 
-    begins: Annotated[bool, Meta(description="whether the condition starts or ends")]
+    begins: Annotated[bool, Meta(description="true: tipping starts; false: it ends")]
 
 
 class StaleTorque(_Array, frozen=True, tag="torque_stale"):
@@ -442,8 +427,7 @@ class LinkOrder(_Array, frozen=True, tag=1):
     """A board gets new parameters of a link, or of all of its links."""
 
     sender: Annotated[
-        int,
-        Meta(ge=ANY, lt=BOARDS_MAX, description="sending neighbour; -1: all neighbours"),
+        int, Meta(ge=ANY, lt=BOARDS_MAX, description="sending neighbour; -1: all neighbours")
     ]
     parameters: Annotated[LinkParameters, Meta(description="all link parameters, in order")]
 
@@ -451,7 +435,7 @@ class LinkOrder(_Array, frozen=True, tag=1):
 class ReferenceOrder(_Array, frozen=True, tag=2):
     """A board gets another reference."""
 
-    reference_rad: Annotated[Radians, Meta(description="setpoint of the controlled variable")]
+    reference_rad: Annotated[Radians, Meta(description="new setpoint")]
 
 
 BoardCommand = LinkOrder | ReferenceOrder | LinkSheetOrder

@@ -57,7 +57,7 @@ class Readings(NamedTuple):
     joint_rad: Annotated[
         float,
         Meta(
-            description="joint angle: orientation of the segment above minus that of the segment below",
+            description="joint angle: orientation of the upper segment relative to the lower",
             extra={"unit": "rad"},
         ),
         Reading("encoder", full_scale=3.2),

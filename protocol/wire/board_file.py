@@ -111,7 +111,8 @@ class BoardFile(NamedTuple):
         field(
             "1: this file describes the board completely; 0: the scenario uses further features "
             "(load-dependent gains, estimators, a servo variant, a clock model, a torque rate "
-            "limit, wireless elections, period compensation or an off-axis centre of mass)"
+            "limit, wireless elections, catch-up of missed periods, custom code "
+            "or an off-axis centre of mass)"
         ),
     ]
     portable: Annotated[int, field("1: portable arithmetic; 0 or absent: the platform's libm")] = 0

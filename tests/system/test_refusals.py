@@ -67,7 +67,7 @@ def test_a_board_of_another_version_is_told_so(make_rig: Callable[..., Rig]) -> 
     command = [sys.executable, "-c", OF_ANOTHER_VERSION, "knee", "--scenario", str(rig.file)]
     done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=PATIENCE_S)
     assert done.returncode == refused(EnrolmentVerdict.WRONG_VERSION)
-    line = f"knee: refused: the board uses protocol version {VERSION + 1}, the plant version {VERSION}\n"
+    line = f"knee: refused: the board uses version {VERSION + 1}, the plant version {VERSION}\n"
     assert done.stderr == line
 
 
@@ -150,7 +150,7 @@ def test_a_plant_started_by_hand_refuses_steps_too_long_for_its_body(tmp_path: P
     done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=PATIENCE_S)
     assert done.returncode == ExitCode.BAD_INPUT
     assert "board.1.passive.damping_nm_s_rad: 2000 moves the knee" in done.stderr
-    assert "run.substeps=7 would do" in done.stderr
+    assert "run.substeps=7 " in done.stderr
 
 
 @pytest.mark.parametrize(

@@ -235,7 +235,7 @@ def test_a_link_in_place_of_the_folder_is_refused(
 ) -> None:
     (tmp_path / "theirs").mkdir()
     runtime_folder.symlink_to(tmp_path / "theirs")
-    line = rf"^cannot use {runtime_folder}: it is a link; set XDG_RUNTIME_DIR"
+    line = rf"^cannot use {runtime_folder}: .*symbolic link; set XDG_RUNTIME_DIR"
     for use in (rigs.running, rigs.claim(scenario, tmp_path).__enter__):
         with pytest.raises(FailedError, match=line):
             use()
@@ -252,7 +252,7 @@ def test_the_folder_of_another_user_is_refused(
     theirs = tmp_path / f"decmesh-{os.geteuid()}"
     theirs.mkdir()
     os.chown(theirs, 12_345, 12_345)
-    line = f"^cannot use {theirs}: it belongs to another user, 12345; set XDG_RUNTIME_DIR"
+    line = f"^cannot use {theirs}: .*12345.*; set XDG_RUNTIME_DIR"
     for use in (rigs.running, rigs.claim(scenario, tmp_path).__enter__):
         with pytest.raises(FailedError, match=line) as failed:
             use()

@@ -58,7 +58,7 @@ def test_too_few_steps_are_refused_by_the_key_at_fault_and_what_would_do(
     assert line.startswith(f"{key}: {value} within ")
     needed = int(line.partition("run.substeps=")[2].split()[0])
     assert load("paper", [*settings, f"run.substeps={needed}"]).run.substeps == needed
-    assert f"run.substeps={needed} would do" in complaint(*settings, f"run.substeps={needed - 1}")
+    assert f"run.substeps={needed} " in complaint(*settings, f"run.substeps={needed - 1}")
 
 
 @pytest.mark.parametrize("settings", [[], [DAMPER]])
@@ -100,6 +100,6 @@ def test_a_body_that_hangs_is_not_judged() -> None:
     """It is not near upright, where the body is looked at; and no file can say that it hangs."""
     coarse = load("paper", [DAMPER, "run.substeps=7"])
     coarse = replace(coarse, run=replace(coarse.run, substeps=1))
-    with pytest.raises(ScenarioError, match="substeps=7 would do"):
+    with pytest.raises(ScenarioError, match="substeps=7 "):
         check_steps(coarse)
     check_steps(replace(coarse, run=replace(coarse.run, fallen_below=-2.0)))

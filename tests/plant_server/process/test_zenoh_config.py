@@ -40,7 +40,7 @@ def test_what_is_as_usual_changes_nothing(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "complaint"),
     [
-        ("{transport: {unicast: {qos: {enabled: false}}}}", "transport/unicast/qos/enabled is"),
+        ("{transport: {unicast: {qos: {enabled: false}}}}", "transport/unicast/qos/enabled"),
         ("{scouting: {gossip: {enabled: true}}}", "scouting/gossip/enabled cannot"),
         ("{mode: 'client'}", "mode cannot"),
         ("{nonsense: 1}", "invalid Zenoh configuration: .*unknown field `nonsense`"),

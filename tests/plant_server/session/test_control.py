@@ -128,7 +128,7 @@ REFUSED: list[tuple[object, str]] = [
     (["link", [[0, 1]], {"loss": "much"}], "link: changes: expected float, got str"),
     (["link", [[0, 1]], {}], "link: changes: expected object of length >= 1"),
     (["link", [[0]], {"cut": 1.0}], "link: pairs: expected array of length 2, got 1"),
-    (["sensor", 1, "encoder", "drunk", 0.0, 0], "sensor: fault: invalid enum value 'drunk'; there"),
+    (["sensor", 1, "encoder", "drunk", 0.0, 0], "sensor: fault: invalid enum value 'drunk'"),
     (["ready", 1], "unknown kind 'ready'; expected one of link, heal"),
     (["dance"], "unknown kind 'dance'; expected one of link, heal"),
     ([], "not [what, ...]: []"),

@@ -73,7 +73,7 @@ def test_a_folder_that_somebody_else_put_there_is_not_used(
 ) -> None:
     (tmp_path / "elsewhere").mkdir()
     runtime_folder.symlink_to(tmp_path / "elsewhere")
-    with pytest.raises(PermissionError, match="it is a link"):
+    with pytest.raises(PermissionError, match="symbolic link"):
         plants()
 
 

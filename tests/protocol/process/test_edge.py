@@ -64,7 +64,7 @@ def shell(words: str, body: str, *, result: bool = True) -> subprocess.Completed
         (OSError(errno.ENAMETOOLONG, "name too long", "h"), ExitCode.BAD_INPUT, "h: name too"),
         (OSError(errno.ELOOP, "many links", "i"), ExitCode.BAD_INPUT, "i: many links"),
         (RuntimeError("Symlink loop from 'j'"), ExitCode.BAD_INPUT, "link loop"),
-        (type("PanicException", (BaseException,), {})("no"), ExitCode.UNFIT, "Zenoh cannot"),
+        (type("PanicException", (BaseException,), {})("no"), ExitCode.UNFIT, "Zenoh"),
         (OutputError(errno.ENOSPC, "No space left"), ExitCode.NO_OUTPUT, "standard output: No"),
         (socket.gaierror(-2, "Name not known"), ExitCode.NO_NETWORK, "Name not known"),
         (OSError(errno.EADDRNOTAVAIL, "Cannot assign"), ExitCode.NO_NETWORK, "Cannot assign"),

@@ -100,7 +100,7 @@ def test_a_process_that_is_stuck_at_its_start_begins_again(tmp_path: Path) -> No
     done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60.0)
     assert done.returncode == 0, done.stderr
     assert done.stdout == "joined an argument\n"
-    assert "starting again" in done.stderr
+    assert "restarting" in done.stderr
 
 
 def test_a_stop_in_what_python_calls_by_itself_is_neither_lost_nor_printed() -> None:

@@ -181,9 +181,12 @@ IMPOSSIBLE: list[tuple[Any, str]] = [
     (["tilt", 0.1, ["square", 1.0]], "tilt: stimulus: invalid value 'square'"),
     (["translation", 0.1, "prts"], "translation: stimulus: expected array, got str"),
     (["sensor", 3, "encoder", "off", 0.0, 0], "unknown board 3"),
-    (["sensor", 0, "nose", "off", 0.0, 0], "invalid enum value 'nose'; there are encoder, gyro"),
+    (
+        ["sensor", 0, "nose", "off", 0.0, 0],
+        "invalid enum value 'nose'; expected one of encoder, gyro",
+    ),
     (["sensor", 0, "x" * 400, "off", 0.0, 0], "sensor: invalid enum value 'xxx"),
-    (["sensor", 0, "imu", "drunk", 0.0, 0], "invalid enum value 'drunk'; there are ok, off"),
+    (["sensor", 0, "imu", "drunk", 0.0, 0], "invalid enum value 'drunk'; expected one of ok, off"),
     (["sensor", 0, "imu", "stuck", 1.0, 0], "stuck takes no amount"),
     (["sensor", 0, "imu", "stuck", nan, 0], "stuck takes no amount"),
     *(
