@@ -1,17 +1,18 @@
-# make run          the paper's experiment on four processes, with its table and figures
-# make check        lint, strict types and the fast tests, in under a minute: for every save
-# make test         lint, strict types and every test, real processes included
-# make bench        speed and memory beside other systems, in turn; BENCH="--quick" for a first look
-# make board        our joint board in C; ZENOH_PICO=… is where zenoh-pico is installed
-# make docs         rewrite what documents say of the code: tables of keys, commands, exit codes
-# make lock         renew the locked versions (needs uv)
+# make run          install, then run the paper's experiment
+# make lint         check style, formatting and types
+# make check        lint and run the fast tests
+# make test         lint and run all tests
+# make bench        run the benchmarks; BENCH="--quick" for a short run
+# make board        build the standalone C board; ZENOH_PICO is zenoh-pico's installation prefix
+# make docs         regenerate documentation tables, test vectors and C tables
+# make lock         update the lock files (needs uv)
+# make clean        delete .venv, build output and runs/
 
 PYTHON ?= python3
 BIN := .venv/bin
 CORES := $(shell getconf _NPROCESSORS_ONLN)
-# Each process takes tests that follow each other, for they share what they have simulated; whoever
-# is done early takes from the others. Thousands of processes are started: where none may keep what
-# Python has compiled, each does it anew.
+# Work stealing keeps adjacent tests, which share cached runs, on one worker. Bytecode caching stays
+# on because the tests start thousands of processes.
 PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/pytest --dist worksteal -n
 
 .PHONY: board run check test bench docs lint lock clean
@@ -65,12 +66,12 @@ docs: .venv/run
 	@$(BIN)/python -c "from module_agent.firmware import board_in_c as c; c.THERE or print('no C compiler: boards run in Python')"
 	touch $@
 
-# Of these large packages little is used: Python compiles that when it is.
+# --no-compile saves time: most modules of these packages are never imported.
 .venv/dev: .venv/run requirements-dev.lock
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements-dev.lock
 	touch $@
 
-# What the bench compares with; what cannot be installed here is left out, and the bench says so.
+# Installation may fail: the benchmarks skip missing systems.
 .venv/bench: .venv/dev requirements-bench.lock
 	-$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes -r requirements-bench.lock
 	touch $@

@@ -1,4 +1,4 @@
-"""README is short and leads everywhere: to every chapter, and into every folder."""
+"""The README links every page, and the architecture page lists every folder."""
 
 import re
 from pathlib import Path
@@ -8,8 +8,6 @@ from tests.docs.documents import CHAPTERS, ROOT, section, text_of
 README = ROOT / "README.md"
 LINES_MAX = 200
 PACKAGES = ("protocol", "module_agent", "plant_server", "deploy")
-HIDDEN = {"decmesh"}
-"""A folder that readers need not know: the command under its own name."""
 
 
 def test_the_readme_is_short() -> None:
@@ -21,11 +19,11 @@ def test_the_readme_leads_to_every_chapter() -> None:
     assert linked == {path.name for path in CHAPTERS.glob("*.md")}
 
 
-def test_the_readme_names_every_folder() -> None:
-    tree = section(README, "Where things are")
+def test_the_architecture_page_lists_every_folder() -> None:
+    tree = section(CHAPTERS / "architecture.md", "Source layout")
     shown = re.findall(r"^ *([a-z_]+)/ ", tree, re.MULTILINE)
     folders = [one for package in PACKAGES for one in (package, *subfolders(ROOT / package))]
-    assert set(folders) - HIDDEN <= set(shown)
+    assert set(folders) <= set(shown)
 
 
 def subfolders(package: Path) -> list[str]:

@@ -1,17 +1,15 @@
-"""What README and the tutorial tell their readers to type is typed, and does what they say.
+"""Run the commands of the README and the tutorial, and compare their output.
 
-All `bash` blocks of a document run in one shell, in order, in an empty folder, with real processes
-on this machine. A `text` block below one is what it must print; … in it stands for anything. Five
-things are not as for a reader:
+A document's `bash` blocks run in order in one shell. A `text` block is the expected output of the
+preceding one: … matches any text within a line, or any lines if it stands alone.
 
-- `git clone` copies this checkout, so that also what is not committed yet is tested.
-- `make run` finds everything installed: `.venv` leads to the Python that runs the tests. What
-  `make` installs is therefore not tested here; that is what a clean checkout in CI is for.
-- The two experiments of README are cut to half a second each.
-- A run at the pace of the wall clock goes at half of it: commands that are typed meanwhile come in
-  time on a machine that is busy, too.
-- Robots look for free ports from another one on than 17700, in a range that is theirs alone: they
-  are not found by other tests, so those would take the same.
+Differences from a reader's session:
+
+- `git clone` copies this checkout, including uncommitted changes.
+- `.venv` points to the current interpreter. CI covers the installation.
+- `make run` simulates half a second.
+- Paced runs use half speed, so that commands arrive in time on a busy machine.
+- Robots use a private port range.
 """
 
 import os
@@ -50,7 +48,7 @@ git() {
   sed -i "s/{default}/ = {base_port}/" decmesh/{tables}
   export PYTHONPATH="$PWD/decmesh"
   printf '#!/bin/sh\\nexec "{python}" "$@"\\n' > decmesh/.venv/bin/python
-  printf '#!/bin/sh\\nexec "{python}" -m deploy "$@" %s\\n' "$SHORTER" > decmesh/.venv/bin/decmesh
+  printf '#!/bin/sh\\nexec "{python}" -m deploy "$@" $SHORTER\\n' > decmesh/.venv/bin/decmesh
   echo 'export PATH="'"$PWD"'/decmesh/.venv/bin:$PATH"' > decmesh/.venv/bin/activate
   chmod +x decmesh/.venv/bin/*
   touch decmesh/.venv/run
@@ -74,12 +72,13 @@ def script(found: list[Block], base_port: int, *, shorter: str) -> str:
     )
     for name, value in filled.items():
         prelude = prelude.replace(f"{{{name}}}", str(value))
-    lines = [f"SHORTER='{shorter}'", prelude]
+    lines = [prelude]
     for block in found:
         if block.file is not None:
             lines.append(f"cat > {block.file} <<'END OF FILE'\n{block.text}END OF FILE")
         elif block.kind == "bash":
             text = block.text.replace("--pace 1 ", "--pace 0.5 ")
+            text = text.replace("make run", f"SHORTER='{shorter}' make run")
             lines.append(f"{text}echo '{MARK}'")
     return "\n".join(lines)
 
@@ -124,7 +123,10 @@ def expected(found: list[Block]) -> Iterator[tuple[int, str]]:
 
 def check(found: list[Block], out: list[str]) -> None:
     for number, shown in expected(found):
-        pattern = re.escape(shown).replace("…", ".*")
+        pattern = "\n".join(
+            "(?s:.*)" if line == "…" else re.escape(line).replace("…", ".*") + " *"
+            for line in shown.splitlines()
+        )
         assert re.fullmatch(pattern, out[number]), f"{out[number]!r} is not {shown!r}"
 
 
@@ -135,7 +137,8 @@ def test_the_readme_does_what_it_says(tmp_path: Path) -> None:
     assert "Original" in out[0]
     assert "complete after 500 ticks" in out[0]
     assert next(tmp_path.glob("decmesh/runs/paper-*/comparison.png")).stat().st_size > 10_000
-    assert next(tmp_path.glob("decmesh/runs/blackout-*/run.mcap")).is_file()
+    assert next(tmp_path.glob("decmesh/runs/hotplug-*/run.mcap")).is_file()
+    assert "Consensus latency" in out[-1]
 
 
 def test_the_tutorial_does_what_it_says(tmp_path: Path) -> None:

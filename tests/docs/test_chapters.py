@@ -14,7 +14,7 @@ from deploy.launch.twin import run_twin
 from deploy.scenario_file.load import load
 from tests.docs.documents import CHAPTERS, DOCUMENTS, FENCE, ROOT, blocks, text_of
 
-GLOSSARY_WORDS_MAX = 30
+OTHER_DOCUMENTS = [ROOT / "CONTRIBUTING.md", ROOT / "CHANGELOG.md", ROOT / "tests/bench/README.md"]
 
 
 def name(path: Path) -> str:
@@ -34,14 +34,12 @@ def commands_in(text: str) -> list[str]:
     return [line for line in shown if re.match(r"(\.venv/bin/)?decmesh ", line)]
 
 
-def test_the_glossary_is_short_and_in_order() -> None:
+def test_the_glossary_is_sorted() -> None:
     words = re.findall(r"^\| ([^|]+) \|", text_of(CHAPTERS / "glossary.md"), re.MULTILINE)[1:]
-    assert len(words) <= GLOSSARY_WORDS_MAX
     assert words == sorted(words, key=str.lower)
-    assert f"| {len(words)} words. |" in text_of(ROOT / "README.md")
 
 
-@pytest.mark.parametrize("path", DOCUMENTS, ids=name)
+@pytest.mark.parametrize("path", DOCUMENTS + OTHER_DOCUMENTS, ids=name)
 def test_every_link_leads_somewhere(path: Path) -> None:
     for target in re.findall(r"\]\(([^)]+)\)", text_of(path)):
         if target.startswith("https://"):

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -48,6 +49,14 @@ def test_the_environment_is_one_for_gymnasium() -> None:
     names: dict[str, Any] = {}
     exec(text, names)  # noqa: S102 - it is ours
     checker.check_env(names["HelpingHand"](), skip_render_check=True)
+
+    environment = names["HelpingHand"]()
+    with patch("decmesh.Robot", wraps=names["decmesh"].Robot) as robot:
+        for seed in (7, None, None, 7):
+            environment.reset(seed=seed)
+    *episodes, reseeded = (call.kwargs["seed"] for call in robot.call_args_list)
+    assert len(set(episodes)) == 3
+    assert reseeded == episodes[0]
 
 
 def test_every_cell_of_the_notebook_runs_and_results_are_shown() -> None:

@@ -41,9 +41,9 @@ class Attack(NamedTuple):
 
 
 ATTACKS = {
-    "asks how the robot is": Attack(QUERY, keys.status("robot")),
+    "reads the status": Attack(QUERY, keys.status("robot")),
     "commands": Attack(QUERY, keys.control("robot")),
-    "speaks as the ankle": Attack(PUT, keys.link("robot", "ankle", "knee")),
+    "sends as the ankle": Attack(PUT, keys.link("robot", "ankle", "knee")),
     "enrols as the ankle": Attack(QUERY, keys.enrol("ankle")),
     "enrols as the knee": Attack(QUERY, keys.enrol("knee")),
     "forges the knee's torque": Attack(PUT, keys.torque("robot", "knee")),
@@ -67,9 +67,9 @@ class Rogue(NamedTuple):
 
 
 ROGUES = {
-    "`open`: anybody": Rogue("open"),
+    "`open`: any peer": Rogue("open"),
     "`secret`: another user": Rogue("secret"),
-    "`mtls`: anybody": Rogue("mtls"),
+    "`mtls`: any peer": Rogue("mtls"),
     "`mtls`: a board of another robot": Rogue("mtls", "ankle", foreign=True),
     "the ankle's board": Rogue("mtls", "ankle"),
     "onlooker": Rogue("mtls", "onlooker"),
@@ -80,7 +80,7 @@ ROGUES = {
 
 def table() -> dict[str, dict[str, str]]:
     """What the chapter says: by column and row, `yes` or `no`."""
-    text = section(CHAPTERS / "security.md", "What a rogue can do")
+    text = section(CHAPTERS / "security.md", "Threat model")
     lines = [line for line in text.splitlines() if line.startswith("|")]
     header, _, *rows = [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines]
     return {who: {row[0]: row[i] for row in rows} for i, who in enumerate(header) if i}

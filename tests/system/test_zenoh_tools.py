@@ -111,5 +111,5 @@ def test_the_programs_of_the_chapter_do_what_they_say(
     assert int(tick) > 0
     assert len(json.loads(angles[0])) == 3
     (state,) = published
-    assert state.name == ["shank", "thigh", "trunk"]
+    assert state.name == ["ankle", "knee", "hip"]
     assert len(state.position) == 3

@@ -1,4 +1,4 @@
-"""The numbers in the chapter on measurements are those that a run gives today."""
+"""The figures in paper-reproduction.md match current results."""
 
 import re
 
@@ -12,7 +12,7 @@ from tests.docs.documents import CHAPTERS, section, text_of
 
 pytestmark = pytest.mark.slow
 
-CHAPTER = CHAPTERS / "measurements.md"
+CHAPTER = CHAPTERS / "paper-reproduction.md"
 COLUMNS = 6
 KICKED = ("derivative=error", "torque_limit_nm=1e9")
 INDICES = ("overshoot_deg", "rise_s", "rise_90_s", "settling_paper_s", "settling_band_s")
@@ -38,7 +38,7 @@ def cells(run: Summary) -> list[str]:
 
 def table_ii() -> list[tuple[str, str]]:
     """Our columns of the table, original and distributed, without marks."""
-    lines = section(CHAPTER, "The paper's table II").splitlines()
+    lines = section(CHAPTER, "Table II").splitlines()
     rows = [re.split(r"(?<!\\)\|", line) for line in lines if line.startswith("|")]
     return [(row[4].strip(" ✓"), row[6].strip(" ✓")) for row in rows[2:] if len(row) == COLUMNS + 2]
 
