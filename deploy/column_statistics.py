@@ -29,6 +29,15 @@ def matching_rows(column: NDArray[Any], matches: Callable[[NDArray[Any]], Flags]
     return range(ends[0], ends[-1] + 1) if ends else range(0)
 
 
+def matching_spans(column: NDArray[Any], value: int) -> list[tuple[int, int]]:
+    """Return the first row and the end of each stretch in which a column has `value`."""
+    edges: list[int] = []
+    for block in blocks(len(column)):
+        changes = np.diff(column[block] == value, prepend=bool(len(edges) % 2))
+        edges += (block.start + np.flatnonzero(changes)).tolist()
+    return list(zip(edges[::2], [*edges[1::2], len(column)], strict=False))
+
+
 def finite_values(*columns: Floats) -> Floats:
     """Copy the finite values into one flat array, which exact percentiles may sort in place."""
     values, count = np.empty(sum(column.size for column in columns)), 0

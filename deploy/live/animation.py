@@ -4,20 +4,36 @@ Rule: everything on it is what the recording says of a tick (`deploy.live.record
       page in the browser, with the same colours.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 from matplotlib import style
-from matplotlib.animation import AbstractMovieWriter, FFMpegWriter, PillowWriter
+from matplotlib.animation import FFMpegWriter
 from matplotlib.axes import Axes
+from matplotlib.backends.backend_agg import FigureCanvasAgg
 from matplotlib.figure import Figure
 from matplotlib.patches import FancyArrowPatch
+from numpy.typing import NDArray
 
+from deploy.atomic_file import atomic_file
+from deploy.live.gif import write_gif
 from deploy.live.recorded_run import RecordedRun
 from deploy.live.view import STATES, BoardView, LinkView, RobotView
-from deploy.outcome.drawing import FOOT_M, INK, LABELS_MAX, PALE, board_colour, labelled_rows
-from deploy.outcome.figures import FORMATS, STYLE
+from deploy.outcome.decimation import (
+    min_max,
+)
+from deploy.outcome.drawing import (
+    FOOT_M,
+    INK,
+    LABELS_MAX,
+    PALE,
+    board_colour,
+    labelled_rows,
+    time_limits_s,
+)
+from deploy.outcome.figures import STYLE, save_figure
 from deploy.recording.arrays import Recording
 from deploy.recording.mcap.viewers import BOARD_COLOURS
 from deploy.recording.trajectory import Trajectory
@@ -26,8 +42,8 @@ from protocol.robot.states import State
 FRAMES_PER_S = 20
 SIZE_IN, DOTS_PER_INCH = (9.6, 5.4), 100
 """960 by 540 dots, for slides; ffmpeg wants even numbers."""
-POINTS_MAX = 1000
-"""Of a curve: all are drawn anew for each frame."""
+FRAMES_MAX = 60 * FRAMES_PER_S
+"""A longer run becomes a time-lapse of one minute."""
 RUNNING, IMPAIRED, FAULT = (
     BOARD_COLOURS[state] for state in (State.RUNNING, State.HOLDING, State.FAULT)
 )
@@ -44,6 +60,7 @@ class Film:
         run = recording.trajectory
         self.tick_s = run.tick_s
         self.figure = Figure(figsize=SIZE_IN, dpi=DOTS_PER_INCH, layout="constrained")
+        FigureCanvasAgg(self.figure)
         grid = self.figure.add_gridspec(3, 2, width_ratios=(1.0, 1.25))
         self._body = self.figure.add_subplot(grid[:, 0])
         self._network = self.figure.add_subplot(grid[0, 1])
@@ -68,17 +85,20 @@ class Film:
         run = self._run.run
         angles, torques = plots
         names = run.scenario.link_names
-        at = np.arange(0, run.ticks, -(-run.ticks // POINTS_MAX))
-        for segment in labelled_rows(len(names), LABELS_MAX):
-            look = {"color": board_colour(segment, len(run.joints)), "label": names[segment]}
-            angles.plot(run.times_s[at], np.degrees(run.orientations_rad[at, segment]), **look)
-            torques.plot(run.times_s[at], run.torques_nm[at, segment], **look)
+        for axes, (rows, values) in (
+            (angles, min_max(run.ticks, lambda at: np.degrees(run.rows(at).orientations_rad[:-1]))),
+            (torques, min_max(run.ticks, lambda at: run.torques_nm[at])),
+        ):
+            times_s = (run.start_tick + rows) * run.tick_s
+            for segment in labelled_rows(len(names), LABELS_MAX):
+                look = {"color": board_colour(segment, len(run.joints)), "label": names[segment]}
+                axes.plot(times_s[:, segment], values[:, segment], **look)
         angles.set_title("Segment angles (°)", loc="left")
         torques.set_title("Joint torques (N m)", loc="left")
         torques.set_xlabel("Time (s)")
         torques.legend(loc="best", ncols=3)
         for axes in plots:
-            axes.set_xlim(0.0, run.ticks * run.tick_s)
+            axes.set_xlim(time_limits_s(run))
 
     def _draw_body(self, robot: RobotView) -> None:
         axes, reach_m = self._body, self._reach_m
@@ -144,26 +164,40 @@ def _draw_error(axes: Axes, row: int, board: BoardView) -> None:
 
 
 def frames(run: Trajectory) -> list[int]:
-    """The ticks that a film shows, so that it is as fast as the robot was."""
-    count = max(2, round(run.ticks * run.tick_s * FRAMES_PER_S))
-    shown: list[int] = np.linspace(0, run.ticks, count).round().astype(int).tolist()
+    """Return the ticks of the frames: at real speed, or faster if they exceed `FRAMES_MAX`."""
+    count = min(max(2, round(run.ticks * run.tick_s * FRAMES_PER_S)), FRAMES_MAX)
+    shown: list[int] = np.linspace(run.start_tick, run.end_tick, count).round().astype(int).tolist()
     return shown
 
 
 def write_film(recording: Recording, folder: Path, on_frame: Callable[[float], object]) -> Path:
     """Write `motion.mp4`, or `motion.gif` where there is no ffmpeg. Raises OSError."""
-    writer: AbstractMovieWriter = PillowWriter(fps=FRAMES_PER_S)
-    path = folder / "motion.gif"
-    if FFMpegWriter.isAvailable():
-        writer, path = FFMpegWriter(fps=FRAMES_PER_S), folder / "motion.mp4"
-    with style.context(["default", STYLE]):
+    path = folder / ("motion.mp4" if FFMpegWriter.isAvailable() else "motion.gif")
+    with style.context(["default", STYLE]), atomic_file(path) as file:
         film = Film(recording)
-        with writer.saving(film.figure, str(path), DOTS_PER_INCH):
+
+        def shown() -> Iterator[Figure]:
             for tick in frames(recording.trajectory):
                 film.show(tick)
-                writer.grab_frame()
+                yield film.figure
                 on_frame(1)
+
+        if path.suffix == ".gif":
+            write_gif(file, map(_pixels, shown()), 1e3 / FRAMES_PER_S)
+        else:
+            # ffmpeg cannot infer the format from the temporary name.
+            writer = FFMpegWriter(fps=FRAMES_PER_S, extra_args=["-f", "mp4"])
+            with writer.saving(film.figure, file.name, DOTS_PER_INCH):
+                for _figure in shown():
+                    writer.grab_frame()
     return path
+
+
+def _pixels(figure: Figure) -> NDArray[np.uint8]:
+    """Render a figure as RGB, (height, width, 3)."""
+    canvas: Any = figure.canvas
+    canvas.draw()
+    return np.array(canvas.buffer_rgba())[..., :3]
 
 
 def write_stills(recording: Recording, times_s: Sequence[float], folder: Path) -> list[Path]:
@@ -173,6 +207,6 @@ def write_stills(recording: Recording, times_s: Sequence[float], folder: Path) -
         film = Film(recording)
         for time_s in times_s:
             film.show(round(time_s / film.tick_s))
-            paths.append(folder / f"still-{time_s:g}s.svg")
-            film.figure.savefig(paths[-1], metadata=FORMATS["svg"])
+            paths.append(folder / f"still-{time_s:.10g}s.svg")
+            save_figure(film.figure, paths[-1])
     return paths

@@ -71,6 +71,7 @@ class RecordedExhibit:
                 {
                     "name": run.name,
                     "tick_s": run.run.tick_s,
+                    "start_tick": run.run.start_tick,
                     "ticks": run.run.ticks,
                     "epoch_ticks": run.run.scenario.election.period_ticks,
                     "curves": run.curves,

@@ -1,12 +1,16 @@
 """A recorded run as the page sees it: how it was at any tick, and what there is to jump to."""
 
+from collections import Counter
 from collections.abc import Iterator
-from functools import cached_property
+from itertools import groupby
 from math import degrees
 
 import numpy as np
 
-from deploy.columns import Floats
+from deploy.columns import (
+    Floats,
+    release_pages,
+)
 from deploy.live.curves import Point, curves, drawn
 from deploy.live.view import (
     ELECTION,
@@ -20,16 +24,24 @@ from deploy.live.view import (
     RoundView,
     SegmentView,
 )
+from deploy.outcome.decimation import (
+    bin_rows,
+    min_max,
+)
 from deploy.recording.arrays import Recording
 from deploy.recording.link_counts import missed_share
 from deploy.recording.posture import com_m, joint_positions_m
+from deploy.recording.trajectory import Trajectory
 from deploy.recording.words import election_in_words, faults_in_words
 from deploy.report.sections.happenings import happenings, link_faults, timeline
 from protocol.robot.events import ReferenceChange
 from protocol.robot.states import State
 from protocol.robot.structure import all_pairs
 
-POINTS_MAX = 3000
+LOSS_TICKS_MAX = 100
+"""Packet loss is averaged over at most this many ticks, so that a single loss stays visible."""
+EVENTS_MAX = 1000
+"""More events of one kind are grouped."""
 ABSENT = "absent"
 
 
@@ -52,50 +64,44 @@ class RecordedRun:
         segments = self.run.scenario.link_names
         return curves(segments, joints, links, in_realtime=self.recording.realtime is not None)
 
-    @cached_property
-    def references_rad(self) -> Floats:
-        """Each board's reference in each tick, (T, N)."""
-        found = np.tile(
-            [board.reference_rad for board in self.run.scenario.boards], (self.run.ticks, 1)
-        )
-        for tick, event in self.run.events:
-            if isinstance(event, ReferenceChange):
-                found[max(tick, 0) :, event.board] = event.reference_rad
-        return found
-
     def points(self) -> list[Point]:
-        """Values of all curves, every so many ticks."""
-        run = self.run
-        every = -(-run.ticks // POINTS_MAX)
-        at = np.arange(0, run.ticks, every)
-        boards, segments = drawn(len(run.joints)), drawn(len(run.scenario.link_names))
-        errors_rad = np.abs(run.controlled_rad[at] - self.references_rad[at])
-        there = run.state[at] > 0
-        columns = [
-            run.times_s[at, None],
-            np.degrees(run.orientations_rad[at][:, segments]),
-            np.where(there, np.degrees(errors_rad), np.nan)[:, boards],
-            np.where(there, run.torques_nm[at], np.nan)[:, boards],
-            self._missed(every, len(at)),
-        ]
-        rows: list[Point] = np.round(np.hstack(columns), 4).tolist()
-        return rows
+        """Return the extremes of all curves in each bin, at its first and last tick."""
+        run, links = self.run, self.recording.links
+        width = bin_rows(run.ticks)
+        window = min(width, LOSS_TICKS_MAX)
+        lost = np.full((-(-run.ticks // window), len(self.curves[-1].names)), np.nan)
+        for line, place in enumerate(drawn(len(links))):
+            lost[:, line] = 100.0 * missed_share(links[self.pairs[place]], window)
 
-    def _missed(self, every: int, length: int) -> Floats:
-        """Frames lost by link, in percent, or nothing where boards keep their own time."""
-        links = self.recording.links
-        if not links:
-            return np.full((length, len(self.curves[-1].names)), np.nan)
-        found = [self.pairs[place] for place in drawn(len(self.pairs))]
-        return 100.0 * np.stack([missed_share(links[pair], every) for pair in found], axis=1)
+        def lines(block: slice) -> Floats:
+            windows = np.arange(block.start, block.stop) // window
+            return np.hstack([*_motion_lines(run.rows(block)), lost[windows]])
+
+        first = np.arange(run.start_tick, run.end_tick, width)
+        ticks = np.column_stack([first, np.minimum(first + width, run.end_tick) - 1]).ravel()
+        _rows, values = min_max(run.ticks, lines)
+        points: list[Point] = np.round(np.column_stack([ticks * run.tick_s, values]), 4).tolist()
+        return points
 
     def events(self) -> list[EventView]:
         """What happened, and elections that did not elect one board."""
         found = [
-            EventView(max(tick, 0), words, TROUBLE if trouble else EVENT)
+            EventView(max(tick, self.run.start_tick), words, TROUBLE if trouble else EVENT)
             for tick, words, trouble in happenings(self.run)
         ]
-        return sorted([*found, *self._wrong_elections()], key=lambda event: event.tick)
+        found += self._wrong_elections()
+        for kind, count in Counter(event.kind for event in found).items():
+            if count > EVENTS_MAX:
+                grouped = self._grouped([event for event in found if event.kind == kind])
+                found = [*(event for event in found if event.kind != kind), *grouped]
+        return sorted(found, key=lambda event: event.tick)
+
+    def _grouped(self, events: list[EventView]) -> Iterator[EventView]:
+        """Keep the first event of each bin, with a count of the others."""
+        width = bin_rows(self.run.ticks, EVENTS_MAX)
+        for _bin, (first, *others) in groupby(events, lambda event: event.tick // width):
+            more = f" (and {len(others)} more until tick {others[-1].tick:,})" if others else ""
+            yield EventView(first.tick, first.words + more, first.kind)
 
     def _wrong_elections(self) -> Iterator[EventView]:
         epochs, joints = self.recording.epochs, self.run.joints
@@ -109,9 +115,11 @@ class RecordedRun:
     def at(self, tick: int) -> RobotView:
         """How it was at the start of a tick; after the last, how it ended."""
         run = self.run
-        tick = min(max(tick, 0), run.ticks)
-        boards, orientations_rad = run.scenario.boards, run.orientations_rad[tick][None]
-        tilt_rad, forward_m = (0.0, 0.0) if run.support is None else run.support[tick, [0, 2]]
+        release_pages()  # Playback would otherwise make the whole recording resident.
+        tick = min(max(tick, run.start_tick), run.end_tick)
+        row = tick - run.start_tick
+        boards, orientations_rad = run.scenario.boards, run.rows(slice(row, row)).orientations_rad
+        tilt_rad, forward_m = (0.0, 0.0) if run.support is None else run.support[row, [0, 2]]
         joints_m = (joint_positions_m(boards, orientations_rad)[0] + [forward_m, 0.0]).tolist()
         x_m, y_m = com_m(boards, orientations_rad)[0]
         names = run.scenario.link_names
@@ -126,14 +134,15 @@ class RecordedRun:
             ],
             com_m=(float(x_m + forward_m), float(y_m)),
             tilt_deg=degrees(tilt_rad),
-            boards=[self._board(board, min(tick, run.ticks - 1)) for board in range(len(boards))],
+            boards=[self._board(board, min(row, run.ticks - 1)) for board in range(len(boards))],
             links=[self._link(pair, tick) for pair in self.pairs],
-            notes=[run.ending] if tick == run.ticks and run.ending != "complete" else [],
+            notes=[run.ending] if row == run.ticks and run.ending != "complete" else [],
         )
 
-    def _board(self, board: int, tick: int) -> BoardView:
+    def _board(self, board: int, row: int) -> BoardView:
         run, joint = self.run, self.run.joints[board]
-        state = int(run.state[tick, board])
+        tick = run.start_tick + row
+        state = int(run.state[row, board])
         notes = [
             f"{span.label}"
             for span in self._spans
@@ -142,22 +151,22 @@ class RecordedRun:
         return BoardView(
             joint=joint,
             state=State(state).name.lower() if state else ABSENT,
-            enabled=bool(run.enabled[tick, board]),
-            torque_nm=float(run.torques_nm[tick, board]) if state else None,
-            controlled_deg=degrees(run.controlled_rad[tick, board]) if state else None,
-            reference_deg=degrees(self.references_rad[tick, board]),
-            epoch=int(run.epoch[tick, board]) if run.epoch[tick, board] >= 0 else None,
-            rounds=list(self._rounds(board, tick)),
+            enabled=bool(run.enabled[row, board]),
+            torque_nm=float(run.torques_nm[row, board]) if state else None,
+            controlled_deg=degrees(run.controlled_rad[row, board]) if state else None,
+            reference_deg=degrees(_references_rad(run.rows(slice(row, row + 1)))[0, board]),
+            epoch=int(run.epoch[row, board]) if run.epoch[row, board] >= 0 else None,
+            rounds=list(self._rounds(board, row)),
             notes=notes,
         )
 
-    def _rounds(self, board: int, tick: int) -> Iterator[RoundView]:
+    def _rounds(self, board: int, row: int) -> Iterator[RoundView]:
         """What it knew after each round of the election that it is in."""
         run = self.run
-        if run.epoch[tick, board] < 0:
+        if run.epoch[row, board] < 0:
             return
-        since = max(0, tick + 1 - run.scenario.election.period_ticks)
-        same = np.flatnonzero(run.epoch[since : tick + 1, board] == run.epoch[tick, board]) + since
+        since = max(0, row + 1 - run.scenario.election.period_ticks)
+        same = np.flatnonzero(run.epoch[since : row + 1, board] == run.epoch[row, board]) + since
         numbers, first = np.unique(run.round[same, board], return_index=True)
         for number, at in zip(numbers.tolist(), same[first].tolist(), strict=True):
             joint = run.joints[run.candidate[at, board]]
@@ -170,3 +179,23 @@ class RecordedRun:
                 words = faults_in_words(parameters._asdict(), self.run.tick_s)
                 return LinkView(sender, receiver, "cut" if parameters.cut else "lossy", words)
         return LinkView(sender, receiver, "flowing", "")
+
+
+def _references_rad(run: Trajectory) -> Floats:
+    """Return each board's reference in each tick, (T, N)."""
+    found = np.tile([board.reference_rad for board in run.scenario.boards], (run.ticks, 1))
+    for tick, event in run.events:
+        if isinstance(event, ReferenceChange):
+            found[max(tick - run.start_tick, 0) :, event.board] = event.reference_rad
+    return found
+
+
+def _motion_lines(run: Trajectory) -> list[Floats]:
+    """Return the plotted segment angles, control errors and torques, each (T, lines)."""
+    lines, present = drawn(len(run.joints)), run.state > 0
+    errors_rad = np.abs(run.controlled_rad - _references_rad(run))
+    return [
+        np.degrees(run.orientations_rad[:-1, lines]),
+        np.where(present, np.degrees(errors_rad), np.nan)[:, lines],
+        np.where(present, run.torques_nm, np.nan)[:, lines],
+    ]

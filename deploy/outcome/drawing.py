@@ -10,16 +10,29 @@ import matplotlib as mpl
 import numpy as np
 from matplotlib.axes import Axes
 from matplotlib.cm import ScalarMappable
+from matplotlib.collections import Collection
 from matplotlib.colors import AsinhNorm, ListedColormap
 from matplotlib.figure import Figure
 from matplotlib.ticker import MaxNLocator
 
-from deploy.columns import Floats
+from deploy.columns import (
+    Flags,
+    Floats,
+    blockwise,
+)
+from deploy.outcome.decimation import (
+    bin_rows,
+    min_max,
+)
 from deploy.outcome.indices import ABBREVIATIONS
 from deploy.outcome.lettering import POINTS_PER_IN
 from deploy.recording.trajectory import Trajectory, spans
 
 POSES = 12
+EXACT_BARS_TICKS_MAX = 20_000
+"""The bars of a longer run are decimated."""
+VECTOR_DOTS_MAX = 2000
+"""A path with more dots is rasterised, to keep vector files small."""
 FOOT_M = (-0.06, 0.18)
 """Heel and toe, forward of the ankle: a drawing, the model has no foot."""
 LABELS_MAX, STRIP_LABELS_MAX = 6, 4
@@ -49,8 +62,11 @@ class Motion(NamedTuple):
 
     trajectory: Trajectory
     times_s: Floats
+    """(S,)."""
+    curve_times_s: Floats
+    """Times of `orientations_deg`, (P, N)."""
     orientations_deg: Floats
-    """(S, N)."""
+    """Decimated from every tick, (P, N)."""
     com_m: Floats
     """(S, 2), forward and up from the ankle."""
     joints_m: Floats
@@ -67,11 +83,13 @@ class Window(NamedTuple):
 class Frame(NamedTuple):
     """What the panels of all motions in one figure have in common."""
 
+    start_s: float
     end_s: float
     orientations_deg: tuple[float, float]
     com: Window
     body: Window
     time_norm: AsinhNorm
+    """Maps the time since `start_s` to a colour."""
 
 
 class LegendPlace(NamedTuple):
@@ -96,6 +114,34 @@ def board_colour(link: int, links: int) -> Any:
     return mpl.colormaps["viridis"](0.9 * link / (links - 1))
 
 
+def time_limits_s(*runs: Trajectory) -> tuple[float, float]:
+    """Return the limits of a time axis that covers all runs, and at least one tick."""
+    return (
+        min(run.start_tick * run.tick_s for run in runs),
+        max((run.start_tick + max(run.ticks, 1)) * run.tick_s for run in runs),
+    )
+
+
+def draw_bars(
+    axes: Axes, run: Trajectory, flags: Flags, band: tuple[float, float], **look: Any
+) -> Collection:
+    """Fill a band (bottom, height) in the ticks whose flag is set.
+
+    In a long run, a bin is pale if only some of its flags are set.
+    """
+
+    def bars(filled: Flags, width: int) -> list[tuple[float, float]]:
+        start_s, bin_s = run.start_tick * run.tick_s, width * run.tick_s
+        return [(start_s + first * bin_s, (end - first) * bin_s) for first, end in spans(filled)]
+
+    if run.ticks <= EXACT_BARS_TICKS_MAX:
+        return axes.broken_barh(bars(flags, 1), band, linewidth=0, **look)
+    width = bin_rows(run.ticks)
+    extremes = min_max(run.ticks, lambda block: flags[block, None])[1].reshape(-1, 2)
+    axes.broken_barh(bars(extremes.max(axis=1) > 0, width), band, linewidth=0, alpha=0.5, **look)
+    return axes.broken_barh(bars(extremes.min(axis=1) > 0, width), band, linewidth=0, **look)
+
+
 def labelled_rows(links: int, most: int) -> list[int]:
     """Rows or links that get a label: all, or as many as can be read."""
     return sorted({round(i) for i in np.linspace(0, links - 1, min(links, most))})
@@ -116,13 +162,17 @@ def draw_orientations(axes: Axes, motion: Motion, frame: Frame, legend: LegendPl
     axes.axhline(0.0, color=PALE, linewidth=0.6, zorder=0)
     for link in range(links):
         axes.plot(
-            motion.times_s,
+            motion.curve_times_s[:, link],
             motion.orientations_deg[:, link],
             color=board_colour(link, links),
             linestyle=LINK_STYLES[link % len(LINK_STYLES)] if links <= len(LINK_STYLES) else "-",
             label=labels.get(link),
         )
-    axes.set(xlim=(0.0, frame.end_s), ylim=frame.orientations_deg, ylabel="Angle from vertical (°)")
+    axes.set(
+        xlim=(frame.start_s, frame.end_s),
+        ylim=frame.orientations_deg,
+        ylabel="Angle from vertical (°)",
+    )
     _title(axes, "A", "Segment angles", raised_in=legend.height_in)
     beside = legend.height_in == 0.0
     axes.legend(
@@ -137,14 +187,13 @@ def draw_orientations(axes: Axes, motion: Motion, frame: Frame, legend: LegendPl
 
 def draw_enabled(axes: Axes, motion: Motion, frame: Frame) -> None:
     """Draw one row per board, filled while it is enabled."""
-    enabled, tick_s = motion.trajectory.enabled, motion.trajectory.tick_s
-    joints = motion.trajectory.scenario.joints
+    run, joints = motion.trajectory, motion.trajectory.joints
+    enabled = blockwise(run.ticks, lambda block: run.enabled[block] > 0)
     for board in range(len(joints)):
-        bars = [(a * tick_s, (b - a) * tick_s) for a, b in spans(enabled[:, board] > 0)]
         colour = board_colour(board, len(joints))
-        axes.broken_barh(bars, (board - 0.4, 0.8), facecolors=colour, linewidth=0)
+        draw_bars(axes, run, enabled[:, board], (board - 0.4, 0.8), facecolors=colour)
     labelled = labelled_rows(len(joints), STRIP_LABELS_MAX)
-    axes.set(xlim=(0.0, frame.end_s), ylim=(-0.6, len(joints) - 0.4))
+    axes.set(xlim=(frame.start_s, frame.end_s), ylim=(-0.6, len(joints) - 0.4))
     axes.set_yticks(labelled, [joints[board] for board in labelled])
     axes.tick_params(axis="y", length=0.0, labelsize=STRIP_LABEL_SIZE)
     axes.set_ylabel("Enabled")
@@ -155,7 +204,14 @@ def draw_centre_of_mass(axes: Axes, motion: Motion, frame: Frame) -> None:
     """Draw the centre of mass in the sagittal plane, a dot each 10 ms (B)."""
     x_cm, y_cm = 100.0 * motion.com_m.T
     axes.scatter(
-        x_cm, y_cm, c=motion.times_s, cmap=TIME_COLOURS, norm=frame.time_norm, s=3.5, linewidths=0
+        x_cm,
+        y_cm,
+        c=motion.times_s - frame.start_s,
+        cmap=TIME_COLOURS,
+        norm=frame.time_norm,
+        s=3.5,
+        linewidths=0,
+        rasterized=len(x_cm) > VECTOR_DOTS_MAX,
     )
     for sample, marker, label in ((0, "o", "start"), (-1, "s", "end")):
         axes.plot(
@@ -186,7 +242,7 @@ def draw_poses(axes: Axes, motion: Motion, frame: Frame) -> None:
     axes.axhline(0.0, color=PALE, linewidth=0.6, zorder=0)
     axes.plot(FOOT_M, (0.0, 0.0), color=INK, linewidth=2.2, solid_capstyle="round", zorder=1)
     for order, sample in enumerate(evenly_apart(motion.joints_m)):
-        colour = TIME_COLOURS(frame.time_norm(motion.times_s[sample]))
+        colour = TIME_COLOURS(frame.time_norm(motion.times_s[sample] - frame.start_s))
         for line in motion.trajectory.scenario.structure.lines():
             x_m, y_m = motion.joints_m[sample, [link + 1 for link in line]].T
             axes.plot(
@@ -197,20 +253,20 @@ def draw_poses(axes: Axes, motion: Motion, frame: Frame) -> None:
     _title(axes, "C", "Body poses")
 
 
-def evenly_apart(joints_m: Floats) -> list[int]:
+def evenly_apart(joints_m: Floats, count: int = POSES) -> list[int]:
     """Pick the first sample, the last, and more so that the body moves equally far between."""
     steps_m = np.linalg.norm(np.diff(joints_m, axis=0), axis=(1, 2))
     way_m = np.concatenate([[0.0], np.cumsum(steps_m)])
-    picked = np.searchsorted(way_m, np.linspace(0.0, way_m[-1], POSES))
+    picked = np.searchsorted(way_m, np.linspace(0.0, way_m[-1], count))
     return sorted({0, *np.minimum(picked, len(way_m) - 1).tolist(), len(way_m) - 1})
 
 
 def draw_time_scale(figure: Figure, axes: Axes, frame: Frame) -> None:
     """Draw the colours of time, for B and C."""
     bar = figure.colorbar(ScalarMappable(frame.time_norm, TIME_COLOURS), cax=axes)
-    end_s = frame.end_s
+    end_s = frame.end_s - frame.start_s
     ticks_s = [0.0, *(tick_s for tick_s in TIME_TICKS_S if tick_s < 0.7 * end_s), end_s]
-    bar.set_ticks(ticks_s, labels=[f"{tick_s:.3g}" for tick_s in ticks_s])
+    bar.set_ticks(ticks_s, labels=[f"{round(frame.start_s + tick_s, 3):.5g}" for tick_s in ticks_s])
     bar.minorticks_off()
     bar.outline.set_visible(False)
     axes.tick_params(length=1.5)

@@ -18,10 +18,19 @@ from matplotlib.colors import AsinhNorm
 from matplotlib.figure import Figure
 from matplotlib.ticker import MaxNLocator
 
-from deploy.columns import Floats
+from deploy.atomic_file import atomic_file
+from deploy.columns import (
+    ColumnBuffer,
+    Floats,
+    Integers,
+    take,
+)
 from deploy.outcome import drawing
+from deploy.outcome.decimation import (
+    min_max,
+)
 from deploy.outcome.drawing import FOOT_M, TIME_TICKS_S, Frame, LegendPlace, Motion, Window
-from deploy.outcome.indices import samples
+from deploy.outcome.indices import finite_orientations, samples
 from deploy.outcome.lettering import legend_columns, names_in, rows_of, shortened
 from deploy.recording.changing_body import as_it_was
 from deploy.recording.posture import com_m, joint_positions_m
@@ -44,6 +53,7 @@ DOTS_PER_INCH = 300
 FORMATS = {"svg": {"Date": None}, "png": {}, "pdf": {"CreationDate": None}}
 """Endings that are written, and metadata that is left out."""
 
+DOTS_MAX = 6000
 COM_SPAN_MIN_M = 0.01
 CONTROLLERS = (
     "Original: all joints move at once",
@@ -138,33 +148,56 @@ def stacked(runs: Sequence[tuple[str, Trajectory]], *, strip: bool) -> Figure:
     return figure
 
 
-def _motion(trajectory: Trajectory) -> Motion:
-    found = samples(trajectory)
-    known = trajectory, found.states, found.orientations_rad
+def _motion(run: Trajectory) -> Motion:
+    column = ColumnBuffer(np.float64, run.angles_rad.shape[1])
+    for _first, part in finite_orientations(run):
+        column.append(part)
+    orientations_rad = column.finish()
+    rows, curves_rad = min_max(len(orientations_rad), lambda block: orientations_rad[block])
+    states = _dotted_states(run, orientations_rad)
+    known = run, states, take(orientations_rad, states)
     return Motion(
-        trajectory,
-        found.times_s,
-        np.degrees(found.orientations_rad),
+        run,
+        (run.start_tick + states) * run.tick_s,
+        (run.start_tick + rows) * run.tick_s,
+        np.degrees(curves_rad),
         as_it_was(*known, com_m),
         as_it_was(*known, joint_positions_m),
     )
 
 
+def _dotted_states(run: Trajectory, orientations_rad: Floats) -> Integers:
+    """Select the states of panels B and C: the 100 Hz samples, if they are few enough.
+
+    A long run keeps samples evenly spaced along the path, and the extremes of all ticks.
+    """
+    found = samples(run)
+    if len(found.states) <= DOTS_MAX:
+        return found.states
+
+    def path_m(block: slice) -> Floats:
+        return as_it_was(run, np.arange(block.start, block.stop), orientations_rad[block], com_m)
+
+    sampled_m = as_it_was(run, found.states, found.orientations_rad, com_m)
+    spaced = found.states[drawing.evenly_apart(sampled_m[:, None], DOTS_MAX)]
+    return np.union1d(spaced, min_max(len(orientations_rad), path_m)[0])
+
+
 def _frame(motions: Sequence[Motion]) -> Frame:
     """Find limits that hold everything in all motions."""
-    ends_s = [motion.trajectory.ticks * motion.trajectory.tick_s for motion in motions]
-    end_s = max(*ends_s, motions[0].trajectory.tick_s)
+    start_s, end_s = drawing.time_limits_s(*(motion.trajectory for motion in motions))
     degrees = np.concatenate([motion.orientations_deg.ravel() for motion in motions])
     margin_deg = 0.05 * max(float(np.ptp(degrees)), 1.0)
     ground_m = np.array([[x_m, y_m] for x_m in FOOT_M for y_m in (-0.04, 0.0)])
     bodies_m = [ground_m, *(motion.joints_m.reshape(-1, 2) for motion in motions)]
     return Frame(
+        start_s,
         end_s,
         (float(degrees.min()) - margin_deg, float(degrees.max()) + margin_deg),
         _window([motion.com_m for motion in motions], BOXES.com[1], COM_SPAN_MIN_M),
         _window(bodies_m, BOXES.body[1], 0.0),
         # Most of a movement happens early: linear for a tenth of a second, then logarithmic.
-        AsinhNorm(TIME_TICKS_S[0], vmin=0.0, vmax=end_s),
+        AsinhNorm(TIME_TICKS_S[0], vmin=0.0, vmax=end_s - start_s),
     )
 
 
@@ -226,10 +259,13 @@ def _row(
     drawing.draw_time_scale(figure, _axes(figure, BOXES.time, base_in, PANEL_IN), frame)
 
 
+def save_figure(figure: Figure, path: Path) -> Path:
+    """Write a figure atomically, in the format of the path's suffix. Raises OSError."""
+    ending = path.suffix.removeprefix(".")
+    with atomic_file(path) as file:
+        figure.savefig(file, format=ending, metadata=FORMATS[ending])
+    return path
+
+
 def _save(figure: Figure, stem: Path) -> list[Path]:
-    paths = []
-    for ending, metadata in FORMATS.items():
-        path = stem.with_name(f"{stem.name}.{ending}")
-        figure.savefig(path, metadata=metadata)
-        paths.append(path)
-    return paths
+    return [save_figure(figure, stem.with_name(f"{stem.name}.{ending}")) for ending in FORMATS]

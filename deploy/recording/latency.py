@@ -9,7 +9,17 @@ from typing import NamedTuple
 
 import numpy as np
 
-from deploy.columns import Floats, Integers
+from deploy.column_statistics import (
+    finite_values,
+    parts,
+)
+from deploy.columns import (
+    ColumnBuffer,
+    Floats,
+    Integers,
+    blockwise,
+    take,
+)
 from deploy.recording.arrays import LinkHistory, Recording
 from deploy.recording.epochs import Epochs
 
@@ -39,20 +49,30 @@ class WaitCounts(NamedTuple):
     whose: Integers
     """Which board that was, one entry for each of `ticks`."""
 
+    def of_board_ns(self, board: int) -> Floats:
+        """Return the entries of `alone_ns` that belong to one board."""
+        return blockwise(self.ticks, lambda block: self.alone_ns[block][self.whose[block] == board])
 
-def spread(values: Floats) -> Distribution | None:
-    """Percentiles of all values that are numbers; None if there are none."""
-    known = values[np.isfinite(values)]
+
+def spread(*columns: Floats) -> Distribution | None:
+    """Return the percentiles of all finite values; None if there are none."""
+    known = finite_values(*columns)
     if not len(known):
         return None
-    p50, p90, p99 = np.percentile(known, PERCENTILES, method="inverted_cdf").tolist()
+    p50, p90, p99 = np.percentile(
+        known, PERCENTILES, method="inverted_cdf", overwrite_input=True
+    ).tolist()
     return Distribution(len(known), p50, p90, p99, float(known.max()))
 
 
 def between_ns(first_ns: Integers, then_ns: Integers) -> Floats:
-    """From one time to another; NaN where either is not known."""
-    known = (first_ns > 0) & (then_ns > 0)
-    return np.where(known, (then_ns - first_ns).astype(np.float64), np.nan)
+    """Subtract two columns of timestamps; NaN where either is unknown."""
+
+    def of_block(block: slice) -> Floats:
+        first, then = first_ns[block], then_ns[block]
+        return np.where((first > 0) & (then > 0), then - first, np.nan)
+
+    return blockwise(len(first_ns), of_block)
 
 
 def decisions_ns(recording: Recording, epochs: Epochs) -> Floats:
@@ -62,8 +82,9 @@ def decisions_ns(recording: Recording, epochs: Epochs) -> Floats:
     not the plant's, it counts when the plant had its answer. NaN: no member, or not known.
     """
     decided_ns = recording.decided_ns if recording.clocks_shared else recording.answered_ns
-    opened_ns = recording.opened_ns[epochs.first_tick][:, None]
-    took_ns = between_ns(opened_ns, decided_ns[epochs.latch_tick])
+    start = recording.trajectory.start_tick
+    opened_ns = take(recording.opened_ns, epochs.first_tick - start)[:, None]
+    took_ns = between_ns(opened_ns, take(decided_ns, epochs.latch_tick - start))
     return np.where(epochs.members, took_ns, np.nan)
 
 
@@ -83,14 +104,19 @@ def gaps_ns(recording: Recording) -> Floats:
 
 
 def waits(recording: Recording) -> WaitCounts:
-    """Find for whom the plant waited, tick by tick."""
-    answered_ns = recording.answered_ns
-    boards = answered_ns.shape[1]
-    compared = answered_ns[(answered_ns > 0).sum(axis=1) >= min(2, boards)]
-    whose = compared.argmax(axis=1)
-    if boards > 1:
-        ordered = np.sort(compared, axis=1)
-        alone_ns = (ordered[:, -1] - ordered[:, -2]).astype(np.float64)
-    else:
-        alone_ns = np.full(len(compared), np.nan)
-    return WaitCounts(len(compared), np.bincount(whose, minlength=boards), alone_ns, whose)
+    """Find the board that responded last in each tick."""
+    boards = recording.answered_ns.shape[1]
+    last, alone_ns, whose = (
+        np.zeros(boards, np.int64),
+        ColumnBuffer(np.float64),
+        ColumnBuffer(np.int64),
+    )
+    for answered_ns in parts(recording.answered_ns):
+        compared = answered_ns[(answered_ns > 0).sum(axis=1) >= min(2, boards)]
+        slowest, ordered = compared.argmax(axis=1), np.sort(compared, axis=1)
+        last += np.bincount(slowest, minlength=boards)
+        whose.append(slowest)
+        alone_ns.append(
+            ordered[:, -1] - ordered[:, -2] if boards > 1 else np.full(len(compared), np.nan)
+        )
+    return WaitCounts(whose.rows, last, alone_ns.finish(), whose.finish())

@@ -8,7 +8,13 @@ from typing import NamedTuple
 
 import numpy as np
 
-from deploy.columns import Floats
+from deploy.column_statistics import (
+    integer_sum,
+)
+from deploy.columns import (
+    Floats,
+    blocks,
+)
 from deploy.recording.arrays import LinkHistory, Recording
 from deploy.recording.frame_fate import FrameFate
 
@@ -45,13 +51,20 @@ def counts(recording: Recording) -> list[LinkCounts]:
         LinkCounts(
             sender,
             receiver,
-            int(link.sent.sum()),
-            {fate: int((link.sent & (link.fate == fate)).sum()) for fate in FATES},
+            integer_sum(link.sent),
+            _fate_counts(link),
             {reason: number for reason, number in link.refused.items() if number},
-            link.bytes_sent,
+            integer_sum(link.frame_bytes),
         )
         for (sender, receiver), link in sorted(recording.links.items())
     ]
+
+
+def _fate_counts(link: LinkHistory) -> dict[FrameFate, int]:
+    counted = np.zeros(len(FrameFate), np.int64)
+    for block in blocks(len(link.sent)):
+        counted += np.bincount(link.fate[block][link.sent[block]], minlength=len(FrameFate))
+    return {fate: int(counted[fate]) for fate in FATES}
 
 
 def total(links: Sequence[LinkCounts]) -> tuple[int, dict[FrameFate, int]]:
@@ -66,11 +79,14 @@ def missed_share(link: LinkHistory, bin_ticks: int) -> Floats:
     Frames to nobody, and those that were still under way at the end, do not count. NaN where
     no frame counts. Length: as many stretches as there are; the last may be short.
     """
-    bins = np.arange(len(link.sent)) // bin_ticks
-    length = int(bins[-1]) + 1 if len(bins) else 0
-    missed = link.sent & np.isin(link.fate, MISSED)
-    counted = missed | (link.sent & np.isin(link.fate, (FrameFate.HEARD, FrameFate.LATE)))
-    of = np.bincount(bins[counted], minlength=length)
-    lost = np.bincount(bins[missed], minlength=length)
+    length = -(-len(link.sent) // bin_ticks)
+    of, lost = np.zeros((2, length), np.int64)
+    for block in blocks(len(link.sent)):
+        bins = np.arange(block.start, block.stop) // bin_ticks
+        sent, fate = link.sent[block], link.fate[block]
+        missed = sent & np.isin(fate, MISSED)
+        counted = missed | (sent & np.isin(fate, (FrameFate.HEARD, FrameFate.LATE)))
+        of += np.bincount(bins[counted], minlength=length)
+        lost += np.bincount(bins[missed], minlength=length)
     share: Floats = np.divide(lost, of, out=np.full(length, np.nan), where=of > 0)
     return share

@@ -8,6 +8,7 @@ Rule 2: the same recordings give the same report, byte for byte.
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from deploy.atomic_file import atomic_file
 from deploy.outcome.chatter import chatter_line
 from deploy.report.page import Page, Section
 from deploy.report.pictures import Pictures
@@ -33,6 +34,7 @@ def compose(runs: Sequence[ReportedRun], epoch: int | None = None) -> tuple[Page
         title=_listed([run.label for run in runs]),
         subtitle=_subtitle(runs),
         warnings=[
+            *(_excerpt(run) for run in runs if run.is_excerpt),
             *(_incomplete(run) for run in runs if not run.recording.complete),
             *(_chatters(run) for run in runs if run.summary["chatter"]),
         ],
@@ -75,7 +77,8 @@ def write(page: Page, pictures: Pictures, folder: Path) -> list[Path]:
         files[beside / f"{image.name}.svg"] = image.svg
         files[beside / f"{image.name}.png"] = image.png
     for path, content in files.items():
-        path.write_bytes(content)
+        with atomic_file(path) as file:
+            file.write(content)
     return list(files)
 
 
@@ -91,8 +94,15 @@ def _subtitle(runs: Sequence[ReportedRun]) -> str:
     return f"Comparison of {len(runs)} runs, plotted on the same scales."
 
 
+def _excerpt(run: ReportedRun) -> str:
+    return (
+        f"This report covers {run.label} from {run.start_s:.10g} s to {run.end_s:.10g} s. Indices and "
+        "the trajectory hash refer to that range; times count from the release of the body."
+    )
+
+
 def _incomplete(run: ReportedRun) -> str:
-    ticks, tick_s = run.recording.trajectory.ticks, run.recording.trajectory.tick_s
+    ticks, tick_s = run.recording.trajectory.end_tick, run.recording.trajectory.tick_s
     return (
         f"The recording {run.label} is incomplete. This report covers the data up to tick "
         f"{ticks:,} ({ticks * tick_s:g} s)."
@@ -100,5 +110,5 @@ def _incomplete(run: ReportedRun) -> str:
 
 
 def _chatters(run: ReportedRun) -> str:
-    found = chatter_line(run.summary["chatter"], run.summary["simulated_s"])
+    found = chatter_line(run.summary["chatter"], run.end_s)
     return f"Unstable control loop in {run.label}: {found}. The performance indices are unreliable."

@@ -4,6 +4,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from deploy.column_statistics import (
+    parts,
+)
 from deploy.outcome.summary import Summary, summary
 from deploy.recording.arrays import Recording
 from deploy.recording.epochs import Epochs
@@ -11,7 +14,7 @@ from deploy.recording.link_counts import LinkCounts, counts
 from deploy.recording.reading import read_recording
 from deploy.report.differences import differences, names_of
 from deploy.report.page import Remark
-from deploy.report.sections.happenings import Happening, Span, happenings, timeline
+from deploy.report.sections.happenings import EXCERPT, Happening, Span, happenings, timeline
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -55,7 +58,22 @@ class ReportedRun:
     @property
     def timed(self) -> bool:
         """Whether there are wall times: a twin has none."""
-        return bool((self.recording.opened_ns > 0).any())
+        return any(part.any() for part in parts(self.recording.opened_ns))
+
+    @property
+    def start_s(self) -> float:
+        """Start of the reported time range."""
+        return self.recording.trajectory.start_tick * self.recording.trajectory.tick_s
+
+    @property
+    def end_s(self) -> float:
+        """End of the reported time range."""
+        return self.recording.trajectory.end_tick * self.recording.trajectory.tick_s
+
+    @property
+    def is_excerpt(self) -> bool:
+        """Whether the time range omits part of the recording."""
+        return self.start_s > 0.0 or self.recording.trajectory.ending == EXCERPT
 
     def link_name(self, sender: int, receiver: int) -> str:
         """What a directed link is called."""

@@ -60,14 +60,15 @@ async function follow(about) {
 
 function playBack(about) {
   const robots = about.robots.map((one) => new Robot($("robots"), one));
-  const endS = Math.max(...about.robots.map((one) => one.ticks * one.tick_s));
+  const startS = Math.min(...about.robots.map((one) => one.start_tick * one.tick_s));
+  const endS = Math.max(...about.robots.map((one) => (one.start_tick + one.ticks) * one.tick_s));
   const player = new Player(robots, async (tick) => {
     const { robots: now } = await ask(`now?tick=${tick}`);
     tellNow(now[0]);
     note(now);
     robots.forEach((robot, i) => {
       robot.draw(now[i]);
-      robot.plot(0, endS, tick * about.robots[0].tick_s);
+      robot.plot(startS, endS, tick * about.robots[0].tick_s);
     });
     await frame();
   });

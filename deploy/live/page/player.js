@@ -7,9 +7,10 @@ export class Player {
     this.robots = robots;
     this.show = show; // Shows a tick of the first, and answers when it is drawn.
     this.first = robots[0].about;
-    this.tick = 0;
+    this.tick = this.first.start_tick;
     this.playing = false;
-    this.last = Math.max(...robots.map(({ about }) => Math.round((about.ticks * about.tick_s) / this.first.tick_s)));
+    this.last = Math.max(...robots.map(({ about }) => Math.round(((about.start_tick + about.ticks) * about.tick_s) / this.first.tick_s)));
+    $("at").min = this.first.start_tick;
     $("at").max = this.last;
     $("at").addEventListener("input", (event) => this.go(Number(event.target.value)));
     $("play").addEventListener("click", () => this.play(!this.playing));
@@ -23,7 +24,7 @@ export class Player {
   }
 
   async go(tick) {
-    this.tick = Math.min(Math.max(tick, 0), this.last);
+    this.tick = Math.min(Math.max(tick, this.first.start_tick), this.last);
     $("at").value = Math.round(this.tick);
     if (this.busy) return; // What is asked for meanwhile is shown next; the newest counts.
     this.busy = true;
@@ -36,7 +37,7 @@ export class Player {
     if (this.playing === playing) return;
     this.playing = playing;
     $("play").textContent = playing ? "Pause" : "Play";
-    if (playing && this.tick >= this.last) this.tick = 0;
+    if (playing && this.tick >= this.last) this.tick = this.first.start_tick;
     let before = performance.now();
     while (this.playing) {
       await new Promise((resolve) => { requestAnimationFrame(resolve); });

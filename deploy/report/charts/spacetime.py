@@ -15,7 +15,10 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 
-from deploy.columns import Floats
+from deploy.columns import (
+    Floats,
+    blocks,
+)
 from deploy.outcome.drawing import INK, PALE, board_colour
 from deploy.outcome.figures import DOTS_PER_INCH, WIDTH_IN
 from deploy.outcome.lettering import legend_columns, names_in, rows_of, width_in, wrapped
@@ -41,6 +44,7 @@ MARKS = {
     FrameFate.VOID: "D",
     FrameFate.PENDING: ">",
 }
+BLOCK_EPOCHS = 256
 GREY = "0.6"
 
 
@@ -56,6 +60,11 @@ class Scene(NamedTuple):
     def first_tick(self) -> int:
         """The tick in which the epoch began."""
         return int(self.epochs.first_tick[self.row])
+
+    @property
+    def first_row(self) -> int:
+        """The row of that tick in the recording's arrays."""
+        return self.first_tick - self.recording.trajectory.start_tick
 
     @property
     def rounds(self) -> int:
@@ -78,10 +87,12 @@ def telling_epoch(recording: Recording, epochs: Epochs) -> int:
 
     Returns the index into the arrays of `epochs`.
     """
-    for row, (first, latch) in enumerate(zip(epochs.first_tick, epochs.latch_tick, strict=True)):
-        fates = [link.fate[first:latch] for link in recording.links.values()]
-        if np.isin(fates, MISSED).any():
-            return row
+    start, links = recording.trajectory.start_tick, recording.links.values()
+    for block in blocks(len(epochs.number), BLOCK_EPOCHS):
+        for row in range(block.start, block.stop):
+            rounds = slice(epochs.first_tick[row] - start, epochs.latch_tick[row] - start)
+            if np.isin([link.fate[rounds] for link in links], MISSED).any():
+                return row
     return 0
 
 
@@ -141,7 +152,7 @@ def spacetime(scene: Scene) -> Figure:
 def _draw_board(axes: Axes, scene: Scene, board: int, rounds_per_in: float) -> None:
     """Draw the line of a board and its knots, and write what it learned and when."""
     trajectory, joints = scene.recording.trajectory, scene.joints
-    ticks = slice(scene.first_tick, scene.first_tick + scene.rounds + 1)
+    ticks = slice(scene.first_row, scene.first_row + scene.rounds + 1)
     there = trajectory.state[ticks, board] > 0
     playing = there & (trajectory.epoch[ticks, board] == scene.epochs.number[scene.row])
     axes.axhline(board, color=PALE, linewidth=1.4 if there.all() else 0.7, zorder=0)
@@ -152,12 +163,12 @@ def _draw_board(axes: Axes, scene: Scene, board: int, rounds_per_in: float) -> N
         if not playing[round_]:
             axes.plot(round_, board, "o", markersize=4.0, color=GREY, markerfacecolor="white")
             continue
-        tick = scene.first_tick + round_
-        candidate = int(trajectory.candidate[tick, board])
+        row = scene.first_row + round_
+        candidate = int(trajectory.candidate[row, board])
         colour = board_colour(candidate, len(joints))
         axes.plot(round_, board, "o", markersize=6.5, color=colour, zorder=4)
         if round_ > 0 and candidate != before:
-            w_deg = np.degrees(trajectory.urgency[tick, board])
+            w_deg = np.degrees(trajectory.urgency[row, board])
             axes.annotate(
                 _fitting([f"{joints[candidate]} {w_deg:.3g}°", joints[candidate]], rounds_per_in),
                 (round_, board),
@@ -182,12 +193,12 @@ def _fitting(labels: Sequence[str], rounds_per_in: float) -> str:
 def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, receiver: int) -> None:
     """Draw what one board said to another in these rounds."""
     for round_ in range(scene.rounds):
-        tick = scene.first_tick + round_
-        fate = FrameFate(int(link.fate[tick]))
+        row = scene.first_row + round_
+        fate = FrameFate(int(link.fate[row]))
         if fate is FrameFate.UNSAID:
             continue
-        colour = _said_colour(scene, tick, sender)
-        heard = int(link.heard_tick[tick]) - scene.first_tick
+        colour = _said_colour(scene, row, sender)
+        heard = int(link.heard_tick[row]) - scene.first_tick
         start = np.array([round_, sender], dtype=np.float64)
         if fate in MARKS:
             way = np.array([1.0, receiver - sender])
@@ -195,7 +206,7 @@ def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, recei
             axes.plot([round_, x], [sender, y], color=colour, linewidth=0.9, zorder=2)
             axes.plot(x, y, MARKS[fate], color=INK, markersize=4.2, markeredgewidth=1.1, zorder=3)
             continue
-        learned = _learned(scene, tick, sender, heard, receiver)
+        learned = _learned(scene, row, sender, heard, receiver)
         end = _clipped(start, np.array([heard, receiver], dtype=np.float64), scene.right)
         axes.annotate(
             "",
@@ -214,20 +225,20 @@ def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, recei
         )
 
 
-def _said_colour(scene: Scene, tick: int, sender: int) -> object:
+def _said_colour(scene: Scene, row: int, sender: int) -> object:
     """The colour of the board whose w the sender took for the largest."""
     trajectory = scene.recording.trajectory
-    if trajectory.epoch[tick, sender] != scene.epochs.number[scene.row]:
+    if trajectory.epoch[row, sender] != scene.epochs.number[scene.row]:
         return GREY
-    return board_colour(int(trajectory.candidate[tick, sender]), len(scene.joints))
+    return board_colour(int(trajectory.candidate[row, sender]), len(scene.joints))
 
 
-def _learned(scene: Scene, tick: int, sender: int, heard: int, receiver: int) -> bool:
+def _learned(scene: Scene, row: int, sender: int, heard: int, receiver: int) -> bool:
     """Whether the receiver took over what it heard, and had not known it."""
-    trajectory, then = scene.recording.trajectory, scene.first_tick + heard
-    if heard > scene.rounds or _said_colour(scene, tick, sender) == GREY:
+    trajectory, then = scene.recording.trajectory, scene.first_row + heard
+    if heard > scene.rounds or _said_colour(scene, row, sender) == GREY:
         return False
-    said = trajectory.candidate[tick, sender]
+    said = trajectory.candidate[row, sender]
     now, before = trajectory.candidate[then, receiver], trajectory.candidate[then - 1, receiver]
     return bool(now == said != before)
 
@@ -283,7 +294,7 @@ def _name_axes(axes: Axes, scene: Scene) -> None:
 
 def _legend(scene: Scene) -> list[Line2D]:
     """What explains the arrows and marks that are there."""
-    rounds = slice(scene.first_tick, scene.first_tick + scene.rounds)
+    rounds = slice(scene.first_row, scene.first_row + scene.rounds)
     used = {int(fate) for link in scene.recording.links.values() for fate in link.fate[rounds]}
     lines = [Line2D([], [], color=INK, linewidth=1.7, label="received, new maximum")]
     lines.append(Line2D([], [], color=INK, linewidth=0.8, label="received, no change"))

@@ -16,7 +16,11 @@ from matplotlib.figure import Figure
 from matplotlib.image import AxesImage
 from matplotlib.ticker import FixedLocator, FuncFormatter, NullLocator, PercentFormatter
 
+from deploy.column_statistics import (
+    parts,
+)
 from deploy.columns import Floats, Integers
+from deploy.outcome.decimation import worst_cells
 from deploy.outcome.drawing import INK, PALE, board_colour
 from deploy.outcome.figures import DOTS_PER_INCH
 from deploy.outcome.lettering import legend_columns, names_in, rows_of, width_in
@@ -74,21 +78,29 @@ class Group(NamedTuple):
 
 def log_limits(values_ms: Sequence[Floats]) -> tuple[float, float] | None:
     """Limits of a logarithmic scale that holds all positive values; None if there are none."""
-    every = (
-        np.concatenate([np.ravel(values) for values in values_ms]) if values_ms else np.array([])
-    )
-    known = every[np.isfinite(every) & (every > 0.0)]
-    return (0.8 * float(known.min()), 1.25 * float(known.max())) if len(known) else None
+    low, high = np.inf, 0.0
+    for part in parts(*values_ms):
+        known = part[np.isfinite(part) & (part > 0.0)]
+        low, high = float(known.min(initial=low)), float(known.max(initial=high))
+    return (0.8 * low, 1.25 * high) if high else None
 
 
 def histogram(groups: Sequence[Group], limits_ms: tuple[float, float], label: str) -> Figure:
     """Draw how often which time was taken, groups on top of each other, with percentiles."""
     figure, axes = _curves(groups)
-    edges, values = _binned(groups, limits_ms)
+    edges, counts = _binned(groups, limits_ms)
     colours = [group.colour for group in groups]
     labels = [group.label for group in groups]
-    axes.hist(values, bins=edges.tolist(), stacked=True, color=colours, label=labels, linewidth=0)
-    _explain_times(axes, values, limits_ms, label)
+    axes.hist(
+        [edges[:-1]] * len(groups),
+        weights=counts,
+        bins=edges.tolist(),
+        stacked=True,
+        color=colours,
+        label=labels,
+        linewidth=0,
+    )
+    _explain_times(axes, groups, limits_ms, label)
     _place_legend(figure, axes, groups)
     return figure
 
@@ -96,11 +108,10 @@ def histogram(groups: Sequence[Group], limits_ms: tuple[float, float], label: st
 def tails(groups: Sequence[Group], limits_ms: tuple[float, float], label: str) -> Figure:
     """Draw how often which time was taken, a line for each group, so that what is rare shows."""
     figure, axes = _curves(groups)
-    edges, values = _binned(groups, limits_ms)
-    for group, own in zip(groups, values, strict=True):
-        counts, _edges = np.histogram(own, edges)
-        axes.stairs(counts, edges, color=group.colour, label=group.label, linewidth=0.9)
-    _explain_times(axes, values, limits_ms, label)
+    edges, counts = _binned(groups, limits_ms)
+    for group, own in zip(groups, counts, strict=True):
+        axes.stairs(own, edges, color=group.colour, label=group.label, linewidth=0.9)
+    _explain_times(axes, groups, limits_ms, label)
     axes.set_yscale("log")
     axes.set_ylim(bottom=0.7)
     axes.yaxis.set_minor_locator(NullLocator())
@@ -139,28 +150,35 @@ def _place_legend(figure: Figure, axes: Axes, groups: Sequence[Group]) -> None:
 
 
 def _binned(groups: Sequence[Group], limits_ms: tuple[float, float]) -> tuple[Floats, list[Floats]]:
-    """Edges of the bins of a logarithmic scale, and the values of each group that are numbers."""
-    values = [group.values_ms[np.isfinite(group.values_ms)] for group in groups]
-    return np.geomspace(*limits_ms, BINS + 1), values
+    """Return the edges of logarithmic bins, and each group's counts in them."""
+    edges = np.geomspace(*limits_ms, BINS + 1)
+    return edges, [
+        np.sum([np.histogram(part, edges)[0] for part in parts(group.values_ms)], axis=0)
+        for group in groups
+    ]
 
 
 def _explain_times(
-    axes: Axes, values: Sequence[Floats], limits_ms: tuple[float, float], label: str
+    axes: Axes, groups: Sequence[Group], limits_ms: tuple[float, float], label: str
 ) -> None:
     """Add percentiles, scale and names to how often which time was taken."""
-    found = spread(np.concatenate(values))
+    found = spread(*(group.values_ms for group in groups))
     assert found is not None, "limits come from values, so there are some"
     _mark_percentiles(axes, found)
     _log_ms(axes, limits_ms)
     axes.set(xlabel=label, ylabel="Count")
 
 
-def over_time(share: Floats, bin_s: float, end_s: float, names: Sequence[str]) -> Figure:
+def over_time(
+    share: Floats, bin_s: float, limits_s: tuple[float, float], names: Sequence[str]
+) -> Figure:
     """Draw shares over time, a row for each name: white none, black all; (names, bins).
 
     A small share is darker than its part of black, or one in a hundred would not be seen.
     """
     figure, axes = _rows_figure(names, 0.8, least_left_in=0.62, top_in=0.36)
+    share, cells = worst_cells(share)
+    end_s = limits_s[0] + share.shape[1] * cells * bin_s
     shown = axes.imshow(
         np.ma.masked_invalid(share),
         aspect="auto",
@@ -168,9 +186,9 @@ def over_time(share: Floats, bin_s: float, end_s: float, names: Sequence[str]) -
         origin="lower",
         cmap=MISSED,
         norm=PowerNorm(FEW_SHOW, 0.0, 1.0),
-        extent=(0.0, share.shape[1] * bin_s, -0.5, len(names) - 0.5),
+        extent=(limits_s[0], end_s, -0.5, len(names) - 0.5),
     )
-    axes.set_xlim(0.0, end_s)
+    axes.set_xlim(limits_s)
     axes.set_xlabel("Time (s)")
     _draw_key(figure, shown)
     return figure

@@ -13,16 +13,23 @@ from matplotlib.axes import Axes
 from matplotlib.colors import LinearSegmentedColormap
 from matplotlib.figure import Figure
 from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullLocator
-from numpy.typing import NDArray
 
-from deploy.columns import Floats
-from deploy.outcome.drawing import INK, PALE, board_colour
+from deploy.columns import (
+    Floats,
+    blockwise,
+)
+from deploy.outcome.decimation import (
+    distinct_markers,
+    min_max,
+    worst_cells,
+)
+from deploy.outcome.drawing import INK, PALE, board_colour, draw_bars, time_limits_s
 from deploy.outcome.figures import DOTS_PER_INCH, WIDTH_IN
 from deploy.outcome.lettering import KEY_IN, names_in, width_in
 from deploy.recording.arrays import Recording
 from deploy.recording.epochs import NOT_KNOWN, Epochs
 from deploy.recording.link_counts import missed_share
-from deploy.recording.trajectory import spans
+from deploy.recording.trajectory import Trajectory
 from deploy.report.charts.timeline import LOOKS, draw_timeline, lanes_of
 from deploy.report.sections.happenings import HappeningKind, Span, absence
 
@@ -51,20 +58,20 @@ class Strips(NamedTuple):
 class Limits(NamedTuple):
     """What the strips of several runs have in common."""
 
-    end_s: float
+    time_s: tuple[float, float]
     w_deg: tuple[float, float]
     rounds: int
 
 
 def limits(runs: Sequence[Strips]) -> Limits:
     """Find limits that hold everything in all runs."""
-    end_s = max(max(run.recording.trajectory.ticks, 1) * _tick_s(run) for run in runs)
+    time_s = time_limits_s(*(run.recording.trajectory for run in runs))
     every = [run.epochs for run in runs if run.epochs is not None]
     w_deg = np.concatenate([[1.0], *(np.degrees(found.w_rad).ravel() for found in every)])
     known = w_deg[np.isfinite(w_deg) & (w_deg > W_FLOOR_DEG)]
     rounds = [run.recording.trajectory.scenario.election.rounds for run in runs]
     low, high = float(known.min()), float(known.max())
-    return Limits(end_s, (max(0.6 * low, W_FLOOR_DEG), 1.7 * high), max(rounds))
+    return Limits(time_s, (max(0.6 * low, W_FLOOR_DEG), 1.7 * high), max(rounds))
 
 
 def strips(run: Strips, shared: Limits) -> Figure:
@@ -81,7 +88,7 @@ def strips(run: Strips, shared: Limits) -> Figure:
     heights += [LANE_IN * len(lanes)] * bool(lanes)
     names = [*_joints(run), *lanes, *map(_link_name(run), run.recording.links)]
     left_in = names_in(names, ROW_SIZE, LEFT_IN)
-    rows = iter(_stack(heights, shared.end_s, left_in))
+    rows = iter(_stack(heights, shared.time_s, left_in))
     axes = next(rows)
     figure = axes.figure
     assert isinstance(figure, Figure)
@@ -90,13 +97,13 @@ def strips(run: Strips, shared: Limits) -> Figure:
         _draw_w(next(rows), run, run.epochs, shared)
         _draw_rounds(next(rows), run, run.epochs, shared)
     if run.recording.links:
-        _draw_missed(next(rows), run, shared.end_s)
+        _draw_missed(next(rows), run, shared.time_s)
     if trajectory.support is not None:
-        _draw_support(next(rows), trajectory.support, _tick_s(run))
+        _draw_support(next(rows), trajectory.support, trajectory)
     if lanes:
         axes = next(rows)
         plot_in = WIDTH_IN - left_in - RIGHT_IN
-        draw_timeline(axes, run.happened, _tick_s(run), shared.end_s, plot_in)
+        draw_timeline(axes, run.happened, _tick_s(run), shared.time_s, plot_in)
         _name_rows(axes, lanes[::-1])
         _title(axes, "Faults and commands")
     figure.axes[-1].tick_params(labelbottom=True)
@@ -109,7 +116,9 @@ def _link_name(run: Strips) -> Callable[[tuple[int, int]], str]:
     return lambda pair: f"{joints[pair[0]]} → {joints[pair[1]]}"
 
 
-def _stack(heights_in: Sequence[float], end_s: float, left_in: float) -> list[Axes]:
+def _stack(
+    heights_in: Sequence[float], limits_s: tuple[float, float], left_in: float
+) -> list[Axes]:
     """Place axes below each other on one time axis."""
     plot_in = WIDTH_IN - left_in - RIGHT_IN
     whole_in = TOP_IN + sum(heights_in) + GAP_IN * (len(heights_in) - 1) + BOTTOM_IN
@@ -120,7 +129,7 @@ def _stack(heights_in: Sequence[float], end_s: float, left_in: float) -> list[Ax
         axes = figure.add_axes(
             (left_in / WIDTH_IN, bottom, plot_in / WIDTH_IN, height_in / whole_in)
         )
-        axes.set_xlim(0.0, end_s)
+        axes.set_xlim(limits_s)
         axes.xaxis.set_major_locator(MaxNLocator(10))
         axes.tick_params(labelbottom=False)
         found.append(axes)
@@ -148,26 +157,24 @@ def _draw_enabled(axes: Axes, run: Strips) -> None:
     """One row per board: filled while enabled, hatched without a board; wrong epochs on top."""
     trajectory, tick_s = run.recording.trajectory, _tick_s(run)
     joints = _joints(run)
-    named = False
+    active = blockwise(trajectory.ticks, lambda block: trajectory.enabled[block] > 0)
+    absent = blockwise(trajectory.ticks, lambda block: trajectory.state[block] == 0)
     for board in range(len(joints)):
-        bars = _bars(trajectory.enabled[:, board] > 0, tick_s)
-        colour = board_colour(board, len(joints))
-        axes.broken_barh(bars, (board - 0.38, 0.76), facecolors=colour, linewidth=0)
-        gone = _bars(trajectory.state[:, board] == 0, tick_s)
-        hatched = axes.broken_barh(
-            gone, (board - 0.38, 0.76), linewidth=0.0, **LOOKS[HappeningKind.AWAY]
-        )
-        if gone and not named:
+        band, colour = (board - 0.38, 0.76), board_colour(board, len(joints))
+        draw_bars(axes, trajectory, active[:, board], band, facecolors=colour)
+        hatched = draw_bars(axes, trajectory, absent[:, board], band, **LOOKS[HappeningKind.AWAY])
+        if board == 0 and absent.any():
             hatched.set_label(absence(trajectory.scenario))
-        named = named or bool(gone)
     top, names = len(joints), [*joints]
     if run.epochs is not None:
         names.append("winners ≠ 1")
         times_s, enabled = run.epochs.latch_tick * tick_s, run.epochs.enabled_boards
         for wrong, marker, label in ((enabled == 0, "o", "none"), (enabled > 1, "^", "several")):
+            marked = distinct_markers(wrong)
+            marked = marked[wrong[marked]]
             axes.plot(
-                times_s[wrong],
-                np.full(int(wrong.sum()), float(top)),
+                times_s[marked],
+                np.full(len(marked), float(top)),
                 marker,
                 markersize=3.2,
                 markerfacecolor="white" if marker == "o" else INK,
@@ -197,10 +204,11 @@ def _draw_w(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> None:
     joints, times_s = _joints(run), epochs.first_tick * _tick_s(run)
     w_deg = np.maximum(np.degrees(epochs.w_rad), W_FLOOR_DEG)
     few = len(times_s) <= MARKS_MANY
+    rows, kept_deg = min_max(len(w_deg), lambda block: w_deg[block])
     for board in range(len(joints)):
         axes.plot(
-            times_s,
-            w_deg[:, board],
+            times_s[rows[:, board]],
+            kept_deg[:, board],
             color=board_colour(board, len(joints)),
             linewidth=0.8,
             marker="o" if few else "",
@@ -220,7 +228,8 @@ def _draw_w(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> None:
 
 def _draw_rounds(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> None:
     """After how many rounds all knew the maximum, a dot for each epoch."""
-    times_s, agreed = epochs.first_tick * _tick_s(run), epochs.agreed_after
+    marked = distinct_markers(epochs.agreed_after)
+    times_s, agreed = epochs.first_tick[marked] * _tick_s(run), epochs.agreed_after[marked]
     never, top = agreed == NOT_KNOWN, 1.3 * shared.rounds
     size = 2.0 if len(times_s) <= MARKS_MANY else 1.2
     axes.plot(times_s[~never], agreed[~never], "o", color=INK, markersize=size, clip_on=False)
@@ -243,14 +252,16 @@ def _draw_rounds(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> Non
     _title(axes, "Rounds to agreement")
 
 
-def _draw_missed(axes: Axes, run: Strips, shared_end_s: float) -> None:
+def _draw_missed(axes: Axes, run: Strips, limits_s: tuple[float, float]) -> None:
     """One row per directed link: the darker, the more frames were lost or void."""
     trajectory = run.recording.trajectory
     election = trajectory.scenario.election
     bin_ticks = election.period_ticks if run.epochs else max(1, round(MISSED_BIN_S / _tick_s(run)))
     pairs = sorted(run.recording.links)
     share = np.array([missed_share(run.recording.links[pair], bin_ticks) for pair in pairs])
-    end_s = share.shape[1] * bin_ticks * _tick_s(run)
+    share, cells = worst_cells(share)
+    start_s = trajectory.start_tick * trajectory.tick_s
+    end_s = start_s + share.shape[1] * cells * bin_ticks * _tick_s(run)
     axes.imshow(
         np.ma.masked_invalid(share),
         aspect="auto",
@@ -259,19 +270,22 @@ def _draw_missed(axes: Axes, run: Strips, shared_end_s: float) -> None:
         cmap=MISSED,
         vmin=0.0,
         vmax=1.0,
-        extent=(0.0, end_s, -0.5, len(pairs) - 0.5),
+        extent=(start_s, end_s, -0.5, len(pairs) - 0.5),
     )
-    axes.set_xlim(0.0, shared_end_s)
+    axes.set_xlim(limits_s)
     _name_rows(axes, [*map(_link_name(run), pairs)])
     axes.set_ylim(-0.5, len(pairs) - 0.5)
     _title(axes, "Packet loss (light grey: 0 %, black: 100 %, white: board absent)")
 
 
-def _draw_support(axes: Axes, support: Floats, tick_s: float) -> None:
-    """Its tilt and its way, as far as there is any, on one scale."""
-    times_s = tick_s * np.arange(len(support))
-    tilt_deg, way_cm = np.degrees(support[:, 0]), 100.0 * support[:, 2]
-    for values, line, label in ((tilt_deg, "-", "tilt (°)"), (way_cm, "--", "translation (cm)")):
+def _draw_support(axes: Axes, support: Floats, run: Trajectory) -> None:
+    """Draw the tilt and the translation of the support on one scale, unless they are zero."""
+    rows, kept = min_max(len(support), lambda block: support[block, ::2])
+    tilt_s, way_s = (run.start_tick + rows.T) * run.tick_s
+    for times_s, values, line, label in (
+        (tilt_s, np.degrees(kept[:, 0]), "-", "tilt (°)"),
+        (way_s, 100.0 * kept[:, 1], "--", "translation (cm)"),
+    ):
         if values.any():
             axes.plot(times_s, values, line, color=INK, linewidth=0.8, label=label)
     axes.yaxis.set_major_locator(MaxNLocator(3))
@@ -287,10 +301,6 @@ def _draw_support(axes: Axes, support: Floats, tick_s: float) -> None:
             fontsize=ROW_SIZE,
         )
     _title(axes, "Support motion (positive: forward, toes down)")
-
-
-def _bars(true: NDArray[np.bool_], tick_s: float) -> list[tuple[float, float]]:
-    return [(first * tick_s, (end - first) * tick_s) for first, end in spans(true)]
 
 
 def _tick_s(run: Strips) -> float:

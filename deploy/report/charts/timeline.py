@@ -12,6 +12,9 @@ from typing import Any
 
 from matplotlib.axes import Axes
 
+from deploy.outcome.decimation import (
+    MARKER_BINS,
+)
 from deploy.outcome.drawing import INK
 from deploy.outcome.lettering import shortened, width_in
 from deploy.report.sections.happenings import HappeningKind, Span
@@ -43,12 +46,19 @@ def lanes_of(happened: Sequence[Span]) -> list[str]:
 
 
 def draw_timeline(
-    axes: Axes, happened: Sequence[Span], tick_s: float, end_s: float, plot_in: float
+    axes: Axes,
+    happened: Sequence[Span],
+    tick_s: float,
+    limits_s: tuple[float, float],
+    plot_in: float,
 ) -> None:
-    """Draw all spans on axes that are `plot_in` wide and end at `end_s`; name no lanes."""
-    s_per_in = end_s / plot_in
+    """Draw all spans on axes that are `plot_in` wide and cover `limits_s`; name no lanes."""
+    end_s, shown_s = limits_s[1], limits_s[1] - limits_s[0]
+    s_per_in = shown_s / plot_in
     for row, lane in enumerate(reversed(lanes_of(happened))):
         spans = [span for span in happened if span.lane == lane]
+        if len(spans) > MARKER_BINS:
+            spans = _merged(spans, shown_s / tick_s / MARKER_BINS)
         for span in spans:
             start_s, length_s = span.first_tick * tick_s, _ticks(span) * tick_s
             if span.kind is HappeningKind.MOMENT:
@@ -83,6 +93,18 @@ def draw_timeline(
                 bbox=HALO if inside and span.kind is HappeningKind.AWAY else None,
                 zorder=3,
             )
+
+
+def _merged(spans: Sequence[Span], gap_ticks: float) -> list[Span]:
+    """Join the spans of each kind that are too close to tell apart, and drop the labels."""
+    merged: list[Span] = []
+    for span in sorted(spans, key=lambda span: (span.kind, span.first_tick)):
+        last = merged[-1] if merged else None
+        if last is None or last.kind != span.kind or span.first_tick > last.end_tick + gap_ticks:
+            merged.append(span._replace(label=""))
+        elif span.kind is not HappeningKind.MOMENT:
+            merged[-1] = last._replace(end_tick=max(last.end_tick, span.end_tick))
+    return merged
 
 
 def _ticks(span: Span) -> int:

@@ -5,7 +5,10 @@ from collections.abc import Sequence
 import numpy as np
 from matplotlib.figure import Figure
 
-from deploy.outcome.drawing import INK
+from deploy.outcome.decimation import (
+    min_max,
+)
+from deploy.outcome.drawing import INK, time_limits_s
 from deploy.outcome.figures import DOTS_PER_INCH, WIDTH_IN
 from deploy.outcome.foot_margin import cop_m
 from deploy.report.page import Block
@@ -64,7 +67,9 @@ def draw_foot(run: ReportedRun) -> Figure:
     figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH, layout="constrained")
     axes = figure.subplots()
     axes.axhspan(behind_mm, ahead_mm, color=SOLE, linewidth=0, label="sole")
-    times_s, pressure_mm = trajectory.times_s[:-1], 1e3 * cop_m(trajectory)
+    pressure_m = cop_m(trajectory)
+    rows, pressure_mm = min_max(trajectory.ticks, lambda block: 1e3 * pressure_m[block, None])
+    times_s = (trajectory.start_tick + rows) * trajectory.tick_s
     axes.plot(
         times_s,
         np.clip(pressure_mm, behind_mm, ahead_mm),
@@ -83,7 +88,7 @@ def draw_foot(run: ReportedRun) -> Figure:
     )
     room_mm = BEYOND * (ahead_mm - behind_mm)
     axes.set_ylim(behind_mm - room_mm, ahead_mm + room_mm)
-    axes.set_xlim(0.0, max(trajectory.ticks, 1) * trajectory.tick_s)
+    axes.set_xlim(time_limits_s(trajectory))
     axes.set_xlabel("Time (s)")
     axes.set_ylabel("Forward (mm)")
     figure.legend(*axes.get_legend_handles_labels(), loc="outside upper right", ncols=3)

@@ -79,12 +79,12 @@ def _length(run: ReportedRun) -> str:
 
 def _speed(run: ReportedRun) -> str:
     per_s, wall_s = run.summary["ticks_per_s"], run.summary["wall_s"]
-    return NONE if per_s is None else f"{wall_s:.1f} s, {per_s:,.0f} ticks/s"
+    return NONE if per_s is None or run.is_excerpt else f"{wall_s:.1f} s, {per_s:,.0f} ticks/s"
 
 
 def _chatter(run: ReportedRun) -> str:
     found = run.summary["chatter"]
-    return chatter_line(found, run.summary["simulated_s"]) if found else NONE
+    return chatter_line(found, run.end_s) if found else NONE
 
 
 def _seldom(run: ReportedRun, number: Callable[[ReportedRun], int]) -> str:

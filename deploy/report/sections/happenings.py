@@ -10,7 +10,10 @@ from enum import StrEnum
 from math import ceil, degrees
 from typing import NamedTuple
 
-from deploy.recording.trajectory import Trajectory, spans
+from deploy.column_statistics import (
+    matching_spans,
+)
+from deploy.recording.trajectory import Trajectory
 from deploy.recording.words import (
     ALL_LINKS,
     APART,
@@ -43,6 +46,7 @@ from protocol.robot.sensors import ALL, OK
 from protocol.robot.states import State
 from protocol.robot.structure import all_pairs
 
+EXCERPT = "excerpt"
 PUSHED, SUPPORT, REFERENCE, MASS = "pushed", "support", "reference", "mass"
 
 
@@ -96,14 +100,27 @@ class Happening(NamedTuple):
 
 
 def timeline(trajectory: Trajectory) -> list[Span]:
-    """Everything that went on, lane by lane: links, boards, sides, what was done to the body."""
-    return [
+    """Return the spans within the time range, by lane: links, boards, partitions, stimuli."""
+    start, end = trajectory.start_tick, trajectory.end_tick
+    found = [
         *_link_spans(trajectory),
         *_board_spans(trajectory),
         *_sensor_spans(trajectory),
         *_side_spans(trajectory),
         *_moments_and_pushes(trajectory),
     ]
+    return [
+        span._replace(
+            first_tick=max(span.first_tick, start), end_tick=min(max(span.end_tick, start), end)
+        )
+        for span in found
+        if _in_range(trajectory, span.first_tick) or span.first_tick < start < span.end_tick
+    ]
+
+
+def _in_range(trajectory: Trajectory, tick: int) -> bool:
+    """Whether a tick is in the time range; the warm-up counts as tick 0."""
+    return trajectory.start_tick <= max(tick, 0) <= trajectory.end_tick
 
 
 def happenings(trajectory: Trajectory) -> list[Happening]:
@@ -116,11 +133,11 @@ def happenings(trajectory: Trajectory) -> list[Happening]:
     happened += [
         Happening(tick, tell.event(event), isinstance(event, Trouble))
         for tick, event in trajectory.events
-        if tick >= 0 or not isinstance(event, Admission)
+        if _in_range(trajectory, tick) and (tick >= 0 or not isinstance(event, Admission))
     ]
-    if trajectory.ending != COMPLETE:
+    if trajectory.ending not in (COMPLETE, EXCERPT):
         words = f"the run ended: {trajectory.ending}"
-        happened.append(Happening(trajectory.ticks, words, trouble=True))
+        happened.append(Happening(trajectory.end_tick, words, trouble=True))
     return happened
 
 
@@ -153,19 +170,25 @@ def link_faults(trajectory: Trajectory, pair: Pair) -> Iterator[tuple[int, int, 
             if now != PERFECT and tick > since:
                 yield since, tick, now
             now, since = then, max(tick, 0)
-    if now != PERFECT and trajectory.ticks > since:
-        yield since, trajectory.ticks, now
+    if now != PERFECT and trajectory.end_tick > since:
+        yield since, trajectory.end_tick, now
 
 
 def _board_spans(trajectory: Trajectory) -> Iterator[Span]:
     """While a board did not drive, or there was none; a fault with its code."""
-    away = absence(trajectory.scenario)
+    away, start = absence(trajectory.scenario), trajectory.start_tick
     for board, joint in enumerate(trajectory.scenario.joints):
         found = [
-            Span(joint, first, end, kind, away if kind is HappeningKind.AWAY else kind)
+            Span(
+                joint,
+                start + first,
+                start + end,
+                kind,
+                away if kind is HappeningKind.AWAY else kind,
+            )
             for kind, state in STATES.items()
-            for first, end in spans(trajectory.state[:, board] == state)
-            if first > 0
+            for first, end in matching_spans(trajectory.state[:, board], state)
+            if start + first > 0
             or kind is not HappeningKind.SYNCING  # In realtime what was said in warm-up holds.
         ]
         why = dict(_failures(trajectory, board))
@@ -190,7 +213,7 @@ def _sensor_spans(trajectory: Trajectory) -> Iterator[Span]:
         ]
         if event.fault != OK:
             label = f"{'all sensors' if sensor == ALL else sensor} {event.fault}"
-            end = min([*ends, trajectory.ticks])
+            end = min([*ends, trajectory.end_tick])
             yield Span(
                 f"{joints[event.board]} sensors", max(tick, 0), end, HappeningKind.FAULTS, label
             )
@@ -205,7 +228,7 @@ def _failures(trajectory: Trajectory, board: int) -> Iterator[tuple[int, str]]:
 def _side_spans(trajectory: Trajectory) -> Iterator[Span]:
     joints, since, label = trajectory.scenario.joints, 0, ""
     changes = [(tick, event.sides) for tick, event in trajectory.events if isinstance(event, Sides)]
-    for tick, sides in [*changes, (trajectory.ticks, ())]:
+    for tick, sides in [*changes, (trajectory.end_tick, ())]:
         if label and tick > since:
             yield Span(APART, since, tick, HappeningKind.APART, label)
         since, label = max(tick, 0), sides_in_words(sides, joints) if len(sides) > 1 else ""
@@ -215,7 +238,7 @@ def _moments_and_pushes(trajectory: Trajectory) -> Iterator[Span]:
     tell = Wording.of(trajectory.scenario)
     for tick, event in trajectory.events:
         if isinstance(event, Disturbance | SupportCommand):
-            end = min(tick + _duration_ticks(event, trajectory.tick_s), trajectory.ticks)
+            end = min(tick + _duration_ticks(event, trajectory.tick_s), trajectory.end_tick)
             first = min(max(tick, 0), end)
             if isinstance(event, SupportCommand):
                 label = tell.moved(event)

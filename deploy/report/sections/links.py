@@ -4,6 +4,9 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from deploy.column_statistics import (
+    matching_rows,
+)
 from deploy.columns import Floats
 from deploy.recording.frame_fate import FrameFate
 from deploy.recording.latency import Distribution, spread, ways_ns
@@ -18,8 +21,8 @@ from deploy.report.sections.run_table import (
     NO_BARRIER,
     NO_WALL_TIME,
     NONE,
-    NS_PER_MS,
     SPREAD_HEADER,
+    in_ms,
     run_table,
     spread_cells,
 )
@@ -83,10 +86,10 @@ def _ways_ms(run: ReportedRun) -> list[tuple[str, Floats]]:
     if not run.recording.clocks_shared:
         return []
     found = [
-        (run.link_name(*pair), ways_ns(link) / NS_PER_MS)
+        (run.link_name(*pair), in_ms(ways_ns(link)))
         for pair, link in sorted(run.recording.links.items())
     ]
-    return [(name, ways_ms) for name, ways_ms in found if np.isfinite(ways_ms).any()]
+    return [(name, ways_ms) for name, ways_ms in found if matching_rows(ways_ms, np.isfinite)]
 
 
 def _why_untimed(run: ReportedRun) -> str:

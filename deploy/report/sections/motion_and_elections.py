@@ -22,6 +22,7 @@ from protocol.process.exit_codes import ExitCode
 
 FOLDED_FROM = 25
 """A table with more rows is shown when asked for."""
+EVENTS_MAX = 2000
 NOBODY_ELECTED = "Elections are disabled: all joints move at once."
 
 
@@ -32,8 +33,8 @@ def motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     panels = Figure(
         "Motion",
         "A: segment angles from the vertical; with elections, bars below show when each board is "
-        "enabled. B: path of the centre of mass, one dot per 10 ms. C: body poses, evenly spaced "
-        "along the motion. In B and C, time runs from light to dark.",
+        "enabled. B: path of the centre of mass, one dot per 10 ms (fewer beyond 60 s). "
+        "C: body poses, evenly spaced along the motion. In B and C, time runs from light to dark.",
         [pictures.add("motion", partial(figures.stacked, motions, strip=strip))],
         wide=True,
     )
@@ -144,7 +145,10 @@ def happenings(runs: Sequence[ReportedRun]) -> Section:
     blocks: list[Block] = []
     for run in runs:
         tick_s = run.recording.trajectory.tick_s
-        rows = [[f"{tick * tick_s:.3f}", f"{tick:,}", words] for tick, words, _ in run.happenings]
+        rows = [
+            [f"{tick * tick_s:.3f}", f"{tick:,}", words]
+            for tick, words, _ in run.happenings[:EVENTS_MAX]
+        ]
         if rows:
             blocks.append(
                 PageTable(
@@ -158,6 +162,12 @@ def happenings(runs: Sequence[ReportedRun]) -> Section:
                     folded=len(rows) > FOLDED_FROM,
                 )
             )
+        if len(run.happenings) > EVENTS_MAX:
+            omitted = (
+                f"The log shows the first {EVENTS_MAX:,} of {len(run.happenings):,} events. Select "
+                "later ones with --start, or list all with decmesh export."
+            )
+            blocks += remarks(runs, [run], omitted)
     quiet = "No commands or faults occurred, and no board joined or left."
     blocks += remarks(runs, [run for run in runs if not run.happenings], quiet)
     return Section("happenings", "Faults and commands", blocks)

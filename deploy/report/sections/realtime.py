@@ -5,8 +5,14 @@ from collections.abc import Callable, Iterator, Sequence
 import numpy as np
 from matplotlib.figure import Figure as Drawing
 
-from deploy.columns import Floats
-from deploy.outcome.drawing import board_colour
+from deploy.column_statistics import (
+    integer_sum,
+)
+from deploy.columns import (
+    Floats,
+    blocks,
+)
+from deploy.outcome.drawing import board_colour, time_limits_s
 from deploy.outcome.realtime_table import verdict
 from deploy.recording.epochs import NOT_KNOWN
 from deploy.recording.latency import Distribution, spread
@@ -96,11 +102,11 @@ def _verdicts(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) -> Itera
 
 
 def _missed_figures(kept: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:
-    end_s = max(BIN_S, *(run.summary["simulated_s"] for run in kept))
+    limits_s = time_limits_s(*(run.recording.trajectory for run in kept))
 
     def draw(run: ReportedRun) -> Drawing:
-        shares = [_missed_shares(board, run.summary["simulated_s"]) for _, board in _boards(run)]
-        return charts.over_time(np.array(shares), BIN_S, end_s, run.joints)
+        shares = [_missed_shares(board, run.start_s, run.end_s) for _, board in _boards(run)]
+        return charts.over_time(np.array(shares), BIN_S, limits_s, run.joints)
 
     return pictures.each(
         "deadlines",
@@ -114,12 +120,15 @@ def _missed_figures(kept: Sequence[ReportedRun], pictures: Pictures) -> list[Fig
     )
 
 
-def _missed_shares(board: OwnTimeBoardTimes, length_s: float) -> Floats:
+def _missed_shares(board: OwnTimeBoardTimes, start_s: float, end_s: float) -> Floats:
     """Share of the deadlines missed in each stretch of `BIN_S`; NaN where the board had none."""
-    bins = max(1, int(np.ceil(length_s / BIN_S - 1e-9)))
-    where = np.minimum((board.due_s / BIN_S).astype(np.int64), bins - 1)
-    periods = np.bincount(where, weights=1 + board.skipped, minlength=bins)
-    missed = np.bincount(where, weights=board.late + board.skipped, minlength=bins)
+    bins = max(1, int(np.ceil((end_s - start_s) / BIN_S - 1e-9)))
+    periods, missed = np.zeros((2, bins))
+    for block in blocks(len(board.due_s)):
+        where = np.clip(((board.due_s[block] - start_s) / BIN_S).astype(np.int64), 0, bins - 1)
+        skipped = board.skipped[block]
+        periods += np.bincount(where, weights=1 + skipped, minlength=bins)
+        missed += np.bincount(where, weights=board.late[block] + skipped, minlength=bins)
     share: Floats = np.divide(missed, periods, out=np.full(bins, np.nan), where=periods > 0)
     return share
 
@@ -186,7 +195,7 @@ def _deadline_table(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) ->
     for run in kept:
         policy = POLICIES[_times(run).policy]
         for joint, board in _boards(run):
-            late, skipped = int(board.late.sum()), int(board.skipped.sum())
+            late, skipped = integer_sum(board.late), integer_sum(board.skipped)
             share = f"{100.0 * board.missed / board.periods:.2f} %" if board.periods else NONE
             counts = board.periods, len(board.late) - late, late, skipped
             cells = [joint, f"{board.rate_hz:g}", *(f"{count:,}" for count in counts), share]

@@ -2,7 +2,10 @@
 
 from collections.abc import Sequence
 
-from deploy.columns import Floats
+from deploy.columns import (
+    Floats,
+    blockwise,
+)
 from deploy.recording.latency import Distribution, spread
 from deploy.report.page import PageTable
 from deploy.report.runs import ReportedRun
@@ -37,6 +40,11 @@ def run_table(
         notes=notes,
         texts=frozenset(texts),
     )
+
+
+def in_ms(values_ns: Floats) -> Floats:
+    """Convert a column from nanoseconds to milliseconds."""
+    return blockwise(len(values_ns), lambda block: values_ns[block] / NS_PER_MS)
 
 
 def spread_cells(values: Floats, digits: str) -> list[str]:

@@ -12,8 +12,8 @@ from deploy.report.sections.run_table import (
     NO_BARRIER,
     NO_WALL_TIME,
     NONE,
-    NS_PER_MS,
     SPREAD_HEADER,
+    in_ms,
     run_table,
     spread_cells,
 )
@@ -23,7 +23,7 @@ def effort(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     """Times and effort, as figures and as numbers; or why there are none."""
     ticking = [run for run in runs if not run.in_realtime]
     timed = [run for run in ticking if run.timed]
-    taken_ms = {run.number: ticks_ns(run.recording) / NS_PER_MS for run in timed}
+    taken_ms = {run.number: in_ms(ticks_ns(run.recording)) for run in timed}
     shared = log_limits(list(taken_ms.values()))
     blocks: list[Block] = []
     if shared is not None:
@@ -58,7 +58,7 @@ def effort(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
 
 def _time_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> PageTable:
     rows = [
-        (run, [name, *spread_cells(values_ns / NS_PER_MS, ".3f")])
+        (run, [name, *spread_cells(in_ms(values_ns), ".3f")])
         for run in timed
         for name, values_ns in (
             ("tick", ticks_ns(run.recording)),
@@ -81,7 +81,7 @@ def _waits_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> P
         found = waits(run.recording)
         for board, joint in enumerate(run.joints):
             share = 100.0 * found.last[board] / max(found.ticks, 1)
-            _known, *alone = spread_cells(found.alone_ns[found.whose == board] / NS_PER_MS, ".3f")
+            _known, *alone = spread_cells(in_ms(found.of_board_ns(board)), ".3f")
             rows.append((run, [joint, f"{found.last[board]:,}", f"{share:.1f} %", *alone]))
     return run_table(
         runs,
@@ -98,7 +98,7 @@ def _effort_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> 
     for run in timed:
         wall_s = run.summary["wall_s"]
         for name, (cpu_s, memory_mb) in run.recording.processes.items():
-            share = f"{100.0 * cpu_s / wall_s:.0f} %" if wall_s else NONE
+            share = f"{100.0 * cpu_s / wall_s:.0f} %" if wall_s and not run.is_excerpt else NONE
             rows.append((run, [name, f"{cpu_s:.2f}", share, f"{memory_mb:.1f}"]))
     if not rows:
         return []

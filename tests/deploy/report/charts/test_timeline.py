@@ -16,7 +16,7 @@ AWAY, SYNCING, FAULT = (
 def written(*spans: Span) -> list[str]:
     """Labels of ten seconds on axes of six inches, in which a letter takes 80 ticks."""
     axes = Figure().add_subplot()
-    draw_timeline(axes, spans, 0.001, 10.0, 6.0)
+    draw_timeline(axes, spans, 0.001, (0.0, 10.0), 6.0)
     return [text.get_text() for text in axes.texts if text.get_text()]
 
 
