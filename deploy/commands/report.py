@@ -1,7 +1,6 @@
 """The `decmesh report` command: write an HTML report of one or more runs."""
 
 from collections.abc import Sequence
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -10,16 +9,10 @@ import typer
 from deploy.commands.live import quantity
 from deploy.commands.terminal import JsonOption, print_dim, print_files, print_json, writing
 from deploy.launch.folders import new_folder
-from deploy.launch.forks import begun
-from deploy.launch.machine import cores
 from deploy.progress import err, progress
-from deploy.recording.files import MCAP
 
 if TYPE_CHECKING:
     from deploy.recording.arrays import Recording
-
-SENT_BYTES_MAX = 100_000_000
-"""Size of recordings that a fork reads and sends on, which takes their memory twice."""
 
 
 def report(
@@ -53,20 +46,16 @@ def report(
 
     Example: decmesh report runs/storm-20260101-120000 --epoch 12
     """
-    # Numpy is needed only now; what draws takes as long to load as a recording to be read.
-    from deploy.report.runs import read_runs  # noqa: PLC0415
+    from deploy.report.compose import compose, write  # noqa: PLC0415 - slow to import
+    from deploy.report.runs import read_runs  # noqa: PLC0415 - as above
 
     times_s = [quantity(time, "time") for time in still or []]
     if len(runs) > 1 and (animation or times_s):
         raise typer.BadParameter(
             f"--animation and --still take one run, but {len(runs)} were given", param_hint="DIR"
         )
-    forks = cores() if sum(map(_size, runs)) <= SENT_BYTES_MAX else 1
-    recordings = begun(partial(read_runs, runs), forks)
-    from deploy.report.compose import compose, write  # noqa: PLC0415
-
-    with err.status("reading ..."):
-        found = recordings()
+    found = read_runs(runs)
+    with err.status("analysing ..."):
         page, pictures = compose(found, epoch)
     pictures.draw()  # By forks, so without a status meanwhile: that has a thread.
     folder = _folder(runs, out_folder)
@@ -95,12 +84,6 @@ def _moving(
         ) as advance:
             files.append(write_film(recording, folder, advance))
     return files
-
-
-def _size(run: Path) -> int:
-    """Bytes of a recording; 0 of what is none: reading it says so."""
-    file = run / MCAP if run.is_dir() else run
-    return file.stat().st_size if file.is_file() else 0
 
 
 def _folder(runs: list[Path], out_folder: Path | None) -> Path:

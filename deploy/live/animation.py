@@ -33,7 +33,7 @@ from deploy.outcome.drawing import (
     labelled_rows,
     time_limits_s,
 )
-from deploy.outcome.figures import STYLE, save_figure
+from deploy.outcome.figures import STYLE, encoded
 from deploy.recording.arrays import Recording
 from deploy.recording.mcap.viewers import BOARD_COLOURS
 from deploy.recording.trajectory import Trajectory
@@ -208,5 +208,6 @@ def write_stills(recording: Recording, times_s: Sequence[float], folder: Path) -
         for time_s in times_s:
             film.show(round(time_s / film.tick_s))
             paths.append(folder / f"still-{time_s:.10g}s.svg")
-            save_figure(film.figure, paths[-1])
+            with atomic_file(paths[-1]) as file:
+                file.write(encoded(film.figure, "svg"))
     return paths

@@ -104,7 +104,10 @@ class LegendPlace(NamedTuple):
 
 def _title(axes: Axes, letter: str, text: str, *, raised_in: float = 0.0) -> None:
     pad = mpl.rcParams["axes.titlepad"] + POINTS_PER_IN * raised_in
-    axes.set_title(rf"$\bf{{{letter}}}$  {text}", loc="left", pad=pad)
+    # Two plain texts: mathtext for the bold letter is slow to load and to embed.
+    title = axes.set_title(letter, loc="left", pad=pad, weight="bold")
+    size = float(title.get_fontsize())
+    axes.annotate(text, (0.0, 1.0), (1.4 * size, pad), "axes fraction", "offset points", size=size)
 
 
 def board_colour(link: int, links: int) -> Any:

@@ -8,6 +8,7 @@ Rule 4: this file says what a picture is made of, and where; `drawing` draws its
 """
 
 from collections.abc import Sequence
+from io import BytesIO
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -25,6 +26,8 @@ from deploy.columns import (
     Integers,
     take,
 )
+from deploy.launch.forks import divided
+from deploy.launch.machine import cores
 from deploy.outcome import drawing
 from deploy.outcome.decimation import (
     min_max,
@@ -52,6 +55,8 @@ HEADING_SIZE = 8.5
 DOTS_PER_INCH = 300
 FORMATS = {"svg": {"Date": None}, "png": {}, "pdf": {"CreationDate": None}}
 """Endings that are written, and metadata that is left out."""
+PNG_OPTIONS: dict[str, Any] = {"pil_kwargs": {"compress_level": 3}}
+"""Halves the time to compress, for files that are a tenth larger."""
 
 DOTS_MAX = 6000
 COM_SPAN_MIN_M = 0.01
@@ -100,32 +105,30 @@ BOXES = Boxes()
 
 
 def of_experiment(original: Trajectory, distributed: Trajectory, folder: Path) -> list[Path]:
-    """Draw the paper's three panels for each controller, and both in one picture."""
-    return [
-        *panels(original, folder / "original"),
-        *panels(distributed, folder / "distributed"),
-        *comparison(original, distributed, folder / "comparison"),
+    """Draw each controller's panels and their comparison in parallel; return the files written.
+
+    Raises OSError.
+    """
+    contents = [  # The slowest figure starts first.
+        list(zip(CONTROLLERS, (original, distributed), strict=True)),
+        [("", original)],
+        [("", distributed)],
     ]
+    both, first, second = divided(lambda i: _rendered(contents[i]), len(contents), cores())
+    paths = []
+    for name, files in (("original", first), ("distributed", second), ("comparison", both)):
+        for ending, content in files.items():
+            paths.append(folder / f"{name}.{ending}")
+            with atomic_file(paths[-1]) as file:
+                file.write(content)
+    return paths
 
 
-def panels(trajectory: Trajectory, stem: Path) -> list[Path]:
-    """Draw one run as the paper does; return the files written: `stem` with each ending.
-
-    Raises OSError.
-    """
+def _rendered(runs: Sequence[tuple[str, Trajectory]]) -> dict[str, bytes]:
+    """Render the panels of titled runs in each of `FORMATS`."""
     with style.context(["default", STYLE]):
-        strip = trajectory.scenario.election.enabled
-        return _save(stacked([("", trajectory)], strip=strip), stem)
-
-
-def comparison(original: Trajectory, distributed: Trajectory, stem: Path) -> list[Path]:
-    """Draw two runs of one body above each other, to the same scales; return the files written.
-
-    Raises OSError.
-    """
-    with style.context(["default", STYLE]):
-        runs = list(zip(CONTROLLERS, (original, distributed), strict=True))
-        return _save(stacked(runs, strip=True), stem)
+        figure = stacked(runs, strip=any(run.scenario.election.enabled for _title, run in runs))
+        return {ending: encoded(figure, ending) for ending in FORMATS}
 
 
 def stacked(runs: Sequence[tuple[str, Trajectory]], *, strip: bool) -> Figure:
@@ -158,8 +161,8 @@ def _motion(run: Trajectory) -> Motion:
     known = run, states, take(orientations_rad, states)
     return Motion(
         run,
-        (run.start_tick + states) * run.tick_s,
-        (run.start_tick + rows) * run.tick_s,
+        (run.start_tick + states).astype(np.float64) * run.tick_s,
+        (run.start_tick + rows).astype(np.float64) * run.tick_s,
         np.degrees(curves_rad),
         as_it_was(*known, com_m),
         as_it_was(*known, joint_positions_m),
@@ -259,13 +262,9 @@ def _row(
     drawing.draw_time_scale(figure, _axes(figure, BOXES.time, base_in, PANEL_IN), frame)
 
 
-def save_figure(figure: Figure, path: Path) -> Path:
-    """Write a figure atomically, in the format of the path's suffix. Raises OSError."""
-    ending = path.suffix.removeprefix(".")
-    with atomic_file(path) as file:
-        figure.savefig(file, format=ending, metadata=FORMATS[ending])
-    return path
-
-
-def _save(figure: Figure, stem: Path) -> list[Path]:
-    return [save_figure(figure, stem.with_name(f"{stem.name}.{ending}")) for ending in FORMATS]
+def encoded(figure: Figure, ending: str) -> bytes:
+    """Render a figure in one of `FORMATS`."""
+    content = BytesIO()
+    options = PNG_OPTIONS if ending == "png" else {}
+    figure.savefig(content, format=ending, metadata=FORMATS[ending], **options)
+    return content.getvalue()

@@ -17,7 +17,6 @@ from math import ceil, degrees, floor
 from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 
 from deploy.column_statistics import matching_rows, parts
 from deploy.columns import ColumnBuffer, Floats, Integers
@@ -112,7 +111,7 @@ def finite_orientations(trajectory: Trajectory) -> Iterator[tuple[int, Floats]]:
             orientations_rad = part.orientations_rad
         if part.end_tick < trajectory.end_tick:
             orientations_rad = orientations_rad[:-1]  # The next block starts with this state.
-        known = _leading(np.isfinite(orientations_rad).all(axis=1))
+        known = _finite_rows(orientations_rad)
         yield part.start_tick - trajectory.start_tick, orientations_rad[:known]
         if known < len(orientations_rad):
             return
@@ -190,7 +189,7 @@ def energy(trajectory: Trajectory) -> Energy:
     """
     sums_j = np.zeros(len(Energy._fields))
     for part in trajectory.blocks():
-        known = _leading(np.isfinite(part.angles_rad).all(axis=1))
+        known = _finite_rows(part.angles_rad)
         work_j = part.torques_nm[: max(known - 1, 0)] * np.diff(part.angles_rad[:known], axis=0)
         sums_j += np.maximum(work_j, 0.0).sum(), np.abs(work_j).sum(), work_j.sum()
         if known <= part.ticks:
@@ -270,6 +269,7 @@ def _name(controls: str, joint: str, link: str, board: int) -> str:
             return ABBREVIATIONS.get(link, f"{joint.upper()}_LINK")
 
 
-def _leading(true: NDArray[np.bool_]) -> int:
-    """How many values are true before the first that is not."""
-    return len(true) if true.all() else int(true.argmin())
+def _finite_rows(values: Floats) -> int:
+    """Count the rows before the first non-finite value."""
+    finite = np.isfinite(values).all(axis=1)
+    return len(values) if finite.all() else int(finite.argmin())

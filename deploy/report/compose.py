@@ -96,8 +96,8 @@ def _subtitle(runs: Sequence[ReportedRun]) -> str:
 
 def _excerpt(run: ReportedRun) -> str:
     return (
-        f"This report covers {run.label} from {run.start_s:.10g} s to {run.end_s:.10g} s. Indices and "
-        "the trajectory hash refer to that range; times count from the release of the body."
+        f"This report covers {run.label} from {run.start_s:.10g} s to {run.end_s:.10g} s. "
+        "Indices and the trajectory hash refer to that range; times count from the release."
     )
 
 

@@ -6,7 +6,6 @@ same to the byte whoever drew it.
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from io import BytesIO
 from typing import Any
 
 from matplotlib import style
@@ -14,12 +13,9 @@ from matplotlib.figure import Figure as Drawing
 
 from deploy.launch.forks import divided
 from deploy.launch.machine import cores
-from deploy.outcome.figures import FORMATS, STYLE
+from deploy.outcome.figures import STYLE, encoded
 from deploy.report.page import Figure, Image
 from deploy.report.runs import ReportedRun
-
-OPTIONS: dict[str, dict[str, Any]] = {"svg": {}, "png": {"pil_kwargs": {"compress_level": 3}}}
-"""By ending; pixels are packed in half the time, and take a tenth more room."""
 
 
 class Pictures:
@@ -63,10 +59,4 @@ class Pictures:
 
     def _drawn(self, number: int) -> tuple[bytes, ...]:
         drawing = self.makes[number]()
-        return tuple(_saved(drawing, ending) for ending in OPTIONS)
-
-
-def _saved(drawing: Drawing, ending: str) -> bytes:
-    content = BytesIO()
-    drawing.savefig(content, format=ending, metadata=FORMATS[ending], **OPTIONS[ending])
-    return content.getvalue()
+        return encoded(drawing, "svg"), encoded(drawing, "png")

@@ -8,8 +8,15 @@ import numpy as np
 import pytest
 
 from deploy.launch.twin import run_twin
+from deploy.outcome import figures
 from deploy.outcome.drawing import POSES, evenly_apart
-from deploy.outcome.figures import _frame, _motion, comparison, panels
+from deploy.outcome.figures import (
+    _frame,
+    _motion,
+    encoded,
+    of_experiment,
+    stacked,
+)
 from deploy.recording.trajectory import Trajectory, spans, trajectory
 from deploy.scenario_file.load import load
 from tests.deploy import recordings
@@ -28,20 +35,19 @@ def distributed() -> Trajectory:
     return run()
 
 
-def test_panels_are_the_same_to_the_byte(distributed: Trajectory, tmp_path: Path) -> None:
-    first, again = panels(distributed, tmp_path / "a"), panels(distributed, tmp_path / "b")
-    assert [path.name for path in first] == [f"a.{ending}" for ending in ENDINGS]
-    for path, other in zip(first, again, strict=True):
-        assert path.read_bytes() == other.read_bytes()
-    assert b"<dc:date>" not in first[0].read_bytes()
-    assert b"CreationDate" not in first[2].read_bytes()
+def test_figures_are_identical_on_any_number_of_cores(distributed, tmp_path, monkeypatch):
+    def written(cores):
+        monkeypatch.setattr(figures, "cores", lambda: cores)
+        paths = of_experiment(run("election.enabled=false"), distributed, tmp_path)
+        return {path.name: path.read_bytes() for path in paths}
 
-
-def test_both_controllers_fit_into_one_picture(distributed: Trajectory, tmp_path: Path) -> None:
-    original = run("election.enabled=false")
-    paths = comparison(original, distributed, tmp_path / "both.of.them")
-    assert [path.name for path in paths] == [f"both.of.them.{ending}" for ending in ENDINGS]
-    assert all(path.stat().st_size > 10_000 for path in paths)
+    files, names = written(1), ("original", "distributed", "comparison")
+    assert files == written(2)
+    assert list(files) == [f"{name}.{ending}" for name in names for ending in ENDINGS]
+    assert [b"Enabled" in files[f"{name}.svg"] for name in names] == [False, True, True]
+    assert b"Original:" in files["comparison.svg"]
+    assert b"<dc:date>" not in files["original.svg"]
+    assert b"CreationDate" not in files["original.pdf"]
 
 
 def test_limits_hold_every_motion_with_equal_scales(distributed: Trajectory) -> None:
@@ -59,9 +65,7 @@ def test_limits_hold_every_motion_with_equal_scales(distributed: Trajectory) -> 
 
 
 @pytest.mark.parametrize("ticks", [1, 2, 30])
-def test_a_run_may_be_short_and_end_in_no_number(
-    distributed: Trajectory, tmp_path: Path, ticks: int
-) -> None:
+def test_a_run_may_be_short_and_end_in_no_number(distributed: Trajectory, ticks: int) -> None:
     angles_rad = distributed.angles_rad[: ticks + 1].copy()
     angles_rad[-1] = np.nan
     short = replace(
@@ -70,7 +74,7 @@ def test_a_run_may_be_short_and_end_in_no_number(
         torques_nm=distributed.torques_nm[:ticks],
         enabled=distributed.enabled[:ticks],
     )
-    assert panels(short, tmp_path / "short")
+    assert encoded(stacked([("", short)], strip=True), "png")
 
 
 def test_many_links_are_drawn(tmp_path: Path) -> None:
@@ -86,7 +90,7 @@ def test_many_links_are_drawn(tmp_path: Path) -> None:
     path = tmp_path / "nine.toml"
     path.write_text(f"[run]\nduration_s = 0.1\n[election]\nrounds = 8\n{boards}", encoding="utf-8")
     scenario = load(str(path))
-    assert panels(trajectory(scenario, *run_twin(scenario)), tmp_path / "nine")
+    assert encoded(stacked([("", trajectory(scenario, *run_twin(scenario)))], strip=True), "png")
 
 
 def test_poses_are_evenly_apart_and_hold_both_ends() -> None:
