@@ -13,6 +13,7 @@ from pathlib import Path
 from rich.console import Console
 
 from tests.bench import (
+    commands,
     growth,
     in_c,
     ours,
@@ -51,10 +52,12 @@ GROUPS = {
     "path": path.group,
     "realtime": realtime.group,
     "reading": reading.group,
+    "commands": commands.times,
+    "peaks": commands.memory,
     "knobs": turning.ours,
     "knobs-bare": turning.bare,
 }
-ON_REQUEST = {"knobs", "knobs-bare"}
+ON_REQUEST = {"peaks", "knobs", "knobs-bare"}
 """Groups that are measured only when they are named."""
 
 
@@ -75,6 +78,7 @@ def main() -> int:
     if arguments.cores is not None:
         os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[: arguments.cores])
     settings = QUICK if arguments.quick else FULL
+    settings = settings._replace(baseline=arguments.baseline, durations_s=arguments.durations)
     if arguments.repeats is not None:
         settings = settings._replace(repeats=arguments.repeats)
     names = arguments.only or [name for name in GROUPS if name not in ON_REQUEST]
@@ -144,6 +148,19 @@ def _arguments() -> argparse.Namespace:
     )
     parser.add_argument(
         "--compare", type=Path, metavar="FILE", help="tell what has changed since that bench.json"
+    )
+    parser.add_argument(
+        "--baseline",
+        metavar="CHECKOUT",
+        help="another checkout, installed in its .venv, for the groups commands and peaks",
+    )
+    parser.add_argument(
+        "--durations",
+        type=int,
+        nargs="+",
+        default=FULL.durations_s,
+        metavar="S",
+        help="simulated seconds for the group peaks; default: %(default)s",
     )
     parser.add_argument("--out", type=Path, metavar="FOLDER", help="where to write; else in runs/")
     return parser.parse_args()

@@ -20,6 +20,10 @@ class Settings(NamedTuple):
     ticks: int
     boards_max: int
     """How far growth is followed in the twin."""
+    baseline: str | None = None
+    """Another checkout, whose commands run interleaved with this one's."""
+    durations_s: Sequence[int] = (10, 100, 600)
+    """Simulated durations at which peak memory is measured."""
 
 
 FULL = Settings(repeats=5, warm_up=1000, ticks=5000, boards_max=1000)
@@ -87,6 +91,7 @@ KINDS = {
     "s_per_s": Kind("s of the wall per s of the body", 3),
     "ratio": Kind("ratio", 2, more_is_better=True),
     "resident_mb": Kind("resident, MB", 1),
+    "peak_mb": Kind("peak resident, MB", 0),
     "c_cpu_us": Kind("a board in C, CPU time per tick, µs", 0),
     "c_mb": Kind("a board in C, resident, MB", 1),
     "python_cpu_us": Kind("a board in Python, CPU time per tick, µs", 0),

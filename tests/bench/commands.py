@@ -1,0 +1,136 @@
+"""Wall time and peak memory of whole commands, interleaved with a baseline checkout."""
+
+import re
+import shutil
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from urllib.parse import urljoin
+from urllib.request import ProxyHandler, build_opener
+
+import psutil
+
+from deploy.columns import scratch_folder
+from tests.bench.children import ChildFailedError
+from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
+
+TWIN, LIVE = "run paper --twin", "live run"
+TIMED = (TWIN, "replay run", "paper")
+MEASURED = (TWIN, "run paper", "replay run", "export run --to parquet", "report run", LIVE)
+"""The commands that read a recording use the latest run, in the folder `run`."""
+BASELINE = ", baseline"
+BASELINE_S_MAX = 100
+"""A baseline may keep its whole recording in memory, so it skips longer runs."""
+POLL_S = 0.05
+PLAYBACK_VIEWS = 100
+
+
+class Checkout:
+    """Runs the commands of one installation in a temporary folder."""
+
+    def __init__(self, executable: Path) -> None:
+        self._executable = executable
+        self._folder = TemporaryDirectory(prefix="decmesh-bench-", dir=scratch_folder())
+        self._log = Path(self._folder.name, "stderr.log")
+
+    def timed(self, command: str) -> Figures:
+        """Measure a command from its start to its exit."""
+        with self._start(command) as process:
+            began = time.perf_counter()
+            self._wait(process)
+            return {"seconds": time.perf_counter() - began}
+
+    def peak(self, command: str, duration_s: int) -> Figures:
+        """Measure the peak resident memory of a command's largest process."""
+        if command.startswith("run"):
+            command += f" --set run.duration_s={duration_s}"
+        with self._start(command) as process, ThreadPoolExecutor(1) as pool:
+            began, peak_mb = time.perf_counter(), pool.submit(_peak_mb, process)
+            if command == LIVE:
+                _play(process, duration_s)
+            else:
+                self._wait(process)
+            return {"peak_mb": peak_mb.result(), "seconds": time.perf_counter() - began}
+
+    def _start(self, command: str) -> subprocess.Popen[str]:
+        name, *arguments = command.split()
+        if name in ("run", "paper"):
+            shutil.rmtree(Path(self._folder.name, name), ignore_errors=True)
+            arguments += ["--out", name]
+        headless = ["env", "-u", "DISPLAY", "-u", "WAYLAND_DISPLAY"]
+        with self._log.open("w") as log:
+            return subprocess.Popen(
+                [*headless, self._executable, name, *arguments],
+                cwd=self._folder.name,
+                stdout=subprocess.PIPE,
+                stderr=log,
+                text=True,
+            )
+
+    def _wait(self, process: subprocess.Popen[str]) -> None:
+        process.communicate()
+        if process.returncode:
+            raise ChildFailedError(f"exit code {process.returncode}: {self._log.read_text()}")
+
+
+def times(settings: Settings) -> Group:
+    """Time the commands of the paper's experiment."""
+    checkouts = _checkouts(settings)
+    contenders = [
+        Contender(command + label, partial(checkout.timed, command))
+        for command in TIMED
+        for label, checkout in checkouts.items()
+    ]
+    ratios = [Ratio(f"{name}, of baseline", name, name + BASELINE, "seconds") for name in TIMED]
+    return Group("commands", "whole commands, s", contenders, ratios if settings.baseline else ())
+
+
+def memory(settings: Settings) -> Group:
+    """Measure peak memory by simulated duration."""
+    checkouts = _checkouts(settings)
+    contenders = [
+        Contender(f"{command}, {duration_s} s{label}", partial(checkout.peak, command, duration_s))
+        for duration_s in settings.durations_s
+        for command in MEASURED
+        for label, checkout in checkouts.items()
+        if label != BASELINE or duration_s <= BASELINE_S_MAX
+    ]
+    return Group("peaks", "peak memory of a command's largest process, MB", contenders)
+
+
+def _checkouts(settings: Settings) -> dict[str, Checkout]:
+    checkouts = {"": Checkout(Path(sys.executable).with_name("decmesh"))}
+    if settings.baseline:
+        checkouts[BASELINE] = Checkout(Path(settings.baseline, ".venv/bin/decmesh").absolute())
+    return checkouts
+
+
+def _peak_mb(process: subprocess.Popen[str]) -> float:
+    """Poll the kernel's high-water marks; `ru_maxrss` would include the benchmark's own memory."""
+    root, peak_kb = psutil.Process(process.pid), 0
+    while process.poll() is None:
+        with suppress(psutil.Error, OSError):
+            for member in (root, *root.children(recursive=True)):
+                status = Path(f"/proc/{member.pid}/status").read_text()
+                peak_kb = max([peak_kb, *map(int, re.findall(r"VmHWM:\s*(\d+)", status))])
+        time.sleep(POLL_S)
+    return peak_kb / 1024.0
+
+
+def _play(process: subprocess.Popen[str], duration_s: int) -> None:
+    """Request the plots and views across the whole recording, then stop the server."""
+    assert process.stdout is not None
+    ticks, opener = 1000 * duration_s, build_opener(ProxyHandler({}))
+    views = [f"now?tick={tick}" for tick in range(0, ticks, ticks // PLAYBACK_VIEWS)]
+    try:
+        address = process.stdout.readline().strip()
+        for path in ("about", *views):
+            with opener.open(urljoin(address, path)) as response:
+                response.read()
+    finally:
+        process.terminate()
