@@ -118,20 +118,19 @@ class Children:
         env: Mapping[str, str],
         *,
         on_line: UseLine,
-        on_error: UseLine,
+        on_error: UseLine | None,
     ) -> int:
-        """Start a process; its number. What it says is used while somebody waits."""
+        """Start a process and return its PID. Without `on_error` it inherits standard error."""
         process = subprocess.Popen(
             command,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
+            stderr=subprocess.PIPE if on_error else None,
             env=env,
             start_new_session=True,  # A Ctrl-C is for the launcher; it stops its children.
         )
-        assert process.stdout is not None
-        assert process.stderr is not None
-        outputs = ChildOutput(process.stdout, on_line), ChildOutput(process.stderr, on_error)
+        pipes = (process.stdout, on_line), (process.stderr, on_error)
+        outputs = tuple(ChildOutput(stream, use) for stream, use in pipes if stream and use)
         self.named[name] = Child(process, outputs)
         for output in outputs:
             self._selector.register(output.stream, selectors.EVENT_READ, output)

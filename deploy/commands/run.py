@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, NamedTuple
 
 import typer
 
-from deploy.commands.run_page import RunPage
+from deploy.commands.run_page import run_page
 from deploy.commands.scenarios import ScenarioArgument
 from deploy.commands.terminal import (
     JsonOption,
@@ -191,7 +191,7 @@ def run(
         options += ["--hold", "--pace", str(pace or 1.0)]
     elif pace is not None:
         options += ["--pace", str(pace)]
-    with RunPage(folder) if live else nullcontext() as page:
+    with run_page(folder) if live else nullcontext() as keep_page_open:
         ran = _run(
             resolved,
             folder,
@@ -208,8 +208,8 @@ def run(
 
             out.print(results.run_output(ran.concluded.summary))
             print_files(ran.files)
-        if page is not None:
-            page.stay()
+        if keep_page_open is not None:
+            keep_page_open()
     raise typer.Exit(ran.code)
 
 

@@ -1,52 +1,40 @@
-"""The page of a run that is about to begin: a process beside it, which costs the run nothing."""
+"""The live page of `run --live`, in its own process so that it does not slow the run."""
 
-import subprocess
 import sys
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from functools import partial
+from math import inf
 from pathlib import Path
-from types import TracebackType
-from typing import Self
 
-from deploy.children import end
+from deploy.children import Children
 from deploy.commands.terminal import say
 from protocol.process.stopping import StoppedError, stop_on_signals
 from protocol.process.streams import child_environment
 
+PAGE = "live page"
 
-class RunPage:
-    """A context: on leaving it, the page is gone."""
 
-    def __init__(self, folder: Path) -> None:
-        self._folder = folder
+@contextmanager
+def run_page(folder: Path) -> Iterator[Callable[[], None]]:
+    """Serve the page within the context. Yields a function that keeps it open until Ctrl-C."""
+    from deploy.live.browser import open_browser  # noqa: PLC0415 - needed only now
 
-    def __enter__(self) -> Self:
-        from deploy.live.browser import open_browser  # noqa: PLC0415 - needed only now
+    command = [sys.executable, "-m", "deploy.commands.page_process", str(folder)]
+    lines: list[str] = []
+    with Children(say) as children:
+        # Its pipes are not read during the run, so errors go directly to the terminal.
+        children.start(PAGE, command, child_environment(), on_line=lines.append, on_error=None)
+        while not lines and children.ended(PAGE) is None:
+            children.listen()
+        if lines:
+            say(f"{lines[0]}\nThe run starts when the page is open.")
+            open_browser(lines[0])
+        yield partial(_keep_open, children)
 
-        self._process = subprocess.Popen(
-            [sys.executable, "-m", "deploy.live", str(self._folder)],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            env=child_environment(),
-            start_new_session=True,  # A Ctrl-C is for the launcher; it stops its children.
-        )
-        assert self._process.stdout is not None
-        address = self._process.stdout.readline().decode().strip()
-        if address:
-            say(f"{address}\nThe run starts when the page is open.")
-            open_browser(address)
-        return self
 
-    def __exit__(
-        self,
-        _kind: type[BaseException] | None,
-        _error: BaseException | None,
-        _trace: TracebackType | None,
-    ) -> None:
-        end([self._process])
-
-    def stay(self) -> None:
-        """Let people look at the recording until they have seen enough."""
-        say("The page now shows the recording. Press Ctrl-C to stop.")
-        stop_on_signals()
-        with suppress(StoppedError):
-            self._process.wait()
+def _keep_open(children: Children) -> None:
+    say("The page now shows the recording. Press Ctrl-C to stop.")
+    stop_on_signals()
+    with suppress(StoppedError):
+        children.wait(PAGE, inf)

@@ -46,7 +46,8 @@ def play(settings: Settings, *, watched: bool) -> Figures:
         for joint in scenario.joints:
             started.start_board(joint)
         if watched:
-            children.start("page", [sys.executable, "-m", "deploy.live", str(folder)])
+            module = "deploy.commands.page_process"
+            children.start("page", [sys.executable, "-m", module, str(folder)])
             log = str(folder / "page.log")
             children.start("browser", [sys.executable, "-m", "tests.bench.watched", log])
         children.wait(["plant", *scenario.joints], 100.0)

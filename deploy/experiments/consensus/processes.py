@@ -5,16 +5,14 @@ epoch comes back as a line; when all boards have said theirs, the epoch is put t
 """
 
 import json
-import subprocess
 import sys
+from collections import deque
 from collections.abc import Generator, Iterator, Sequence
+from functools import partial
 from pathlib import Path
-from queue import SimpleQueue
-from threading import Thread
-from types import TracebackType
-from typing import NamedTuple, Self
+from typing import NamedTuple
 
-from deploy.children import PIPES, end
+from deploy.children import PIPES, Children
 from deploy.experiments.consensus.network import ConsensusCase, Epoch, elector_configs
 from deploy.launch import machine
 from deploy.launch.processes import RunFailedError
@@ -57,37 +55,23 @@ def play(case: ConsensusCase) -> Generator[Epoch, None, None]:
     try:
         with (
             claim_ports(Rig(RIG, HOST, BASE_PORT, case.boards), Path(), name=NAME) as base_port,
-            Electors(case, base_port) as electors,
+            Children(partial(print, file=sys.stderr)) as children,
         ):
-            yield from electors.epochs()
+            yield from Electors(case, base_port, children).epochs()
     except NoPortsError as error:
         raise RunFailedError(ExitCode.NO_NETWORK, str(error)) from error
 
 
 class Electors:
-    """The boards of a case, as children of this process; a context that leaves none behind."""
+    """The boards of a case, as child processes."""
 
-    def __init__(self, case: ConsensusCase, base_port: int) -> None:
+    def __init__(self, case: ConsensusCase, base_port: int, children: Children) -> None:
         self.case = case
         self.base_port = base_port
-        self.children: list[subprocess.Popen[str]] = []
-        self._lines: SimpleQueue[tuple[int, str]] = SimpleQueue()
-        """What the boards write, each with its index; empty when a board has no more to say."""
-        self._readers: list[Thread] = []
-        self._complaints: dict[int, str] = {}
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(
-        self,
-        _kind: type[BaseException] | None,
-        _error: BaseException | None,
-        _trace: TracebackType | None,
-    ) -> None:
-        end(self.children)
-        for reader in self._readers:
-            reader.join()
+        self._children = children
+        self._reports: deque[tuple[int, str]] = deque()
+        """Unprocessed JSON lines, each with the index of its board."""
+        self._last_errors: dict[str, str] = {}
 
     def epochs(self) -> Iterator[Epoch]:
         """Start all boards, and put together what they say. Raises `RunFailedError`."""
@@ -97,13 +81,7 @@ class Electors:
         votes: dict[int, list[BoardReport]] = {}
         played = 0
         while played < self.case.epochs:
-            board, line = self._lines.get()
-            if not line:
-                self._ended(board)
-                continue
-            if not line.startswith("["):
-                self._complaints[board] = line.strip()
-                continue
+            board, line = self._next_report()
             number, urgency, best, *rest = json.loads(line)
             of_epoch = votes.setdefault(number, [])
             of_epoch.append(BoardReport(Candidate(urgency, board), Candidate(*best), *rest))
@@ -128,33 +106,37 @@ class Electors:
             "base-port": self.base_port,
         }
         words = [word for name, value in options.items() for word in (f"--{name}", str(value))]
-        child = subprocess.Popen(
+        receive = partial(self._receive, config.index)
+        self._children.start(
+            joint(config.index),
             [sys.executable, "-m", "module_agent.process.elector_runtime", *words, "--lifeline"],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            encoding="utf-8",
-            errors="replace",
-            env=child_environment(ZENOH_RUNTIME=RUNTIME_THREADS),
-            start_new_session=True,  # A Ctrl-C is for the launcher; it stops its children.
+            child_environment(ZENOH_RUNTIME=RUNTIME_THREADS),
+            on_line=receive,
+            on_error=receive,
         )
-        self.children.append(child)
-        reader = Thread(target=self._read, args=(config.index, child), daemon=True)
-        reader.start()
-        self._readers.append(reader)
 
-    def _read(self, board: int, child: "subprocess.Popen[str]") -> None:
-        assert child.stdout is not None
-        with child.stdout as lines:
-            for line in lines:
-                self._lines.put((board, line))
-        self._lines.put((board, ""))
+    def _receive(self, board: int, line: str) -> None:
+        if line.startswith("["):
+            self._reports.append((board, line))
+        else:
+            self._last_errors[joint(board)] = line
 
-    def _ended(self, board: int) -> None:
-        """A board without a word left may go, but not before it has done its part."""
-        code = self.children[board].wait()
-        if code != ExitCode.OK:
-            line = self._complaints.get(board, f"{joint(board)} exited with code {code}")
+    def _next_report(self) -> tuple[int, str]:
+        """Wait for a report. Raises `RunFailedError` if a board has failed."""
+        while not self._reports:
+            self._children.listen()
+            if not self._reports:  # Polling after every report would add to the measured latency.
+                self._check_exits()
+        return self._reports.popleft()
+
+    def _check_exits(self) -> None:
+        failed = [
+            (code, name) for name in self._children.named if (code := self._children.ended(name))
+        ]
+        if failed:
+            # A board that exits with PEER_LOST only follows the one that caused the failure.
+            code, name = min(failed, key=lambda failure: failure[0] == ExitCode.PEER_LOST)
+            line = self._last_errors.get(name, f"{name} exited with code {code}")
             raise RunFailedError(ExitCode.PEER_LOST if code < 0 else code, line)
 
 

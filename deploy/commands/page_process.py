@@ -1,4 +1,4 @@
-"""`python -m deploy.live FOLDER`: serve the live page for a run that is about to start.
+"""The child process of `run --live`: serve the page for the run folder given as its argument.
 
 Prints the page's URL and exits when standard input is closed.
 """
@@ -7,9 +7,10 @@ import sys
 import time
 from pathlib import Path
 
-from deploy.commands.live_page import LOOK_EVERY_S, follow, serve
+from deploy.commands.typed import TypedCommands
 from deploy.launch.terminal_session import LiveError, find_rig
 from deploy.live.exhibits import NothingYet
+from deploy.live.serving import POLL_S, follow, serve
 from protocol.process.stopping import StoppedError, stop_at_end_of_input, stop_on_signals
 
 
@@ -24,15 +25,15 @@ def main() -> None:
             rig = find_rig(folder)
             break
         except LiveError:
-            time.sleep(LOOK_EVERY_S)
+            time.sleep(POLL_S)
     while True:
         try:
-            follow(server, rig, release=True)
+            follow(server, rig, TypedCommands, release=True)
             break
         except LiveError:  # Its plant does not answer yet.
-            time.sleep(LOOK_EVERY_S)
+            time.sleep(POLL_S)
     while True:
-        time.sleep(LOOK_EVERY_S)
+        time.sleep(POLL_S)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,80 @@
+"""Serve the live page, first for a running robot and then for its recording."""
+
+import os
+import time
+from collections.abc import Callable
+from pathlib import Path
+from threading import Thread
+from typing import Any
+
+from deploy.launch.folders import CLAIM
+from deploy.launch.terminal_session import Terminal, about_rig
+from deploy.live.exhibits import LiveExhibit, NothingYet, RecordedExhibit
+from deploy.live.recorded_run import RecordedRun
+from deploy.live.running_robot import RunningRobot
+from deploy.live.server import PageServer
+from deploy.recording.files import MCAP
+from deploy.recording.reading import read_recording
+from protocol.wire.terminals import GO_ON, PaceOrder
+from protocol.wire.wiring import Rig
+
+POLL_S = 0.1
+NICENESS = 10
+Interpreter = Callable[[str], str]
+"""Executes a command that was entered in the page, and returns its output."""
+
+
+def yield_to_robot() -> None:
+    """Lower this process's priority so that it does not delay the robot."""
+    os.nice(max(0, NICENESS - os.nice(0)))
+
+
+def serve(port: int, exhibit: Any) -> PageServer:
+    """Serve a page in a background thread and print its URL. Raises `FailedError`."""
+    server = PageServer(exhibit, port)
+    Thread(target=server.serve_forever, name="page", daemon=True).start()
+    print(server.address, flush=True)
+    return server
+
+
+def follow(
+    server: PageServer,
+    rig: Rig,
+    interpreter: Callable[[Terminal], Interpreter],
+    *,
+    release: bool = False,
+) -> None:
+    """Show a robot until its run is over, and then the recording, if it is on this machine.
+
+    `release`: resume a held run once a browser shows it.
+    """
+    yield_to_robot()
+    about = about_rig(rig)
+    with Terminal(rig) as terminal, RunningRobot(terminal) as robot:
+        name = about.get("scenario", f"{rig.host}:{rig.base_port}")
+        exhibit = server.exhibit = LiveExhibit(name, robot, interpreter(terminal))
+        while not robot.over:
+            if release and exhibit.seen.is_set():
+                terminal.keep_pace(PaceOrder(hold_after_ticks=GO_ON))
+                release = False
+            time.sleep(POLL_S)
+    server.exhibit = NothingYet("The run is over.")
+    if "run" in about and _is_written(server, Path(about["run"])):
+        server.exhibit = RecordedExhibit([recorded_run(Path(about["run"]))])
+
+
+def _is_written(server: PageServer, folder: Path) -> bool:
+    """Wait for the recording of a run, while the launcher is writing it."""
+    server.exhibit = NothingYet("The run is over. Writing the recording…")
+    while (folder / CLAIM).exists() and not (folder / MCAP).exists():
+        time.sleep(POLL_S)
+    written = (folder / MCAP).exists()
+    if not written:
+        server.exhibit = NothingYet("The run is over. No recording was written.")
+    return written
+
+
+def recorded_run(path: Path) -> RecordedRun:
+    """Read a recording. Raises `UnreadableError`."""
+    folder = path if path.is_dir() else path.parent
+    return RecordedRun(folder.resolve().name, read_recording(path))
