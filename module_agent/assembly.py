@@ -4,14 +4,13 @@ Here it is decided which class serves a part: our controllers or somebody else's
 hearing that waits for each tick's frame or one that takes the newest. The board never asks.
 """
 
-import os
-from contextlib import suppress
 from typing import Protocol
 
+from module_agent.backend import choose_backend
 from module_agent.custom.sandbox import SandboxedController, SandboxedRule
 from module_agent.firmware.authorisation import AirElection
 from module_agent.firmware.board import Board, Parts
-from module_agent.firmware.board_in_c import THERE, BoardInC
+from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.body_view import BodyView
 from module_agent.firmware.compensation import compensating, estimated_support
 from module_agent.firmware.config import BoardConfig, Source
@@ -58,8 +57,6 @@ class ExecutedParts:
 
 
 EXECUTED = ExecutedParts()
-BOARDS = "DECMESH_BOARDS"
-"""Environment variable: with "python" none is in C, so that a debugger shows what they do."""
 
 
 def assemble(
@@ -74,11 +71,9 @@ def assemble(
 def quickest(
     config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts = EXECUTED
 ) -> Firmware:
-    """The same board in C, where there is one and it knows all that the scenario asks for."""
-    wanted = THERE and os.environ.get(BOARDS) != "python"
-    if wanted and not config.foreign_links and config.cadence is None:
-        with suppress(ValueError):
-            return BoardInC(config, run_id, incarnation)
+    """Build a lockstep board with the backend that `choose_backend` selects."""
+    if choose_backend(config).backend == "C":
+        return BoardInC(config, run_id, incarnation)
     return assemble(config, run_id, incarnation, custom=custom)
 
 

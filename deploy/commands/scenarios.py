@@ -14,6 +14,7 @@ from protocol.robot.scenario import Scenario, ScenarioError, canonical
 from protocol.wire.wiring import rig_of
 
 if TYPE_CHECKING:
+    from module_agent.backend import BackendChoice
     from module_agent.firmware.config import Source
 
 SCENARIO_COLUMNS = 80
@@ -104,7 +105,7 @@ def check(
 
 
 def _tell_loop(name: str, found: Scenario, imported: list[str], *, as_json: bool) -> None:
-    """Tell what there is to say of a scenario without a mistake."""
+    """Print the warnings, board backends and stability of a valid scenario."""
     from deploy.analysis import words  # noqa: PLC0415 - scipy, needed only now
     from deploy.analysis.stability import stability  # noqa: PLC0415 - as above
 
@@ -114,19 +115,40 @@ def _tell_loop(name: str, found: Scenario, imported: list[str], *, as_json: bool
     for joint, host in boards_elsewhere(found):
         trouble = name_trouble(host) or "not an address of this machine; use decmesh run --by-hand"
         warnings.append(f"{joint} has host {host}: {trouble}")
+    backends = _backends(found)
     if as_json:
         about: dict[str, Any] = {"boards": found.joints, "digest": found.digest.hex()}
         about |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}
+        about["backends"] = backends
         print_json({"scenario": name, "fine": True, **about})
         return
     fine = "valid, with warnings" if loop.stable is False or warnings else "valid"
     joints = ", ".join(found.joints)
     out.print(f"{name}: {fine}; boards {joints}; digest {found.digest.hex()[:12]}", markup=False)
-    for warning in warnings:
-        out.print(warning, markup=False, highlight=False, soft_wrap=True)
+    for line in (*warnings, *_backend_lines(backends)):
+        out.print(line, markup=False, highlight=False, soft_wrap=True)
     if loop.joints:
         print_table(words.margins_table(found, loop))
     out.print(words.verdict(found, loop), markup=False, highlight=False, soft_wrap=True)
+
+
+def _backends(scenario: Scenario) -> "dict[str, BackendChoice]":
+    from module_agent.backend import BackendChoice, choose_backend  # noqa: PLC0415 - as above
+    from module_agent.firmware.config import board_config  # noqa: PLC0415 - as above
+
+    built_in = {joint: choose_backend(board_config(scenario, joint)) for joint in scenario.joints}
+    external = BackendChoice("external", "the scenario specifies a command")
+    return built_in | dict.fromkeys(scenario.rig.commands, external)
+
+
+def _backend_lines(backends: "dict[str, BackendChoice]") -> list[str]:
+    groups: dict[BackendChoice, list[str]] = {}
+    for joint, choice in backends.items():
+        groups.setdefault(choice, []).append(joint)
+    return [
+        f"backend of {', '.join(joints)}: {backend} ({reason})"
+        for (backend, reason), joints in groups.items()
+    ]
 
 
 ALL = (scenarios, check)

@@ -15,8 +15,8 @@ from deploy.conformance.recipes import Recipe, ScriptedRobot, calm
 from deploy.conformance.script import Script
 from deploy.scenario_file.load import load
 from deploy.scenario_file.reading import available
+from module_agent.firmware.config import board_file
 from protocol.robot.scenario import Scenario
-from protocol.wire.board_file import board_file
 
 ROLES = list(Role)
 TIMING = Clause(

@@ -14,11 +14,10 @@ from typing import Any, NamedTuple
 from deploy.launch.twin import Twin, no_collector
 from module_agent.assembly import assemble
 from module_agent.firmware.board import Board
-from module_agent.firmware.config import board_config
+from module_agent.firmware.config import board_config, board_file
 from module_agent.firmware.enrolling import Enrolling, FinishedError
 from module_agent.firmware.firmware import Actuation, AnsweredError, ReplacedError
 from protocol.robot.scenario import Scenario
-from protocol.wire.board_file import board_file
 from protocol.wire.enrolment import EnrolmentReply, EnrolmentVerdict, encode_enrolment
 from protocol.wire.frames import VERSION, Observation, ProtocolError, StallReport, encode
 from protocol.wire.wiring import rig_of
@@ -190,7 +189,7 @@ def overheard(scenario: Scenario, *, ticks: int = 2**31) -> dict[tuple[str, int]
 
     `ticks`: how many of the run, warm-up included.
     """
-    twin = Twin(scenario)
+    twin = Twin(scenario, assemble)
     steps: dict[tuple[str, int], list[Step]] = {}
 
     def heard_by(board: Board) -> list[Step]:
@@ -234,18 +233,3 @@ def _step(given: Input, due: Reply) -> list[Any]:
     if due.reaction is Reaction.SAYS:
         step.append([frame.hex() for frame in due.links])
     return [*step, due.frame.hex()] if due.frame else step
-
-
-def read_steps(steps: Iterable[list[Any]]) -> list[Step]:
-    """Read the steps that `to_json` has written."""
-    return [_read(Cue(cue), *rest) for cue, *rest in steps]
-
-
-def _read(cue: Cue, *rest: Any) -> Step:
-    link, frame, *due = rest if cue is Cue.HEAR else (0, *rest)
-    given = Input(cue, bytes.fromhex(frame), link)
-    if not due:
-        return Step(given, Reply())
-    reaction, *said = due
-    links = tuple(map(bytes.fromhex, said[0])) if reaction == Reaction.SAYS else ()
-    return Step(given, Reply(Reaction(reaction), links, bytes.fromhex(said[-1] if said else "")))

@@ -12,10 +12,11 @@ from pathlib import Path
 
 from deploy.launch import leash
 from deploy.scenario_file.programs import filled
+from module_agent.firmware.config import board_file
 from protocol.process.credentials import with_credentials
 from protocol.robot.scenario import Scenario
 from protocol.wire.access import board_access
-from protocol.wire.board_file import board_file, encode_board_file
+from protocol.wire.board_file import encode_board_file
 from protocol.wire.wiring import board_session, rig_of
 
 BOARD_FILE, SESSION_FILE = "{}.board.json", "{}.session.json"

@@ -6,10 +6,10 @@ to the bit, and a run can be studied in a debugger.
 
 import gc
 import time
-from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Generic, TypeVar
+from functools import partial
+from typing import Generic, Protocol, TypeVar
 
 from module_agent.assembly import EXECUTED, CustomParts, assemble, quickest
 from module_agent.custom import sandbox
@@ -25,9 +25,20 @@ from protocol.robot.scenario import Scenario, run_id
 from protocol.wire.frames import Observation
 
 F = TypeVar("F", bound=Firmware)
+F_co = TypeVar("F_co", bound=Firmware, covariant=True)
 
 
-class AnyTwin(ABC, Generic[F]):
+class BoardFactory(Protocol[F_co]):
+    """Builds a board: `assemble` for inspectable Python boards, `quickest` to prefer C."""
+
+    def __call__(
+        self, config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts
+    ) -> F_co:
+        """Build one incarnation of a board."""
+        ...
+
+
+class Twin(Generic[F]):
     """One robot in one process.
 
     `tick` and `run` play it as it is. A replay, or whoever disturbs it, plays the same steps with
@@ -35,14 +46,19 @@ class AnyTwin(ABC, Generic[F]):
     """
 
     def __init__(
-        self, scenario: Scenario, *, empty: bool = False, custom: CustomParts = EXECUTED
+        self,
+        scenario: Scenario,
+        factory: BoardFactory[F] = assemble,  # type: ignore[assignment]  # F is then Board.
+        *,
+        empty: bool = False,
+        custom: CustomParts = EXECUTED,
     ) -> None:
         """Plug in a board for every joint; for none if it is to be `empty`.
 
         Raises `ScenarioError` when a controller's file is not the one that the scenario means.
         """
         self.scenario = scenario
-        self._custom = custom
+        self._factory = partial(factory, custom=custom)
         self._configs = [board_config(scenario, joint) for joint in scenario.joints]
         for config in self._configs if custom is EXECUTED else ():
             sandbox.check(config)
@@ -97,6 +113,12 @@ class AnyTwin(ABC, Generic[F]):
             case Plug(board):
                 plug(board)
 
+    def answer(self, firmware: Board, observation: Observation) -> Actuation:
+        """Step a Python board and pass its output to the plant."""
+        actuation = firmware.tick(observation)
+        self.take(firmware.config.index, actuation)
+        return actuation
+
     def take(self, board: int, actuation: Actuation) -> None:
         """Give the plant a board's answer to the open tick."""
         for fault in actuation.faults:
@@ -129,10 +151,7 @@ class AnyTwin(ABC, Generic[F]):
 
     def assembled(self, board: int, incarnation: int) -> F:
         """A board of a joint, as if it were its `incarnation`-th."""
-        return self._made(self._configs[board], self.lockstep.plant.run_id, incarnation)
-
-    @abstractmethod
-    def _made(self, config: BoardConfig, run_id: int, incarnation: int) -> F: ...
+        return self._factory(self._configs[board], self.lockstep.plant.run_id, incarnation)
 
     def admit(self, firmware: F) -> None:
         """Give a joint to a board."""
@@ -144,26 +163,6 @@ class AnyTwin(ABC, Generic[F]):
         """Take a board away."""
         self.boards[board] = None
         self.lockstep.remove(board, why)
-
-
-class Twin(AnyTwin[Board]):
-    """A twin whose boards can be looked into."""
-
-    def answer(self, firmware: Board, observation: Observation) -> Actuation:
-        """Have a board think about the open tick, and give the plant its answer."""
-        actuation = firmware.tick(observation)
-        self.take(firmware.config.index, actuation)
-        return actuation
-
-    def _made(self, config: BoardConfig, run_id: int, incarnation: int) -> Board:
-        return assemble(config, run_id, incarnation, custom=self._custom)
-
-
-class QuickTwin(AnyTwin[Firmware]):
-    """The same run, with boards in C where they do."""
-
-    def _made(self, config: BoardConfig, run_id: int, incarnation: int) -> Firmware:
-        return quickest(config, run_id, incarnation, custom=self._custom)
 
 
 @contextmanager
@@ -184,7 +183,7 @@ def no_collector() -> Iterator[None]:
 
 def run_twin(scenario: Scenario) -> tuple[list[TickRecord], Outcome]:
     """Play a whole run and return what a spool would hold."""
-    twin = QuickTwin(scenario)
+    twin = Twin(scenario, quickest)
     records = []
     started = time.perf_counter()
     for record in twin.run():

@@ -10,7 +10,9 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from deploy.launch.twin import QuickTwin, no_collector
+from deploy.launch.twin import Twin, no_collector
+from module_agent.assembly import quickest
+from module_agent.firmware.firmware import Firmware
 from module_agent.process.watchdog import Watchdog
 from plant_server.process.console import Console
 from plant_server.session.endings import exit_code
@@ -61,7 +63,7 @@ def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> 
     """
     for joint in scenario.rig.commands:
         tell(f"{joint}: an in-process run uses the built-in board instead of the external program")
-    twin = QuickTwin(scenario, empty=True)
+    twin = Twin(scenario, quickest, empty=True)
     plant = twin.lockstep.plant
     released_s: float | None = None
     cut_short = None
@@ -95,7 +97,7 @@ def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> 
     return exit_code(outcome.ending, plant.lost)
 
 
-def _tell_faults(twin: QuickTwin, record: TickRecord, tell: Tell) -> None:
+def _tell_faults(twin: Twin[Firmware], record: TickRecord, tell: Tell) -> None:
     """Say what a board process would have said of its failure."""
     for event in record.events:
         if isinstance(event, BoardFault):

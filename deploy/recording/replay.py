@@ -14,10 +14,10 @@ from typing import Any, NamedTuple, assert_never
 
 from msgspec import Struct
 
-from deploy.launch.twin import AnyTwin, QuickTwin, Twin
+from deploy.launch.twin import Twin
 from deploy.recording.foreign import ForeignBoards
 from deploy.upgrade.origin import Origin
-from module_agent.assembly import CustomParts
+from module_agent.assembly import CustomParts, assemble, quickest
 from module_agent.firmware.board import Board
 from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.firmware import Firmware
@@ -117,8 +117,8 @@ class Replay:
         self.foreign = foreign
         """None: all boards are ours."""
         # Who came, and when, is in the recording.
-        kind = QuickTwin if quick else Twin
-        self.twin: AnyTwin[Any] = kind(scenario, empty=True, custom=custom)
+        factory = quickest if quick else assemble
+        self.twin: Twin[Any] = Twin(scenario, factory, empty=True, custom=custom)
         self.witnesses: list[list[RecordingLinkModel]] = [[] for _ in self.twin.boards]
         self._hushed = redirect_stdout(NOWHERE)
         self.everybody: list[Firmware] = []

@@ -8,11 +8,12 @@ import numpy as np
 from pydantic import TypeAdapter, ValidationError
 
 from deploy.columns import Floats
-from deploy.launch.twin import QuickTwin, no_collector
+from deploy.launch.twin import Twin, no_collector
 from deploy.scenario_file.event_tables import AnyEvent, BodyNames, commands
 from deploy.scenario_file.ticks import MeaningError
 from deploy.scripting.result import Result
 from deploy.scripting.scenario import Changes, EditableScenario, resolve
+from module_agent.assembly import quickest
 from plant_server.session.control import schedule
 from plant_server.session.record import STOPPED, TickRecord
 from plant_server.session.watch import PlantWatch
@@ -61,7 +62,7 @@ class Robot:
             raise ScenarioError(
                 "run.mode: realtime needs processes; use decmesh.run(..., processes=True)"
             )
-        self._twin = QuickTwin(self.scenario)
+        self._twin = Twin(self.scenario, quickest)
         self._plant = self._twin.lockstep.plant
         self._watch = PlantWatch(self.scenario.joints)
         self._records: list[TickRecord] = []

@@ -80,11 +80,8 @@ class FrameWriter:
         ]
 
     def bodies(self, state: State) -> list[KnownBody]:
-        """What there is to tell each neighbour of the body."""
-        bodies = []
-        for known in self._known:  # A comprehension is a call more.
-            bodies.append(known(state))  # noqa: PERF401 - in every tick
-        return bodies
+        """Return the body state to send to each neighbour."""
+        return [known(state) for known in self._known]
 
     def to_neighbours(self, tick: int, now: Statement) -> tuple[bytes, ...]:
         """A frame to each neighbour."""

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from deploy.launch.rigs import claim
 from deploy.scenario_file.load import load
-from module_agent.assembly import BOARDS
+from module_agent.backend import BOARDS
 from protocol.robot.scenario import Scenario, canonical
 from tests.bench.children import Children
 from tests.bench.job import Place, job_figures

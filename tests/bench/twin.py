@@ -5,8 +5,9 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from deploy.launch.twin import QuickTwin, Twin
+from deploy.launch.twin import BoardFactory, Twin
 from deploy.scenario_file.load import load
+from module_agent.assembly import assemble, quickest
 from plant_server.spool.spool import SpoolWriter
 from protocol.wire.frames import LinkFrame, Observation, TorqueFrame, decode, encode
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
@@ -24,9 +25,9 @@ def group(settings: Settings) -> Group:
         "twin",
         "plant and 3 boards in one process, ticks per second of CPU time",
         [
-            Contender(IN_PYTHON, partial(in_twin, settings, Twin)),
-            Contender(IN_C, partial(in_twin, settings, QuickTwin)),
-            Contender(PORTABLE, partial(in_twin, settings, QuickTwin, "run.arithmetic=portable")),
+            Contender(IN_PYTHON, partial(in_twin, settings, assemble)),
+            Contender(IN_C, partial(in_twin, settings, quickest)),
+            Contender(PORTABLE, partial(in_twin, settings, quickest, "run.arithmetic=portable")),
             Contender(RECORDED, partial(recorded, settings)),
             Contender(FRAMES, partial(frames_alone, settings)),
         ],
@@ -60,12 +61,12 @@ def frames_alone(settings: Settings) -> Figures:
     return {"ticks_per_s": settings.ticks / (time.process_time() - started_s)}
 
 
-def in_twin(settings: Settings, kind: type[Twin | QuickTwin], *overrides: str) -> Figures:
+def in_twin(settings: Settings, factory: BoardFactory, *overrides: str) -> Figures:
     """Play a run; its rate after the ticks that do not count."""
     duration_s = (settings.warm_up + settings.ticks) / 1000
     scenario = load("paper", [f"run.duration_s={duration_s}", *overrides])
     started_s = 0.0
-    for record in kind(scenario).run():
+    for record in Twin(scenario, factory).run():
         if record.tick == settings.warm_up:
             started_s = time.process_time()
     ticks = settings.ticks - 1  # The first is over when the clock starts.
@@ -80,7 +81,7 @@ def recorded(settings: Settings) -> Figures:
         TemporaryDirectory(prefix="decmesh-bench-") as folder,
         SpoolWriter(Path(folder, "run.spool"), scenario) as spool,
     ):
-        for record in QuickTwin(scenario).run():
+        for record in Twin(scenario, quickest).run():
             spool.append(record, None)
             if record.tick == settings.warm_up:
                 started_s = time.process_time()

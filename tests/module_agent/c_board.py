@@ -2,13 +2,14 @@
 
 import shutil
 import subprocess
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from struct import pack, unpack_from
+from typing import Any
 
 import pytest
 
-from deploy.conformance.script import Cue, Reaction, Reply, Step
+from deploy.conformance.script import Cue, Input, Reaction, Reply, Step
 from protocol.wire.enrolment import decode_request
 
 SOURCES = Path(__file__).parents[2] / "module_agent" / "c"
@@ -107,3 +108,18 @@ def _reply(step: Step, said: Said, *, request: bytes, last: bytes) -> Reply:
     if ENROL in said and decode_request(said[ENROL]).incarnation == 0:
         return Reply(Reaction.BEGINS_ANEW)
     return Reply(Reaction.IGNORES if due is Reaction.IGNORES else Reaction.WAITS)
+
+
+def read_steps(steps: Iterable[list[Any]]) -> list[Step]:
+    """Read the steps that `to_json` has written."""
+    return [_read_step(Cue(cue), *rest) for cue, *rest in steps]
+
+
+def _read_step(cue: Cue, *rest: Any) -> Step:
+    link, frame, *due = rest if cue is Cue.HEAR else (0, *rest)
+    given = Input(cue, bytes.fromhex(frame), link)
+    if not due:
+        return Step(given, Reply())
+    reaction, *said = due
+    links = tuple(map(bytes.fromhex, said[0])) if reaction == Reaction.SAYS else ()
+    return Step(given, Reply(Reaction(reaction), links, bytes.fromhex(said[-1] if said else "")))

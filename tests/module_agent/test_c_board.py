@@ -13,12 +13,13 @@ from deploy.conformance.clauses import CLAUSES
 from deploy.conformance.examination import Examination
 from deploy.conformance.judge import Performance
 from deploy.conformance.recipes import ScriptedRobot
-from deploy.conformance.script import Script, overheard, read_steps
+from deploy.conformance.script import Script, overheard
 from deploy.scenario_file.load import load
+from module_agent.firmware.config import board_file
 from protocol.robot.canonical_json import canonical_json
-from protocol.wire.board_file import board_file, encode_board_file
+from protocol.wire.board_file import encode_board_file
 from tests.deploy.spools import SHORT
-from tests.module_agent.c_board import compiled, needs_compiler, played
+from tests.module_agent.c_board import compiled, needs_compiler, played, read_steps
 
 VECTORS = sorted((Path(__file__).parents[2] / "protocol" / "vectors").glob("*.json"))
 SCRIPTS = [path for path in VECTORS if path.stem != "digest"]

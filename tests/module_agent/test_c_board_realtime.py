@@ -9,9 +9,10 @@ import pytest
 
 from deploy.conformance.script import answered
 from deploy.scenario_file.load import load
+from module_agent.firmware.config import board_file
 from module_agent.firmware.own_time.cycle import Cycle
 from protocol.robot.scenario import Scenario
-from protocol.wire.board_file import board_file, encode_board_file
+from protocol.wire.board_file import encode_board_file
 from protocol.wire.frames import TorqueFrame, decode
 from tests.module_agent.c_board import (
     LINK,

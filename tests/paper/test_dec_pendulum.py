@@ -1,7 +1,7 @@
 """One board with estimators on a support that tilts, against the published DEC equations.
 
 The equations, of one inverted pendulum whose controller is continuous and knows no ticks, are
-integrated on their own (`deploy.experiments.posture.theory`).
+integrated on their own (`tests.deploy.experiments.posture.theory`).
 """
 
 from functools import cache
@@ -12,15 +12,15 @@ import numpy as np
 import pytest
 
 from deploy.columns import Floats
-from deploy.experiments.posture import theory
 from deploy.experiments.posture.frequency_response import FrequencyResponse, frequency_response
-from deploy.experiments.posture.theory import pendulum_sway_deg
 from deploy.launch.twin import run_twin
 from deploy.recording.support_motion import support_motion
 from deploy.recording.trajectory import trajectory
 from deploy.scenario_file.load import load
 from plant_server.session.record import COMPLETE
 from protocol.robot.hardware import EstimatorSheet
+from tests.deploy.experiments.posture import theory
+from tests.deploy.experiments.posture.theory import pendulum_sway_deg
 
 pytestmark = pytest.mark.slow
 

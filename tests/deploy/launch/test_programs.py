@@ -13,8 +13,9 @@ import pytest
 from deploy.launch import leash
 from deploy.launch.programs import NoProgramError, board_command
 from deploy.scenario_file.load import load
+from module_agent.firmware.config import board_file
 from protocol.robot.scenario import Scenario, ScenarioError
-from protocol.wire.board_file import board_file, encode_board_file
+from protocol.wire.board_file import encode_board_file
 from tests.system.rig import alive, eventually
 
 

@@ -5,9 +5,10 @@ from typing import Any
 
 import pytest
 
-from deploy.launch.twin import AnyTwin, QuickTwin, Twin
+from deploy.launch.twin import Twin
 from deploy.scenario_file.load import load
-from module_agent.assembly import BOARDS, assemble, quickest
+from module_agent.assembly import assemble, quickest
+from module_agent.backend import BOARDS
 from module_agent.firmware.board import Board
 from module_agent.firmware.board_in_c import THERE, BoardInC
 from module_agent.firmware.config import board_config
@@ -44,7 +45,7 @@ GRANTED = 2**31, 3
 
 def _equal_in_every_tick(scenario: Scenario) -> int:
     """Play both twins, and tell how many of the boards were in C."""
-    quick = QuickTwin(scenario)
+    quick = Twin(scenario, quickest)
     for expected, found in zip_longest(Twin(scenario).run(), quick.run()):
         assert found == expected
     return sum(isinstance(board, BoardInC) for board in quick.boards)
@@ -67,7 +68,7 @@ def test_so_it_is_whatever_happens(first: int) -> None:
 
 def _equal_under(drawn: Plan) -> int:
     """Play both twins for a while, with the same done to each; count boards in C."""
-    twins: list[AnyTwin[Any]] = [Twin(drawn.scenario), QuickTwin(drawn.scenario)]
+    twins: list[Twin[Any]] = [Twin(drawn.scenario), Twin(drawn.scenario, quickest)]
     adversaries = [Adversary(drawn) for _ in twins]
     for _ in range(drawn.faulty_ticks):
         records = []
@@ -117,7 +118,7 @@ def test_it_refuses_and_counts_as_the_other() -> None:
 
 def test_it_takes_the_observations_that_the_other_takes() -> None:
     """Each byte in turn begins a value of any kind, under a checksum that is right."""
-    twins: list[AnyTwin[Any]] = [Twin(load("paper")), QuickTwin(load("paper"))]
+    twins: list[Twin[Any]] = [Twin(load("paper")), Twin(load("paper"), quickest)]
     for twin in twins:
         twin.tick()
     body = opened(dict(twins[0].lockstep.open())[1])

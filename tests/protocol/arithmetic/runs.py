@@ -8,8 +8,9 @@ To check a machine, compare the output with `hashes.json`:
 import hashlib
 import json
 
-from deploy.launch.twin import QuickTwin
+from deploy.launch.twin import Twin
 from deploy.scenario_file.load import load
+from module_agent.assembly import quickest
 
 DISTURBED = """event=[
 {do="push", at_s=0.01, duration_s=0.25, segment="shank", force_n=10.1},
@@ -55,8 +56,8 @@ def digest(records):
     return hashlib.sha256(json.dumps(values).encode()).hexdigest()[:16]
 
 
-def hashes(kind=QuickTwin):
-    return {name: digest(kind(scenario(name)).run()) for name in RUNS}
+def hashes():
+    return {name: digest(Twin(scenario(name), quickest).run()) for name in RUNS}
 
 
 if __name__ == "__main__":

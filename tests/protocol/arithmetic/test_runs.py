@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from deploy.launch.twin import QuickTwin, Twin
+from deploy.launch.twin import Twin
+from module_agent.assembly import assemble, quickest
 from tests.protocol.arithmetic.runs import digest, scenario
 from tests.test_extensions import EXTENSIONS, ROOT
 
@@ -40,10 +41,12 @@ def test_hashes(setup, environment):
     assert json.loads(output) == HASHES
 
 
-@pytest.mark.parametrize("kind", [Twin, QuickTwin])
-def test_robots_with_different_arithmetic_share_a_process(kind):
-    alone = digest(kind(scenario("paper", "libm")).run())
-    robots = [kind(scenario("paper", arithmetic)).run() for arithmetic in ("libm", "portable")]
+@pytest.mark.parametrize("factory", [assemble, quickest])
+def test_robots_with_different_arithmetic_share_a_process(factory):
+    alone = digest(Twin(scenario("paper", "libm"), factory).run())
+    robots = [
+        Twin(scenario("paper", arithmetic), factory).run() for arithmetic in ("libm", "portable")
+    ]
     libm, portable = zip(*zip(*robots, strict=True), strict=True)
     assert digest(libm) == alone
     assert digest(portable) == HASHES["paper"] != alone

@@ -13,10 +13,10 @@ import pytest
 from scipy.integrate import solve_ivp
 
 from deploy.columns import Floats
-from deploy.experiments.posture import theory
 from deploy.experiments.posture.frequency_response import FrequencyResponse, frequency_response
-from deploy.experiments.posture.theory import felt_rate_deg_s, pendulum_sway_deg
 from protocol.robot.stimuli import prts_places
+from tests.deploy.experiments.posture import theory
+from tests.deploy.experiments.posture.theory import felt_rate_deg_s, pendulum_sway_deg
 
 pytestmark = pytest.mark.slow
 

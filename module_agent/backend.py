@@ -1,0 +1,45 @@
+"""Choose between the C and the Python implementation of a board.
+
+Both give bit-identical results. C is faster, but implements only part of the features.
+"""
+
+import os
+from typing import Literal, NamedTuple
+
+from module_agent.firmware.board_in_c import THERE, BoardInC
+from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.file_fields import extra_features
+
+BOARDS = "DECMESH_BOARDS"
+"""Environment variable: "python" disables the C boards, e.g. for debugging."""
+
+
+class BackendChoice(NamedTuple):
+    """The implementation that runs a board, and why."""
+
+    backend: Literal["C", "Python", "external"]
+    reason: str
+
+
+def choose_backend(config: BoardConfig) -> BackendChoice:
+    """Select C for a built-in board if it is available and supports the configuration."""
+    if os.environ.get(BOARDS) == "python":
+        return BackendChoice("Python", f"{BOARDS}=python is set")
+    if not THERE:
+        return BackendChoice("Python", "the C extension is not built")
+    if unsupported := _unsupported_features(config):
+        return BackendChoice("Python", f"no C support for {', '.join(unsupported)}")
+    try:
+        BoardInC(config, run_id=0, incarnation=1)  # Only the C code knows its buffer sizes.
+    except ValueError as key:
+        return BackendChoice("Python", f"{key} exceeds the limit of the C board")
+    return BackendChoice("C", "all features are supported")
+
+
+def _unsupported_features(config: BoardConfig) -> list[str]:
+    used = {
+        "realtime mode": config.cadence is not None,
+        "recording an external neighbour": bool(config.foreign_links),
+        "a branching segment": len(config.standing) > 1,
+    }
+    return [feature for feature, is_used in used.items() if is_used] + extra_features(config)
