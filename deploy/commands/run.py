@@ -22,6 +22,7 @@ from deploy.commands.terminal import (
     say,
 )
 from deploy.failure import FailedError
+from deploy.launch.disk_space import expected_size, size_notes, space_warnings
 from deploy.launch.folders import give_up_claims, new_folder
 from deploy.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from deploy.progress import ticks_shown
@@ -269,6 +270,9 @@ def _run(
     """
     from deploy.launch.run import run as run_scenario  # noqa: PLC0415 - the network, needed only now
 
+    size = expected_size(scenario, twin=twin)
+    for line in (*size_notes(size), *space_warnings(size, folder)):
+        say(line)
     stop_on_signals()
     with ticks_shown(label, scenario) as on_tick:
         watch = LaunchWatch(on_tick, say, _load_results)

@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from deploy.commands.terminal import JsonOption, SetOption, out, print_json, print_table, say
+from deploy.launch.disk_space import expected_size, size_notes, space_warnings
+from deploy.launch.folders import RUNS
 from deploy.launch.rigs import boards_elsewhere
 from protocol.process.addresses import address_trouble, name_trouble
 from protocol.process.exit_codes import ExitCode
@@ -115,17 +117,18 @@ def _tell_loop(name: str, found: Scenario, imported: list[str], *, as_json: bool
     for joint, host in boards_elsewhere(found):
         trouble = name_trouble(host) or "not an address of this machine; use decmesh run --by-hand"
         warnings.append(f"{joint} has host {host}: {trouble}")
-    backends = _backends(found)
+    backends, size = _backends(found), expected_size(found)
+    warnings += space_warnings(size, RUNS)
     if as_json:
         about: dict[str, Any] = {"boards": found.joints, "digest": found.digest.hex()}
         about |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}
-        about["backends"] = backends
+        about |= {"backends": backends, "recording": size}
         print_json({"scenario": name, "fine": True, **about})
         return
     fine = "valid, with warnings" if loop.stable is False or warnings else "valid"
     joints = ", ".join(found.joints)
     out.print(f"{name}: {fine}; boards {joints}; digest {found.digest.hex()[:12]}", markup=False)
-    for line in (*warnings, *_backend_lines(backends)):
+    for line in (*warnings, *size_notes(size), *_backend_lines(backends)):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
     if loop.joints:
         print_table(words.margins_table(found, loop))
