@@ -1,24 +1,74 @@
 """Files that appear under their final name only when they are complete."""
 
+import errno
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import IO
 
 UNFINISHED = ".unfinished"
 
 
 @contextmanager
-def atomic_file(path: Path) -> Iterator[IO[bytes]]:
-    """Open a temporary file that replaces `path` on success and is deleted on any failure."""
+def atomic_path(path: Path) -> Iterator[Path]:
+    """Yield a temporary name whose file replaces `path` on success and is deleted on failure."""
     unfinished = path.with_name(path.name + UNFINISHED)
     try:
-        with unfinished.open("wb") as file:
-            yield file
-            file.flush()
-            os.fsync(file.fileno())
+        yield unfinished
+        _sync(unfinished)
         unfinished.replace(path)
-    except BaseException:
+    except BaseException as error:
         unfinished.unlink(missing_ok=True)
+        if isinstance(error, OSError) and error.errno and error.filename in (None, str(unfinished)):
+            error.filename = str(path)
         raise
+
+
+@contextmanager
+def atomic_file(path: Path) -> Iterator[IO[bytes]]:
+    """Open a temporary file that replaces `path` on success and is deleted on any failure."""
+    with atomic_path(path) as unfinished, unfinished.open("wb") as file:
+        yield file
+
+
+@contextmanager
+def atomic_text(path: Path) -> Iterator[IO[str]]:
+    """Like `atomic_file`, for UTF-8 text without newline translation."""
+    with (
+        atomic_path(path) as unfinished,
+        unfinished.open("w", encoding="utf-8", newline="") as file,
+    ):
+        yield file
+
+
+@contextmanager
+def atomic_new(path: Path) -> Iterator[Path]:
+    """Yield a temporary name for a file or folder that becomes `path` on success.
+
+    Raises FileExistsError instead of replacing anything.
+    """
+    _require_absent(path)
+    with TemporaryDirectory(prefix="decmesh-", suffix=UNFINISHED, dir=path.parent) as staging:
+        unfinished = Path(staging, path.name)
+        yield unfinished
+        _sync(unfinished)
+        try:
+            path.hardlink_to(unfinished)  # Unlike a rename, this fails if the name is taken.
+        except OSError:  # Folders and some file systems have no hard links.
+            _require_absent(path)
+            unfinished.rename(path)
+
+
+def _require_absent(path: Path) -> None:
+    if os.path.lexists(path):
+        raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), str(path))
+
+
+def _sync(path: Path) -> None:
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)

@@ -1,5 +1,11 @@
 """The error that ends a command with a one-line message and an exit code."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from protocol.process.exit_codes import ExitCode
+
 
 class FailedError(Exception):
     """A command or run failed for a reason that is reported without a traceback.
@@ -10,3 +16,18 @@ class FailedError(Exception):
     def __init__(self, code: int, line: str) -> None:
         super().__init__(line)
         self.code = code
+
+
+def write_failure(place: Path | str, error: OSError, option: str = "--out") -> FailedError:
+    """Describe a failed write by its path, its cause and the option that selects the path."""
+    line = f"cannot write to {place}: {error.strerror or error}; choose another {option}"
+    return FailedError(ExitCode.NO_OUTPUT, line)
+
+
+@contextmanager
+def writing(place: Path, option: str = "--out") -> Iterator[None]:
+    """Turn an OSError into a one-line `FailedError` that names the path and its option."""
+    try:
+        yield
+    except OSError as error:
+        raise write_failure(place, error, option) from error

@@ -7,6 +7,7 @@ import typer
 from rich import box
 from rich.table import Table
 
+from deploy.atomic_file import atomic_new
 from deploy.commands.terminal import JsonOption, out, print_json, print_table, writing
 from deploy.extras import missing_extra
 from deploy.failure import FailedError
@@ -58,8 +59,8 @@ def import_robot(
         raise FailedError(ExitCode.BAD_INPUT, f"{robot}: {error}") from error
     remarks = [*misfits, *choice.remarks(read, chain), *scenario.simplifications(chain)]
     text = scenario.scenario(found, robot.name, remarks)
-    with writing(file), file.open("x", encoding="utf-8") as written:
-        written.write(text)
+    with writing(file), atomic_new(file) as unfinished:
+        unfinished.write_text(text, encoding="utf-8")
     if as_json:
         links = [link._asdict() for link in chain.links]
         print_json({"scenario": file, "joints": found.joints, "remarks": remarks, "links": links})

@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from deploy.atomic_file import atomic_new
 from deploy.commands.scenarios import ScenarioArgument
 from deploy.commands.terminal import JsonOption, SetOption, out, print_files, print_json, writing
 
@@ -38,10 +39,12 @@ def keys(
 
     made = key_files(load(scenario, settings or []), now=datetime.now(UTC), valid_days=valid_days)
     with writing(folder, "--to"):
-        folder.mkdir(mode=0o700, parents=True)
-        for name, content in made.items():
-            (folder / name).touch(mode=0o600)
-            (folder / name).write_bytes(content)
+        folder.parent.mkdir(parents=True, exist_ok=True)
+        with atomic_new(folder) as unfinished:
+            unfinished.mkdir(mode=0o700)
+            for name, content in made.items():
+                (unfinished / name).touch(mode=0o600)
+                (unfinished / name).write_bytes(content)
     files = [folder / name for name in made]
     if as_json:
         print_json({"files": files, "valid_days": valid_days})

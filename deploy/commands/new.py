@@ -10,6 +10,7 @@ import typer
 
 from deploy.anthropometry.bodies import BodyError, body, scenario, source_for
 from deploy.anthropometry.segments import Source
+from deploy.atomic_file import atomic_new
 from deploy.commands.studying import studying
 from deploy.commands.terminal import JsonOption, out, print_json, writing
 from deploy.failure import FailedError
@@ -69,8 +70,8 @@ def new(
     text = described()
     if tune:
         text = described(damping_s=_damping_s(text, names))
-    with writing(file), file.open("x", encoding="utf-8") as written:
-        written.write(text)
+    with writing(file), atomic_new(file) as unfinished:
+        unfinished.write_text(text, encoding="utf-8")
     if as_json:
         print_json({"scenario": file, "table": source, "links": [link._asdict() for link in links]})
     else:

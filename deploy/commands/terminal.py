@@ -5,8 +5,7 @@ Rule 2: with `--json`, standard output holds one JSON value and nothing else.
 """
 
 import json
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from math import isfinite
 from pathlib import Path
@@ -16,9 +15,9 @@ import typer
 from rich.console import Console
 from rich.table import Table
 
-from deploy.failure import FailedError
+from deploy.failure import write_failure
+from deploy.failure import writing as writing  # noqa: PLC0414 - commands import it from here
 from deploy.progress import PlainConsole, err
-from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import printable_json, write_utf8
 
 WIDTH_MAX = 500
@@ -90,16 +89,6 @@ def say(line: str) -> None:
     err.print(line, highlight=False, markup=False, soft_wrap=True)
 
 
-@contextmanager
-def writing(place: Path, option: str = "--out") -> Iterator[None]:
-    """Turn an OSError into a one-line `FailedError` that names the path and its option."""
-    try:
-        yield
-    except OSError as error:
-        line = f"cannot write to {place}: {error.strerror}; choose another {option}"
-        raise FailedError(ExitCode.NO_OUTPUT, line) from error
-
-
 def tell(
     facts: dict[str, Any],
     shown: Iterable[Table | str],
@@ -127,8 +116,7 @@ def tell(
                 print_dim(one)
         print_files(files)
     if trouble is not None:
-        line = f"cannot write {trouble.filename or 'the files'}: {trouble.strerror}"
-        raise FailedError(ExitCode.NO_OUTPUT, line) from trouble
+        raise write_failure(trouble.filename or "the output folder", trouble) from trouble
 
 
 def _plain(value: Any) -> Any:

@@ -10,6 +10,7 @@ from operator import itemgetter
 from pathlib import Path
 from statistics import fmean
 
+from deploy.atomic_file import atomic_text
 from deploy.experiments.election_period.run import PERIOD, variables
 from deploy.experiments.loss import LOSS, ROUNDS, SETTLING
 from deploy.experiments.study.run import FAILED, SEED, SUMMARY, Row
@@ -107,7 +108,7 @@ def _mean_min_max(runs: Sequence[Row], key: str) -> tuple[float, float, float] |
 
 
 def _write(rows: Sequence[Row], path: Path) -> Path:
-    with path.open("w", encoding="utf-8", newline="") as file:
+    with atomic_text(path) as file:
         writer = csv.DictWriter(file, rows[0] if rows else (), lineterminator="\n")
         writer.writeheader()
         writer.writerows(rows)

@@ -14,14 +14,14 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import PercentFormatter
 
 from deploy.experiments.consensus.theory import several_enabled
+from deploy.experiments.figure_files import save_figure
 from deploy.experiments.loss import LOSS, LOSSES, ROUNDS
 from deploy.experiments.study.groups import MeasureSpread, StudyGroup
 from deploy.experiments.study.measures import STANDING_FROM_S
 from deploy.outcome.drawing import INK, series_look
-from deploy.outcome.figures import DOTS_PER_INCH, FORMATS, STYLE, WIDTH_IN
+from deploy.outcome.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 
 HEIGHT_IN = 2.7
-ENDINGS = ("svg", "png")
 CLOSED_FORMS = (
     ("R = 2, ends: $1-p^2$", (0, (5, 3)), True),
     ("R = 2, middle: $1-(1-q^2)^2$", (0, (2, 1.5)), False),
@@ -45,10 +45,7 @@ def loss_figure(groups: Sequence[StudyGroup], stem: Path) -> list[Path]:
             last = float(LOSSES[-1])
             axes.set(xlabel="Packet loss on every link", xlim=(-0.015, last + 0.015))
             axes.xaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
-        paths = [stem.with_name(f"{stem.name}.{ending}") for ending in ENDINGS]
-        for path, ending in zip(paths, ENDINGS, strict=True):
-            figure.savefig(path, metadata=FORMATS[ending])
-        return paths
+        return save_figure(figure, stem)
 
 
 def draw_agreement(axes: Axes, groups: Sequence[StudyGroup]) -> None:

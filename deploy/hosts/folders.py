@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from importlib.resources import as_file, files
 from pathlib import Path
 
+from deploy.atomic_file import atomic_new
 from deploy.hosts.parts import PLANT, HostPart
 from protocol.robot.scenario import Scenario
 
@@ -48,11 +49,22 @@ NOT_COPIED = ("__pycache__", "*.so", "docs")
 
 def write(scenario: Scenario, parts: Iterable[HostPart], folder: Path) -> list[Path]:
     """Write a folder for each part, and `compose.yaml`; return them. Raises OSError."""
-    folder.mkdir(parents=True)
-    written = [_write_part(part, scenario.rig.name, folder / part.name) for part in parts]
-    compose = folder / "compose.yaml"
-    compose.write_text(containers(scenario), encoding="utf-8")
-    return [*written, compose]
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    with atomic_new(folder) as unfinished:
+        unfinished.mkdir()
+        written = [_write_part(part, scenario.rig.name, unfinished / part.name) for part in parts]
+        compose = unfinished / "compose.yaml"
+        compose.write_text(containers(scenario), encoding="utf-8")
+    return [folder / path.name for path in (*written, compose)]
+
+
+def _copy_package(source: Path, target: Path) -> None:
+    """Copy a tree and stop at the first error; `shutil.copytree` would discard its errno."""
+    target.mkdir(parents=True)
+    for path in source.iterdir():
+        if not any(map(path.match, NOT_COPIED)):
+            copy = _copy_package if path.is_dir() else shutil.copy2
+            copy(path, target / path.name)
 
 
 def _write_part(part: HostPart, rig: str, folder: Path) -> Path:
@@ -66,7 +78,7 @@ def _write_part(part: HostPart, rig: str, folder: Path) -> Path:
     }
     for package in part.packages:
         with as_file(files(package)) as source:
-            shutil.copytree(source, folder / package, ignore=shutil.ignore_patterns(*NOT_COPIED))
+            _copy_package(source, folder / package)
     for name, content in part.files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).touch(mode=0o600)  # A certificate is with its key.

@@ -24,8 +24,9 @@ from pathlib import Path
 from types import TracebackType
 from typing import NamedTuple, Self
 
+from deploy.atomic_file import atomic_file
 from deploy.children import PIPES, POLL_S, STOP_PATIENCE_S, Children
-from deploy.failure import FailedError
+from deploy.failure import FailedError, writing
 from deploy.launch.machine import place
 from deploy.launch.namespaces import Hosts
 from deploy.launch.programs import NoProgramError, board_command, our_command
@@ -100,7 +101,8 @@ class Processes:
     def __enter__(self) -> Self:
         allow_descriptors(DESCRIPTORS_MIN + PIPES * (1 + len(self._boards)))
         self._insist_on_certificates()
-        (self.folder / SCENARIO).write_bytes(canonical(self.scenario))
+        with writing(self.folder), atomic_file(self.folder / SCENARIO) as file:
+            file.write(canonical(self.scenario))
         module = "deploy.launch.twin_process" if self._lead == TWIN else "plant_server"
         options = ["--spool", str(self.folder / SPOOL), "--progress", *self.plant_options]
         commands = {joint: self._command(joint) for joint in self._boards}  # All, or none starts.

@@ -25,11 +25,11 @@ from matplotlib.ticker import (
 )
 
 from deploy.experiments.consensus.run import ConsensusRow, Quantiles
+from deploy.experiments.figure_files import save_figure
 from deploy.outcome.drawing import INK, PALE, series_look
-from deploy.outcome.figures import DOTS_PER_INCH, FORMATS, STYLE, WIDTH_IN
+from deploy.outcome.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 
 ROW_IN, ABOVE_IN, BELOW_IN = 1.55, 0.52, 0.4
-ENDINGS = ("svg", "png")
 ASIDE = 0.04
 """Lines are moved apart by such a share of the boards, where they would hide each other."""
 ASIDE_LOSS = 0.003
@@ -95,10 +95,7 @@ def consensus_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
         _axes(panels, rows, over_loss=layout.over_loss)
         figure.align_ylabels(panels[:, 0])
         _key(figure, lines)
-        paths = [stem.with_name(f"{stem.name}.{ending}") for ending in ENDINGS]
-        for path, ending in zip(paths, ENDINGS, strict=True):
-            figure.savefig(path, metadata=FORMATS[ending])
-        return paths
+        return save_figure(figure, stem)
 
 
 def _layout(rows: Sequence[ConsensusRow]) -> Layout:

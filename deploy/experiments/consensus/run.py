@@ -11,6 +11,7 @@ from math import ceil
 from pathlib import Path
 from typing import NamedTuple
 
+from deploy.atomic_file import atomic_text
 from deploy.experiments.consensus.arc_file import read_arcs
 from deploy.experiments.consensus.graphs import GRAPHS, Topology, arc_table
 from deploy.experiments.consensus.network import BatchResult, ConsensusCase, Epoch
@@ -115,7 +116,7 @@ def spread(values: Iterable[float | None]) -> Quantiles:
 
 def write_csv(found: Sequence[ConsensusRow], path: Path) -> None:
     """Write one line per case. Raises OSError."""
-    with path.open("w", encoding="utf-8", newline="") as file:
+    with atomic_text(path) as file:
         flat = [_flat(row) for row in found]
         writer = csv.DictWriter(file, flat[0], lineterminator="\n")
         writer.writeheader()

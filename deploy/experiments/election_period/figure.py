@@ -16,16 +16,16 @@ from matplotlib.lines import Line2D
 from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullFormatter, NullLocator
 
 from deploy.experiments.election_period.run import PERIOD, variables
+from deploy.experiments.figure_files import save_figure
 from deploy.experiments.study.run import Row
 from deploy.outcome.drawing import INK, PALE, series_look
-from deploy.outcome.figures import DOTS_PER_INCH, FORMATS, STYLE, WIDTH_IN
+from deploy.outcome.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from deploy.outcome.lettering import legend_columns, rows_of
 from plant_server.session.record import COMPLETE
 
 HEIGHT_IN, BOTTOM, TOP = 4.0, 0.095, 0.875
 """With one row of the key; and where the panels end, as shares of that."""
 KEY_ROW_IN = 0.14
-ENDINGS = ("svg", "png")
 INDICES = (
     ("A", "Overshoot (°)", "overshoot_deg", False),
     ("B", "Rise time to the reference (s)", "rise_s", True),
@@ -57,10 +57,7 @@ def te_figure(rows: Sequence[Row], usual_s: float, stem: Path) -> list[Path]:
     """
     with style.context(["default", STYLE]):
         figure = te_drawing(rows, usual_s)
-        paths = [stem.with_name(f"{stem.name}.{ending}") for ending in ENDINGS]
-        for path, ending in zip(paths, ENDINGS, strict=True):
-            figure.savefig(path, metadata=FORMATS[ending])
-        return paths
+        return save_figure(figure, stem)
 
 
 def te_drawing(rows: Sequence[Row], usual_s: float) -> Figure:

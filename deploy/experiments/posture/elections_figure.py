@@ -13,13 +13,13 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import FixedLocator, FuncFormatter, NullLocator
 
+from deploy.experiments.figure_files import save_figure
 from deploy.experiments.posture.elections import ElectionSway, Spread
 from deploy.experiments.posture.run import BODY_SWAY, TRUNK
 from deploy.outcome.drawing import PALE, series_look
-from deploy.outcome.figures import DOTS_PER_INCH, FORMATS, STYLE, WIDTH_IN
+from deploy.outcome.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 
 HEIGHT_IN = 3.4
-ENDINGS = ("svg", "png")
 ASIDE = 0.04
 """Lines are moved apart by such a share of T_e, where they would hide each other."""
 ROOM = 1.15
@@ -37,10 +37,7 @@ def elections_figure(rows: Sequence[ElectionSway], stem: Path) -> list[Path]:
     """Draw all panels; return the files written. Raises OSError."""
     with style.context(["default", STYLE]):
         figure = elections_drawing(rows)
-        paths = [stem.with_name(f"{stem.name}.{ending}") for ending in ENDINGS]
-        for path, ending in zip(paths, ENDINGS, strict=True):
-            figure.savefig(path, metadata=FORMATS[ending])
-        return paths
+        return save_figure(figure, stem)
 
 
 def elections_drawing(rows: Sequence[ElectionSway]) -> Figure:

@@ -15,15 +15,15 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 from matplotlib.ticker import FuncFormatter, LogLocator, MultipleLocator, NullFormatter
 
+from deploy.experiments.figure_files import save_figure
 from deploy.experiments.posture.humans import HumanGroup
 from deploy.experiments.posture.means import GAIN_MIN, PostureMean, humans_beside
 from deploy.experiments.posture.run import BODY_SWAY, TRUNK
 from deploy.experiments.posture.table import describe
 from deploy.outcome.drawing import INK, PALE, series_look
-from deploy.outcome.figures import DOTS_PER_INCH, FORMATS, STYLE, WIDTH_IN
+from deploy.outcome.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 
 HEIGHT_IN = 4.9
-ENDINGS = ("svg", "png")
 ANGLES = (BODY_SWAY, TRUNK)
 HEIGHTS = (1.5, 1.3, 0.7)
 BAND: dict[str, Any] = {"color": PALE, "linewidth": 0.0, "zorder": 0}
@@ -40,9 +40,7 @@ def posture_figures(means: Sequence[PostureMean], folder: Path) -> list[Path]:
         stem = folder / f"posture-{Path(scenario).stem}"
         with style.context(["default", STYLE]):
             figure = posture_drawing(bodies)
-            for ending in ENDINGS:
-                paths.append(stem.with_name(f"{stem.name}.{ending}"))
-                figure.savefig(paths[-1], metadata=FORMATS[ending])
+            paths += save_figure(figure, stem)
     return paths
 
 

@@ -9,15 +9,15 @@ from pathlib import Path
 from matplotlib import style
 from matplotlib.figure import Figure
 
+from deploy.experiments.figure_files import save_figure
 from deploy.experiments.posture.excitation import TILT
 from deploy.experiments.posture.raised_cosine import StepResult
 from deploy.experiments.posture.raised_cosine_table import describe
 from deploy.outcome.drawing import PALE, series_look
-from deploy.outcome.figures import DOTS_PER_INCH, FORMATS, STYLE, WIDTH_IN
+from deploy.outcome.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from plant_server.session.record import COMPLETE
 
 HEIGHT_IN = 2.6
-ENDINGS = ("svg", "png")
 
 
 def raised_cosine_figures(results: Sequence[StepResult], folder: Path) -> list[Path]:
@@ -28,9 +28,7 @@ def raised_cosine_figures(results: Sequence[StepResult], folder: Path) -> list[P
         stem = folder / f"raised-cosine-{Path(scenario).stem}"
         with style.context(["default", STYLE]):
             figure = raised_cosine_drawing(runs)
-            for ending in ENDINGS:
-                paths.append(stem.with_name(f"{stem.name}.{ending}"))
-                figure.savefig(paths[-1], metadata=FORMATS[ending])
+            paths += save_figure(figure, stem)
     return paths
 
 

@@ -14,15 +14,15 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import FuncFormatter, LogLocator, NullFormatter
 
+from deploy.experiments.figure_files import save_figure
 from deploy.experiments.readings.run import ReadingResult
 from deploy.experiments.readings.score import ENERGIES, FIGURES, SHAPE
 from deploy.outcome.drawing import INK, LINK_COLOURS, PALE
-from deploy.outcome.figures import DOTS_PER_INCH, FORMATS, STYLE, WIDTH_IN
+from deploy.outcome.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from deploy.outcome.summary import Summary
 from deploy.outcome.table_ii import PAPER
 from plant_server.session.record import COMPLETE
 
-ENDINGS = ("svg", "png")
 ROW_IN, ABOVE_IN, BELOW_IN = 0.17, 0.5, 0.36
 LEFT, RIGHT, BETWEEN = 0.22, 0.985, 0.09
 ORIGINAL, DISTRIBUTED = LINK_COLOURS[1], LINK_COLOURS[0]
@@ -33,10 +33,7 @@ def readings_figure(results: Sequence[ReadingResult], stem: Path) -> list[Path]:
     """Draw all panels; return the files written. Raises OSError."""
     with style.context(["default", STYLE]):
         figure = readings_drawing(results)
-        paths = [stem.with_name(f"{stem.name}.{ending}") for ending in ENDINGS]
-        for path, ending in zip(paths, ENDINGS, strict=True):
-            figure.savefig(path, metadata=FORMATS[ending])
-        return paths
+        return save_figure(figure, stem)
 
 
 def readings_drawing(results: Sequence[ReadingResult]) -> Figure:

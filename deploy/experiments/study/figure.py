@@ -17,12 +17,12 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.ticker import FuncFormatter, NullFormatter
 
+from deploy.experiments.figure_files import save_figure
 from deploy.experiments.study.groups import StudyGroup, grouped
 from deploy.outcome.drawing import INK, board_colour, labelled_rows, series_look
-from deploy.outcome.figures import DOTS_PER_INCH, FORMATS, STYLE, WIDTH_IN
+from deploy.outcome.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from plant_server.session.record import COMPLETE
 
-ENDINGS = ("svg", "png")
 PANEL_IN = 1.95
 COLUMNS_MAX = 4
 """Keys beside each other; further ones are in the file alone."""
@@ -73,10 +73,7 @@ def study_figure(
         scales = [KeyScale(key, list(dict.fromkeys(row[key] for row in rows))) for key in keys]
         lines = not drawn and len(keys) <= 2  # noqa: PLR2004 - as above
         figure = _of_lines(rows, scales, measured) if lines else _of_dots(rows, scales, measured)
-        paths = [stem.with_name(f"{stem.name}.{ending}") for ending in ENDINGS]
-        for path, ending in zip(paths, ENDINGS, strict=True):
-            figure.savefig(path, metadata=FORMATS[ending])
-        return paths
+        return save_figure(figure, stem)
 
 
 def _of_lines(

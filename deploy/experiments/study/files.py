@@ -5,6 +5,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
+from deploy.atomic_file import atomic_text
 from deploy.experiments.study.run import SUMMARY, Study
 from deploy.recording.export import Column, sparse, write_tables
 from deploy.scenario_file.reading import tree_of, written
@@ -16,7 +17,8 @@ RUNS = "runs"
 def write_scenario(source: str, settings: Sequence[str], file: Path) -> None:
     """Write a scenario with some values changed, to be run. Raises OSError."""
     tables = tree_of(source, settings)
-    file.write_text(scenario_text(tables, written(source).path, file.parent), encoding="utf-8")
+    with atomic_text(file) as output:
+        output.write(scenario_text(tables, written(source).path, file.parent))
 
 
 def write_rows(study: Study) -> list[Path]:

@@ -1,0 +1,17 @@
+"""Save the figure of an experiment."""
+
+from pathlib import Path
+
+from matplotlib.figure import Figure
+
+from deploy.atomic_file import atomic_file
+from deploy.outcome.figures import FORMATS
+
+
+def save_figure(figure: Figure, stem: Path) -> list[Path]:
+    """Write `stem.svg` and `stem.png` atomically and return their paths. Raises OSError."""
+    paths = {ending: stem.with_name(f"{stem.name}.{ending}") for ending in ("svg", "png")}
+    for ending, path in paths.items():
+        with atomic_file(path) as file:
+            figure.savefig(file, format=ending, metadata=FORMATS[ending])
+    return list(paths.values())
