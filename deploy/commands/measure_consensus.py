@@ -8,9 +8,13 @@ from typing import TYPE_CHECKING, Annotated, Literal
 import typer
 from rich.table import Table
 
-from deploy.commands.studying import SchedulerOption, crew_for
+from deploy.commands.studying import (
+    SchedulerOption,
+    SweepOutcome,
+    run_sweep,
+    stop_with_hint,
+)
 from deploy.commands.terminal import JsonOption, OutOption, numbers, say, tell
-from deploy.experiments.study.journal import Journal, study_folder
 from deploy.failure import FailedError
 from deploy.launch import machine
 from deploy.launch.folders import new_folder
@@ -159,13 +163,15 @@ def _measure(
         folder = new_folder(out_folder, NAME)
         played, complete = _in_processes(cases)
     else:
-        folder = study_folder(out_folder, NAME)
-        played, complete = _in_twin(cases, folder, scheduler)
+        played, folder, complete = _in_twin(cases, out_folder, scheduler)
     if any(epochs for _, epochs in played):
         _tell_consensus(cases, played, folder, complete=complete, as_json=as_json)
     if not complete:
         done = sum(len(epochs) for _, epochs in played)
-        err.print(f"{done} of {sum(case.epochs for case in cases)} epochs completed")
+        share = f"{done} of {sum(case.epochs for case in cases)} epochs"
+        if not processes:
+            stop_with_hint(share, folder)
+        say(f"{share} completed")
         raise StoppedError
 
 
@@ -187,22 +193,19 @@ def _that_fit(cases: "Sequence[ConsensusCase]") -> "list[ConsensusCase]":
 
 
 def _in_twin(
-    cases: "Sequence[ConsensusCase]", folder: Path, scheduler: str | None
-) -> "tuple[list[BatchResult], bool]":
+    cases: "Sequence[ConsensusCase]", out_folder: Path | None, scheduler: str | None
+) -> "SweepOutcome[BatchResult]":
     from deploy.experiments.consensus import network  # noqa: PLC0415 - as above
-    from deploy.experiments.consensus.journal import play_new  # noqa: PLC0415 - as above
+    from deploy.experiments.consensus.journal import EPOCH_BATCHES  # noqa: PLC0415 - as above
 
-    with (
-        crew_for(network.play, scheduler) as crew,
-        Journal(folder) as journal,
-        progress("consensus", sum(case.epochs * case.boards for case in cases)) as advance,
-    ):
-        return play_new(
-            network.pieces(cases),
-            journal,
-            crew,
-            lambda played: advance(len(played.epochs) * played.case.boards),
-        )
+    return run_sweep(
+        EPOCH_BATCHES,
+        network.pieces(cases),
+        out_folder,
+        NAME,
+        scheduler,
+        cost=lambda batch: batch.epochs * batch.case.boards,
+    )
 
 
 def _in_processes(cases: "Sequence[ConsensusCase]") -> "tuple[list[BatchResult], bool]":

@@ -6,13 +6,10 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from deploy.commands.studying import SchedulerOption, run_sweep, stop_with_hint
 from deploy.commands.terminal import JsonOption, OutOption, SetOption, numbers, tell
 from deploy.failure import FailedError
-from deploy.launch.folders import new_folder
-from deploy.launch.workers import work_off
-from deploy.progress import err, progress
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stopping import StoppedError
 
 if TYPE_CHECKING:
     from deploy.experiments.posture.humans import HumanLikeness
@@ -58,6 +55,7 @@ def posture(
         typer.Option(help="CSV or MATLAB file of human responses to score against."),
     ] = None,
     settings: SetOption = None,
+    scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -73,9 +71,17 @@ def posture(
     if raised_cosine is None:
         frequencies_hz = numbers(sines, float, "--sines", "0.1,0.5") if sines else ()
         cases = _periodic(scenarios, (cycles, amplitude, tuple(frequencies_hz)), seeds, settings)
-        _responses(cases, _human_likeness(humans), out_folder, as_json=as_json)
+        _responses(cases, _human_likeness(humans), out_folder, scheduler=scheduler, as_json=as_json)
     elif sines is None:
-        _raised_cosine(scenarios, raised_cosine, amplitude, settings, out_folder, as_json=as_json)
+        _raised_cosine(
+            scenarios,
+            raised_cosine,
+            amplitude,
+            settings,
+            out_folder,
+            scheduler=scheduler,
+            as_json=as_json,
+        )
     else:
         raise typer.BadParameter("--sines cannot be combined with --raised-cosine")
 
@@ -97,17 +103,18 @@ def _responses(
     likeness: "HumanLikeness",
     out_folder: Path | None,
     *,
+    scheduler: str | None,
     as_json: bool,
 ) -> None:
-    from deploy.experiments.posture import run as measuring  # noqa: PLC0415 - as above
+    from deploy.experiments.posture.journal import FREQUENCY_RESPONSES  # noqa: PLC0415 - as above
 
-    folder = new_folder(out_folder, "measure-posture")
-    with progress("measure posture", len(cases)) as advance:
-        results, complete = work_off(measuring.measure, cases, lambda _result: advance(1))
-    results = measuring.in_order(results, cases)
+    results, folder, complete = run_sweep(
+        FREQUENCY_RESPONSES, cases, out_folder, "measure-posture", scheduler
+    )
     if results:
         _tell(results, likeness, folder, complete=complete, as_json=as_json)
-    _end(len(results), len(cases), complete=complete)
+    if not complete:
+        stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
 
 
 def _raised_cosine(
@@ -117,17 +124,18 @@ def _raised_cosine(
     settings: Sequence[str],
     out_folder: Path | None,
     *,
+    scheduler: str | None,
     as_json: bool,
 ) -> None:
     from deploy.experiments.posture import raised_cosine as measuring  # noqa: PLC0415 - as above
+    from deploy.experiments.posture.journal import STEP_RESPONSES  # noqa: PLC0415 - as above
     from deploy.experiments.posture.raised_cosine_figure import raised_cosine_figures  # noqa: PLC0415 - as above
     from deploy.experiments.posture.raised_cosine_table import LEGEND, raised_cosine_tables  # noqa: PLC0415 - as above
 
     cases = measuring.grid(scenarios, out_s=out_s, amplitude=amplitude, settings=settings)
-    folder = new_folder(out_folder, "measure-posture")
-    with progress("measure posture", len(cases)) as advance:
-        results, complete = work_off(measuring.measure, cases, lambda _result: advance(1))
-    results.sort(key=lambda result: cases.index(result.case))
+    results, folder, complete = run_sweep(
+        STEP_RESPONSES, cases, out_folder, "measure-posture", scheduler
+    )
 
     def write() -> list[Path]:
         measuring.write_csv(results, folder / measuring.CSV)
@@ -137,13 +145,8 @@ def _raised_cosine(
         runs = [measuring.facts(result) for result in results]
         shown = [*raised_cosine_tables(results), LEGEND]
         tell({"complete": complete, "runs": runs}, shown, write, as_json=as_json)
-    _end(len(results), len(cases), complete=complete)
-
-
-def _end(done: int, of: int, *, complete: bool) -> None:
     if not complete:
-        err.print(f"{done} of {of} runs completed")
-        raise StoppedError
+        stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
 
 
 def _tell(

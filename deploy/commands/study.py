@@ -8,14 +8,16 @@ from typer.core import TyperGroup
 
 from deploy.commands import live as live_cli
 from deploy.commands import study_scenario
-from deploy.commands.studying import SchedulerOption, insist_on_end, studying
+from deploy.commands.studying import (
+    SchedulerOption,
+    insist_on_end,
+    run_sweep,
+    stop_with_hint,
+    studying,
+)
 from deploy.commands.terminal import JsonOption, OutOption, SetOption, numbers, tell
 from deploy.failure import FailedError
-from deploy.launch.folders import new_folder
-from deploy.launch.workers import work_off
-from deploy.progress import err, progress
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stopping import StoppedError
 
 OWN = "SCENARIO"
 """What the command for studies of one's own is called in lists; nobody need type it."""
@@ -96,6 +98,7 @@ def readings(
         ),
     ] = False,
     seed: Annotated[int, typer.Option(min=0, help="Seed for the search.")] = 1,
+    scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -118,10 +121,9 @@ def readings(
         cases = studies.cases(names, effort, seed)
     except ValueError as error:
         raise typer.BadParameter(str(error), param_hint="--only") from error
-    folder = new_folder(out_folder, "study-readings")
-    with progress("study readings", len(cases)) as advance:
-        results, complete = work_off(studies.measure, cases, lambda _result: advance(1))
-    results = studies.in_order(results, cases)
+    results, folder, complete = run_sweep(
+        studies.FITS, cases, out_folder, "study-readings", scheduler
+    )
     if results:
 
         def write() -> list[Path]:
@@ -134,8 +136,7 @@ def readings(
         words = [tables.LEGEND, tables.in_words(best), ""]
         tell(facts, [tables.readings_table(results), *words], write, as_json=as_json)
     if not complete:
-        err.print(f"{len(results)} of {len(cases)} interpretations completed")
-        raise StoppedError
+        stop_with_hint(f"{len(results)} of {len(cases)} interpretations", folder)
 
 
 @app.command()
@@ -154,6 +155,7 @@ def posture(
         int, typer.Option(min=2, help="Stimulus periods; the first is discarded.")
     ] = 3,
     settings: SetOption = None,
+    scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -167,7 +169,7 @@ def posture(
     from deploy.experiments.posture import elections  # noqa: PLC0415 - as above
     from deploy.experiments.posture.elections_figure import elections_figure  # noqa: PLC0415 - as above
     from deploy.experiments.posture.elections_table import LEGEND, elections_table  # noqa: PLC0415 - as above
-    from deploy.experiments.posture.run import measure  # noqa: PLC0415 - as above
+    from deploy.experiments.posture.journal import FREQUENCY_RESPONSES  # noqa: PLC0415 - as above
 
     cases = elections.grid(
         scenario=scenario,
@@ -177,9 +179,9 @@ def posture(
         seeds=seeds,
         cycles=cycles,
     )
-    folder = new_folder(out_folder, "study-posture")
-    with progress("study posture", len(cases)) as advance:
-        results, complete = work_off(measure, cases, lambda _result: advance(1))
+    results, folder, complete = run_sweep(
+        FREQUENCY_RESPONSES, cases, out_folder, "study-posture", scheduler
+    )
     rows = elections.summed_up(results)
     if rows:
 
@@ -196,5 +198,4 @@ def posture(
             " reduce the stimulus or change the gains",
         )
     if not complete:
-        err.print(f"{len(results)} of {len(cases)} runs completed")
-        raise StoppedError
+        stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)

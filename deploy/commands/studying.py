@@ -1,16 +1,17 @@
-"""What all commands have in common that run a scenario many times."""
+"""The workers, output folder, progress bar and interruption of all study commands."""
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Generic, NamedTuple, NoReturn
 
 import typer
 
 from deploy.commands.terminal import say
+from deploy.experiments.study.journal import Journal, study_folder
+from deploy.experiments.sweep import Experiment, Sweep
 from deploy.launch.cluster import ClusterCrew
-from deploy.launch.workers import Crew, LocalCrew, Result, Work
+from deploy.launch.workers import LocalCrew, Result, Work
 from deploy.progress import progress
 from protocol.process.stopping import StoppedError
 
@@ -44,25 +45,21 @@ def studying(
     A stop ends what is in the context, and no more; `Study.complete` says afterwards whether there
     was one. Raises `ScenarioError` if the scenario cannot be run as it is.
     """
-    from deploy.experiments.study.journal import Journal, study_folder  # noqa: PLC0415 - numpy, needed only now
-    from deploy.experiments.study.run import Study, play  # noqa: PLC0415 - as above
+    from deploy.experiments.study.run import SCENARIO_RUNS, Study  # noqa: PLC0415 - numpy, needed only now
     from deploy.scenario_file.load import load  # noqa: PLC0415 - as above
 
     load(source, list(settings))
     with (
-        crew_for(partial(play, summarise=summarise), scheduler) as crew,
-        Journal(study_folder(out_folder, name)) as journal,
+        _open_sweep(SCENARIO_RUNS, out_folder, name, scheduler) as sweep,
         progress(name, runs * seeds) as advance,
     ):
-        if len(journal):
-            say(f"{journal.folder} has {len(journal)} runs already; matching runs are reused")
         study = Study(
             source,
             settings,
-            journal,
-            crew,
+            sweep,
             seeds=seeds,
             further=further,
+            summarise=summarise,
             on_row=lambda _row: advance(1),
         )
         with suppress(StoppedError):
@@ -70,15 +67,52 @@ def studying(
 
 
 def insist_on_end(study: "Study") -> None:
-    """End a command that was stopped as such. Raises `StoppedError`."""
+    """Raise `StoppedError` if the study was interrupted, after printing how to resume it."""
     if not study.complete:
-        say(
-            f"{len(study.rows)} runs completed; to resume, repeat the command with --out"
-            f" {study.folder}"
-        )
-        raise StoppedError
+        stop_with_hint(f"{len(study.rows)} runs", study.folder)
 
 
-def crew_for(work: Callable[[Work], Result], scheduler: str | None) -> Crew[Work, Result]:
-    """The workers of a cluster, or this machine's. Raises `FailedError`."""
-    return LocalCrew(work) if scheduler is None else ClusterCrew(work, scheduler)
+def stop_with_hint(done: str, folder: Path) -> NoReturn:
+    """Print how much of a sweep is done and how to resume it, then raise `StoppedError`."""
+    say(f"{done} completed; to resume, repeat the command with --out {folder}")
+    raise StoppedError
+
+
+class SweepOutcome(NamedTuple, Generic[Result]):
+    """The finished results of a sweep, in the order of its cases."""
+
+    results: list[Result]
+    folder: Path
+    complete: bool
+
+
+def run_sweep(
+    experiment: Experiment[Work, Result],
+    cases: Sequence[Work],
+    out_folder: Path | None,
+    name: str,
+    scheduler: str | None,
+    *,
+    cost: Callable[[Work], float] = lambda _case: 1,
+) -> SweepOutcome[Result]:
+    """Run or resume a fixed list of cases; `cost` weights them in the progress bar."""
+    with (
+        _open_sweep(experiment, out_folder, name, scheduler) as sweep,
+        progress(name, sum(map(cost, cases))) as advance,
+    ):
+        results = sweep.run(cases, lambda case, _result: advance(cost(case)))
+    return SweepOutcome(results, sweep.folder, sweep.complete)
+
+
+@contextmanager
+def _open_sweep(
+    experiment: Experiment[Work, Result], out_folder: Path | None, name: str, scheduler: str | None
+) -> Iterator[Sweep[Work, Result]]:
+    work = experiment.work
+    with (
+        LocalCrew(work) if scheduler is None else ClusterCrew(work, scheduler) as crew,
+        Journal(study_folder(out_folder, name)) as journal,
+    ):
+        if len(journal):
+            say(f"{journal.folder} has {len(journal)} runs already; matching runs are reused")
+        yield Sweep(experiment, journal, crew)

@@ -44,14 +44,6 @@ def insist(_piece: object, error: LostWorkError) -> Any:
     raise error
 
 
-def work_off(
-    work: Callable[[Work], Result], pieces: Iterable[Work], on_result: Callable[[Result], object]
-) -> tuple[list[Result], bool]:
-    """Do all pieces on all cores; see `Crew.do`."""
-    with LocalCrew(work) as crew:
-        return crew.do(pieces, on_result)
-
-
 class Crew(Protocol[Work, Result]):
     """Somebody who does pieces of one kind of work. A context: on leaving it, all are sent home."""
 

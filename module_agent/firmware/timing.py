@@ -56,10 +56,8 @@ class BoardTiming:
 
     def ticked(self, tick: int, taken_up_ns: int, decided_ns: int, said_ns: int) -> bool:
         """Note a tick, and tell whether there is enough for a frame. Ticks come without gaps."""
-        stamps = [taken_up_ns, decided_ns, said_ns]
-        for arrivals in self._arrivals:
-            stamps.append(arrivals.pop(tick - 1, NEVER_NS))  # noqa: PERF401 - of one or two
-        self.ticks.append(stamps)
+        arrived_ns = [arrivals.pop(tick - 1, NEVER_NS) for arrivals in self._arrivals]
+        self.ticks.append([taken_up_ns, decided_ns, said_ns, *arrived_ns])
         self._next_tick = tick + 1
         return len(self.ticks) >= self.ticks_max
 

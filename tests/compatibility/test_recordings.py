@@ -139,7 +139,7 @@ def test_a_journal_keeps_old_entries_names_its_writer_and_rejects_newer_ones(tmp
     file = tmp_path / JOURNAL
     file.write_text('{"digest": "old", "energy_j": 1.5}\n')
     with Journal(tmp_path) as journal:
-        assert journal.find("old", []) == {"energy_j": 1.5}
+        assert journal.find("old") == {"energy_j": 1.5}
         journal.write("new", {"energy_j": 2.5})
     assert RELEASE in file.read_text()
     file.write_text(file.read_text().replace('"format": 1', '"format": 99'))

@@ -1,44 +1,12 @@
-"""What was played of a measurement is written down: whoever is stopped goes on from there."""
+"""Batches of consensus epochs as a resumable experiment."""
 
-from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
 from hashlib import sha256
 
-from deploy.experiments.consensus.network import BatchResult, ConsensusCase, Epoch, EpochBatch
-from deploy.experiments.study.journal import Journal
-from deploy.launch.workers import Crew
+from msgspec import convert
 
-EPOCHS = "epochs"
-
-
-def play_new(
-    batches: Iterable[EpochBatch],
-    journal: Journal,
-    crew: Crew[EpochBatch, BatchResult],
-    on_result: Callable[[BatchResult], object],
-) -> tuple[list[BatchResult], bool]:
-    """Have the batches played that the journal does not know; all results, as `Crew.do`."""
-    results: list[BatchResult] = []
-
-    def keep(result: BatchResult) -> None:
-        results.append(result)
-        on_result(result)
-
-    def unknown() -> Iterator[EpochBatch]:
-        for batch in batches:
-            known = journal.find(_digest(batch), [EPOCHS])
-            if known is None:
-                yield batch
-            else:
-                keep(BatchResult(batch.case, [Epoch(*epoch) for epoch in known[EPOCHS]]))
-
-    def finish(result: BatchResult) -> None:
-        batch = EpochBatch(result.case, result.epochs[0].number, len(result.epochs))
-        journal.write(_digest(batch), {EPOCHS: result.epochs})
-        keep(result)
-
-    _, complete = crew.do(unknown(), finish)
-    return results, complete
+from deploy.experiments.consensus.network import BatchResult, ConsensusCase, Epoch, EpochBatch, play
+from deploy.experiments.sweep import Experiment
 
 
 def _digest(batch: EpochBatch) -> str:
@@ -50,3 +18,11 @@ def _digest(batch: EpochBatch) -> str:
 @lru_cache(maxsize=256)
 def _case_digest(case: ConsensusCase) -> str:
     return sha256(repr(case).encode()).hexdigest()
+
+
+EPOCH_BATCHES = Experiment[EpochBatch, BatchResult](
+    task=play,
+    key=_digest,
+    encode=lambda result: {"epochs": result.epochs},
+    decode=lambda batch, entry: BatchResult(batch.case, convert(entry["epochs"], list[Epoch])),
+)

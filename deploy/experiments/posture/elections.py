@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from deploy.atomic_file import atomic_text
 from deploy.experiments.posture.excitation import AskedMotion, settings_of
 from deploy.experiments.posture.run import (
     BODY_SWAY,
@@ -67,18 +68,25 @@ def grid(
 ) -> list[PostureCase]:
     """Run the original first, then every T_e with every loss. Raises `ScenarioError`."""
     common = settings_of(scenario, settings, AskedMotion(cycles))
-    cases = [PostureCase(scenario, ORIGINAL, 1, (*common, "election.enabled=false"))]
+    cases: list[PostureCase] = []
+    complaints: dict[str, None] = {}
+
+    def add(
+        body: str, seed: int, *own: str, period_s: float | None = None, loss: float = 0.0
+    ) -> None:
+        changes = (*common, *own)
+        try:
+            resolved = load(scenario, list(changes))
+        except ScenarioError as error:
+            complaints.update(dict.fromkeys(str(error).splitlines()))
+        else:
+            cases.append(PostureCase(scenario, body, seed, changes, resolved, period_s, loss))
+
+    add(ORIGINAL, 1, "election.enabled=false")
     for period_s, loss, seed in product(periods_s, losses, range(1, seeds + 1)):
         if loss or seed == 1:
             own = (f"election.period_s={period_s}", f"link=[{{loss={loss}}}]", f"run.seed={seed}")
-            changes = (*common, "election.enabled=true", *own)
-            cases.append(PostureCase(scenario, DISTRIBUTED, seed, changes, period_s, loss))
-    complaints: dict[str, None] = {}
-    for case in cases:
-        try:
-            load(scenario, list(case.settings))
-        except ScenarioError as error:
-            complaints |= dict.fromkeys(str(error).splitlines())
+            add(DISTRIBUTED, seed, "election.enabled=true", *own, period_s=period_s, loss=loss)
     if complaints:
         raise ScenarioError("\n".join(complaints))
     return cases
@@ -105,7 +113,7 @@ def summed_up(results: Iterable[PostureResult]) -> list[ElectionSway]:
 
 def write_csv(rows: Sequence[ElectionSway], path: Path) -> None:
     """Write a line for each T_e, loss and angle. Raises OSError."""
-    with path.open("w", encoding="utf-8", newline="") as file:
+    with atomic_text(path) as file:
         writer = csv.writer(file, lineterminator="\n")
         spreads = [f"{name}_{part}" for name in ElectionSway._fields[5:] for part in Spread._fields]
         writer.writerow([*ElectionSway._fields[:5], *spreads])

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from deploy.atomic_file import atomic_text
 from deploy.columns import Floats
 from deploy.experiments.posture.excitation import (
     CM,
@@ -84,8 +85,7 @@ def grid(
 
 def measure(case: PostureCase) -> StepResult:
     """Run one case in the twin, and judge it."""
-    scenario = load(case.scenario, list(case.settings))
-    return judged(case, trajectory(scenario, *run_twin(scenario)))
+    return judged(case, trajectory(case.resolved, *run_twin(case.resolved)))
 
 
 def judged(case: PostureCase, run: Trajectory) -> StepResult:
@@ -113,7 +113,7 @@ def judged(case: PostureCase, run: Trajectory) -> StepResult:
 def write_csv(results: Sequence[StepResult], path: Path) -> None:
     """Write a line per run. Raises OSError."""
     rows = [facts(result) for result in results]
-    with path.open("w", encoding="utf-8", newline="") as file:
+    with atomic_text(path) as file:
         writer = csv.DictWriter(file, list(rows[0]), lineterminator="\n")
         writer.writeheader()
         writer.writerows(rows)

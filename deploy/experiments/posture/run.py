@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from deploy.atomic_file import atomic_text
 from deploy.experiments.posture.excitation import (
     AskedMotion,
     Excitation,
@@ -37,7 +38,7 @@ from deploy.recording.posture import com_m
 from deploy.recording.trajectory import Trajectory, trajectory
 from deploy.scenario_file.load import load
 from plant_server.session.record import COMPLETE
-from protocol.robot.scenario import ScenarioError
+from protocol.robot.scenario import Scenario, ScenarioError
 
 BODY_SWAY, TRUNK = "body sway", "trunk"
 """The centre of mass as seen from the lowest joint, and the link on top, both in space."""
@@ -54,6 +55,8 @@ class PostureCase(NamedTuple):
     seed: int
     settings: tuple[str, ...]
     """What `--set` makes of the scenario to get this run."""
+    resolved: Scenario
+    """The scenario with those settings, so that workers need no access to its file."""
     period_s: float | None = None
     """T_e, where it is not the scenario's."""
     loss: float = 0.0
@@ -129,15 +132,13 @@ def bodies_on(scenario: str, common: Sequence[str], number: int) -> Iterator[Pos
         PASSIVE: passive_settings(plain),
     }
     for body in BODIES:
-        case = PostureCase(scenario, body, seed, (*common, f"run.seed={seed}", *own[body]))
-        load(scenario, list(case.settings))
-        yield case
+        settings = (*common, f"run.seed={seed}", *own[body])
+        yield PostureCase(scenario, body, seed, settings, load(scenario, list(settings)))
 
 
 def measure(case: PostureCase) -> PostureResult:
     """Run one case in the twin, and judge it."""
-    scenario = load(case.scenario, list(case.settings))
-    return judged(case, trajectory(scenario, *run_twin(scenario)))
+    return judged(case, trajectory(case.resolved, *run_twin(case.resolved)))
 
 
 def judged(case: PostureCase, run: Trajectory) -> PostureResult:
@@ -195,7 +196,7 @@ def write_csv(
         SWAY_CSV: [_sway_row(result, likeness) for result in results],
     }
     for name, rows in files.items():
-        with (folder / name).open("w", encoding="utf-8", newline="") as file:
+        with atomic_text(folder / name) as file:
             writer = csv.DictWriter(file, list(rows[0]) if rows else [], lineterminator="\n")
             if rows:
                 writer.writeheader()
@@ -256,8 +257,3 @@ def _which(result: PostureResult) -> dict[str, Any]:
         "peak_to_peak": found.motion.size,
         "unit": found.motion.unit,
     }
-
-
-def in_order(results: Iterable[PostureResult], cases: Sequence[PostureCase]) -> list[PostureResult]:
-    """In the order of the grid, however they came."""
-    return sorted(results, key=lambda result: cases.index(result.case))

@@ -7,10 +7,13 @@ Rule 3: the seed decides all chance; a reading's search does not depend on which
 """
 
 import csv
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from msgspec import convert
+
+from deploy.atomic_file import atomic_text
 from deploy.experiments.readings.named import (
     EQUATION,
     KNOWN,
@@ -21,6 +24,7 @@ from deploy.experiments.readings.named import (
 )
 from deploy.experiments.readings.score import Score, score
 from deploy.experiments.readings.search import SearchEffort, search
+from deploy.experiments.sweep import Experiment, journal_key
 from deploy.launch.twin import run_twin
 from deploy.outcome.summary import Summary, summary
 from deploy.recording.trajectory import trajectory
@@ -94,12 +98,6 @@ def measure(case: ReadingCase) -> ReadingResult:
     return ReadingResult(case.name, values, settings, found, original, distributed)
 
 
-def in_order(results: Iterable[ReadingResult], of: Sequence[ReadingCase]) -> list[ReadingResult]:
-    """As the cases are."""
-    order = [case.name for case in of]
-    return sorted(results, key=lambda result: order.index(result.name))
-
-
 def best(results: Sequence[ReadingResult]) -> ReadingResult:
     """Which meets most; of equal ones, which comes closest."""
     return max(results, key=lambda result: result.score.rank)
@@ -124,7 +122,7 @@ def facts(result: ReadingResult) -> dict[str, Any]:
 
 def write_csv(results: Sequence[ReadingResult], path: Path) -> None:
     """Write one line per reading. Raises OSError."""
-    with path.open("w", encoding="utf-8", newline="") as file:
+    with atomic_text(path) as file:
         lines = [_flat(result) for result in results]
         writer = csv.DictWriter(file, lines[0], lineterminator="\n")
         writer.writeheader()
@@ -150,3 +148,11 @@ def _flat(result: ReadingResult) -> dict[str, Any]:
         row[f"{kind}_state_sha256"] = run["state_sha256"]
     row["settings"] = " ".join(result.settings)
     return row
+
+
+FITS = Experiment[ReadingCase, ReadingResult](
+    task=measure,
+    key=lambda case: journal_key(load(SCENARIO, list(case.reading.settings)), fit=case),
+    encode=lambda result: {"fit": result},
+    decode=lambda _case, entry: convert(entry["fit"], ReadingResult),
+)

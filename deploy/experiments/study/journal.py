@@ -1,12 +1,11 @@
-"""What a study has done, line by line: whoever is killed goes on from there."""
+"""The journal of a study: one JSON line per finished case, so that the study can resume."""
 
 import json
-from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Self
 
-from deploy.failure import FailedError
+from deploy.failure import FailedError, writing
 from deploy.launch.folders import new_folder
 from protocol.process.exit_codes import ExitCode
 from protocol.version import RELEASE
@@ -15,6 +14,7 @@ JOURNAL = "runs.jsonl"
 DIGEST = "digest"
 WRITER = "written_by"
 FORMAT = 1
+Entry = dict[str, Any]
 
 
 def study_folder(out: Path | None, name: str) -> Path:
@@ -25,48 +25,55 @@ def study_folder(out: Path | None, name: str) -> Path:
     if out is not None and (out / JOURNAL).exists():
         return out
     folder = new_folder(out, name)
-    (folder / JOURNAL).touch()
+    with writing(folder):
+        (folder / JOURNAL).touch()
     return folder
 
 
 class Journal:
-    """Results of runs, by the digest of their scenario. A context: on leaving it, it is closed."""
+    """Stored results by key. A context manager; raises `FailedError` if the file is unusable."""
 
     def __init__(self, folder: Path) -> None:
-        """Read what is there. A line that was not finished when its writer was killed is none."""
+        """Load the journal, skipping truncated or damaged lines."""
         self.folder = folder
-        path = folder / JOURNAL
-        lines = path.read_text(encoding="utf-8").split("\n")
-        self._known: dict[str, dict[str, Any]] = {}
-        for line in lines:
-            with suppress(ValueError):
-                result = json.loads(line)
-                _check_format(path, result.pop(WRITER, {}))
-                self._known[result.pop(DIGEST)] = result
-        self._file = path.open("a", encoding="utf-8")
+        self._path = folder / JOURNAL
+        self._known: dict[str, Entry] = {}
+        with writing(self._path):
+            lines = self._path.read_bytes().split(b"\n")
+            for line in lines:
+                with suppress(ValueError, RecursionError):
+                    self._load(json.loads(line))
+            self._file = self._path.open("a", encoding="utf-8")
         if lines[-1]:
             self._file.write("\n")
+
+    def _load(self, entry: object) -> None:
+        if isinstance(entry, dict) and isinstance(writer := entry.pop(WRITER, {}), dict):
+            _check_format(self._path, writer)
+            if isinstance(key := entry.pop(DIGEST, None), str):
+                self._known[key] = entry
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_error: object) -> None:
-        self._file.close()
+        with suppress(OSError):  # `write` has flushed every entry, or reported why it could not.
+            self._file.close()
 
     def __len__(self) -> int:
         return len(self._known)
 
-    def find(self, digest: str, measured: Iterable[str]) -> dict[str, Any] | None:
-        """What came of a run, if it is known and was measured by these."""
-        known = self._known.get(digest)
-        return known if known is not None and set(measured) <= known.keys() else None
+    def find(self, key: str) -> Entry | None:
+        """Return the latest entry with this key."""
+        return self._known.get(key)
 
-    def write(self, digest: str, result: dict[str, Any]) -> None:
-        """Keep what came of a run. Raises OSError."""
-        self._known[digest] = result
+    def write(self, key: str, entry: Entry) -> None:
+        """Append an entry and flush it."""
+        self._known[key] = entry
         writer = {"decmesh": RELEASE, "format": FORMAT}
-        self._file.write(json.dumps({DIGEST: digest, **result, WRITER: writer}) + "\n")
-        self._file.flush()
+        with writing(self._path):
+            self._file.write(json.dumps({DIGEST: key, **entry, WRITER: writer}) + "\n")
+            self._file.flush()
 
 
 def _check_format(path: Path, writer: dict[str, Any]) -> None:

@@ -14,15 +14,15 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from deploy.experiments.study.design import Point
-from deploy.experiments.study.journal import DIGEST, Journal
+from deploy.experiments.study.journal import DIGEST, Entry
 from deploy.experiments.study.measures import (
     FurtherMeasures,
     further_measures,
     measures,
     of_variables,
 )
+from deploy.experiments.sweep import Experiment, Sweep, journal_key
 from deploy.launch.twin import run_twin
-from deploy.launch.workers import Crew, LostWorkError
 from deploy.outcome.summary import summary
 from deploy.recording.trajectory import trajectory
 from deploy.scenario_file.load import load
@@ -49,10 +49,8 @@ class StudyPiece(NamedTuple):
     scenario: Scenario
     further: bool
     """Whether to measure what takes another run, too."""
-
-
-StudyCrew = Crew[StudyPiece, tuple[int, Row]]
-"""Somebody who does `play`."""
+    summarise: bool = False
+    """Whether to include the run summary."""
 
 
 class Study:
@@ -62,11 +60,11 @@ class Study:
         self,
         source: str,
         settings: Sequence[str],
-        journal: Journal,
-        crew: StudyCrew,
+        sweep: Sweep[StudyPiece, Row],
         *,
         seeds: int = 1,
         further: bool = False,
+        summarise: bool = False,
         on_row: Callable[[Row], object] = lambda _row: None,
     ) -> None:
         """`settings` are for all runs. With one seed it is the scenario's own.
@@ -79,8 +77,8 @@ class Study:
         """Whether nothing of it was stopped."""
         self._source = source
         self._settings = list(settings)
-        self._journal = journal
-        self._crew = crew
+        self._sweep = sweep
+        self._summarise = summarise
         self._seeds = seeds
         self._further = further
         self._on_row = on_row
@@ -89,7 +87,7 @@ class Study:
     @property
     def folder(self) -> Path:
         """Where results belong."""
-        return self._journal.folder
+        return self._sweep.folder
 
     def run(self, points: Sequence[Point]) -> list[Row]:
         """Do the runs of these points that the journal does not know; a row for each and each seed.
@@ -100,11 +98,10 @@ class Study:
             seeds = range(1, self._seeds + 1)
             points = [{**point, SEED: str(seed)} for point in points for seed in seeds]
         found: dict[int, Row] = {}
-        digests: dict[int, str] = {}
 
-        def keep(number: int, result: Row) -> None:
+        def keep(number: int, result: Row, digest: str | None = None) -> None:
             varied = {key: value_of(value) for key, value in points[number].items()}
-            found[number] = {**varied, **result, DIGEST: digests.get(number)}
+            found[number] = {**varied, **result, DIGEST: digest}
             self._on_row(found[number])
 
         def pieces() -> Iterator[StudyPiece]:
@@ -115,20 +112,12 @@ class Study:
                 except ScenarioError as error:
                     keep(number, failure(str(error)))
                     continue
-                digest = digests[number] = scenario.digest.hex()
-                known = self._journal.find(digest, FURTHER if self._further else ())
-                if known is None:
-                    yield StudyPiece(number, scenario, self._further)
-                else:
-                    keep(number, known)
+                yield StudyPiece(number, scenario, self._further, self._summarise)
 
-        def finish(done: tuple[int, Row]) -> None:
-            number, result = done
-            if result["ending"] != FAILED:  # Whoever goes on tries it again.
-                self._journal.write(digests[number], result)
-            keep(number, result)
-
-        _, self.complete = self._crew.do(pieces(), finish, lost)
+        self._sweep.run(
+            pieces(), lambda piece, row: keep(piece.number, row, piece.scenario.digest.hex())
+        )
+        self.complete = self._sweep.complete
         rows = [found[number] for number in sorted(found)]
         self.rows += rows
         if not self.complete:
@@ -146,30 +135,40 @@ class Study:
         return new
 
 
-def play(piece: StudyPiece, *, summarise: bool = False) -> tuple[int, Row]:
+def play(piece: StudyPiece) -> Row:
     """Run a scenario in the twin, and measure it."""
     try:
         run = trajectory(piece.scenario, *run_twin(piece.scenario))
         result = measures(run)._asdict() | of_variables(run)
         if piece.further:
             result |= further_measures(run)._asdict()
-        if summarise:
+        if piece.summarise:
             result[SUMMARY] = summary(run, mode="twin")
     except Exception as error:  # noqa: BLE001 - one run is not worth all the others
-        return piece.number, failure(f"{type(error).__name__}: {error}")
+        return failure(f"{type(error).__name__}: {error}")
     numbers = {
         name: None if isinstance(value, float) and not isfinite(value) else value
         for name, value in result.items()
     }
     ended = {"ending": run.ending, "ended_s": run.ticks * run.tick_s}
-    return piece.number, {**ended, **numbers, "state_sha256": run.state_sha256}
-
-
-def lost(piece: StudyPiece, error: LostWorkError) -> tuple[int, Row]:
-    """What stands for a run that ends the process that plays it."""
-    return piece.number, failure(str(error))
+    return {**ended, **numbers, "state_sha256": run.state_sha256}
 
 
 def failure(why: str) -> Row:
     """What stands for a run that was none."""
     return {"ending": FAILED, "failure": " ".join(why.split())}
+
+
+def _decode(piece: StudyPiece, entry: Entry) -> Row:
+    if missing := {"ending", *(FURTHER if piece.further else ())} - entry.keys():
+        raise KeyError(missing)
+    return entry
+
+
+SCENARIO_RUNS = Experiment[StudyPiece, Row](
+    task=play,
+    key=lambda piece: journal_key(piece.scenario),
+    encode=lambda row: None if row["ending"] == FAILED else row,
+    decode=_decode,
+    lost=lambda _piece, error: failure(str(error)),
+)

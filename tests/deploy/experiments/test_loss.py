@@ -13,7 +13,8 @@ from deploy.experiments.loss import LOSS, points, summed_up
 from deploy.experiments.loss_figure import loss_figure
 from deploy.experiments.loss_table import loss_table
 from deploy.experiments.study.journal import Journal, study_folder
-from deploy.experiments.study.run import Row, Study, play
+from deploy.experiments.study.run import SCENARIO_RUNS, Row, Study
+from deploy.experiments.sweep import Sweep
 from deploy.launch.workers import LocalCrew
 from tests.commands import decmesh
 
@@ -23,8 +24,14 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(scope="module")
 def rows(tmp_path_factory: pytest.TempPathFactory) -> list[Row]:
     folder = study_folder(tmp_path_factory.mktemp("loss"), "loss")
-    with LocalCrew(play) as crew, Journal(folder) as journal:
-        study = Study("paper", ["run.duration_s=0.3"], journal, crew, seeds=2, further=True)
+    with LocalCrew(SCENARIO_RUNS.work) as crew, Journal(folder) as journal:
+        study = Study(
+            "paper",
+            ["run.duration_s=0.3"],
+            Sweep(SCENARIO_RUNS, journal, crew),
+            seeds=2,
+            further=True,
+        )
         return study.run(points(("0", "0.5"), ("2", "8")))
 
 

@@ -12,7 +12,7 @@ import pytest
 
 from deploy.failure import FailedError
 from deploy.launch.machine import cores
-from deploy.launch.workers import LocalCrew, work_off
+from deploy.launch.workers import LocalCrew
 from protocol.process.stopping import StoppedError
 from tests.deploy.launch.pieces import die, die_once, square
 from tests.system.rig import alive, children_of, eventually
@@ -21,14 +21,20 @@ pytestmark = pytest.mark.processes
 
 STOPPABLE = """
 import sys, time
-from deploy.launch.workers import work_off
+from deploy.launch.workers import LocalCrew
 from protocol.process.stopping import stop_on_signals
 
 
 if __name__ == "__main__":
     stop_on_signals()
-    print(work_off(time.sleep, [0.01, 60.0, 60.0], lambda _: print("one", flush=True)))
+    with LocalCrew(time.sleep) as crew:
+        print(crew.do([0.01, 60.0, 60.0], lambda _: print("one", flush=True)))
 """
+
+
+def work_off(work, pieces, on_result):
+    with LocalCrew(work) as crew:
+        return crew.do(pieces, on_result)
 
 
 def test_every_piece_is_done_once() -> None:

@@ -14,7 +14,8 @@ from deploy.experiments.election_period.figure import te_drawing, te_figure
 from deploy.experiments.election_period.run import PERIOD, periods_s, points
 from deploy.experiments.election_period.table import te_table
 from deploy.experiments.study.journal import Journal, study_folder
-from deploy.experiments.study.run import Row, Study, play
+from deploy.experiments.study.run import SCENARIO_RUNS, Row, Study
+from deploy.experiments.sweep import Sweep
 from deploy.launch.workers import LocalCrew
 from deploy.outcome.figures import STYLE
 from deploy.scenario_file.ticks import whole_ticks
@@ -31,8 +32,8 @@ VALUES = (0.02, 0.05, 0.1)
 @pytest.fixture(scope="module")
 def rows(tmp_path_factory: pytest.TempPathFactory) -> list[Row]:
     folder = study_folder(tmp_path_factory.mktemp("te"), "te")
-    with LocalCrew(play) as crew, Journal(folder) as journal:
-        return Study("paper", SHORT, journal, crew).run(points(VALUES, SHORT))
+    with LocalCrew(SCENARIO_RUNS.work) as crew, Journal(folder) as journal:
+        return Study("paper", SHORT, Sweep(SCENARIO_RUNS, journal, crew)).run(points(VALUES, SHORT))
 
 
 def shown(rows: list[Row]) -> list[list[str]]:

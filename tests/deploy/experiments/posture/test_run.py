@@ -26,7 +26,6 @@ from deploy.experiments.posture.run import (
     PostureCase,
     PostureResult,
     grid,
-    in_order,
     judged,
     measure,
     write_csv,
@@ -49,7 +48,7 @@ FAST = (*UPRIGHT, "event.0.at_s=0.0", "event.0.stimulus.state_s=0.02")
 @pytest.fixture(scope="module")
 def results() -> list[PostureResult]:
     cases = fast_grid()
-    return in_order([measure(case) for case in reversed(cases)], cases)
+    return [measure(case) for case in cases]
 
 
 def fast_grid() -> list[PostureCase]:

@@ -28,7 +28,6 @@ from deploy.experiments.readings.run import (
     ReadingResult,
     best,
     cases,
-    in_order,
     reading_names,
     write_csv,
 )
@@ -176,9 +175,8 @@ def test_the_best_meets_most_and_of_equal_ones_comes_closest() -> None:
 def test_table_file_and_figure_have_a_row_for_each(tmp_path: Path) -> None:
     chosen = cases(["space+error+empty+bent", EQUATION], LITTLE, 1)
     names = [case.name for case in chosen]
-    results = [result(name, 8, 2, 0) for name in reversed(names)]
-    results[0] = result(names[-1], *LOST[:3], ending="fell")
-    results = in_order(results, chosen)
+    results = [result(name, 8, 2, 0) for name in names]
+    results[-1] = result(names[-1], *LOST[:3], ending="fell")
     console = Console(width=80)
     with console.capture() as capture:
         console.print(readings_table(results))

@@ -1,12 +1,11 @@
 """A body whose runs take milliseconds, for studies of thousands, and a crew of this process."""
 
-from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Self
 
 from deploy.experiments.study.journal import Journal, study_folder
-from deploy.experiments.study.run import Row, Study, StudyCrew, StudyPiece, play
-from deploy.launch.workers import LostWorkError, insist
+from deploy.experiments.study.run import SCENARIO_RUNS, Row, Study
+from deploy.experiments.sweep import Sweep
 
 POLE = """
 [run]
@@ -39,20 +38,15 @@ class Alone:
     def __exit__(self, *_error: object) -> None:
         pass
 
-    def do(
-        self,
-        pieces: Iterable[StudyPiece],
-        on_result: Callable[[tuple[int, Row]], object],
-        _given_up: Callable[[StudyPiece, LostWorkError], tuple[int, Row]] = insist,
-    ) -> tuple[list[tuple[int, Row]], bool]:
+    def do(self, pieces, on_result, _given_up):
         """See `deploy.launch.workers.Crew.do`."""
-        results = [play(piece) for piece in pieces]
+        results = [SCENARIO_RUNS.work(piece) for piece in pieces]
         for result in results:
             on_result(result)
         return results, True
 
 
-def rows_of(folder: Path, crew: StudyCrew, points: list[dict[str, str]]) -> list[Row]:
+def rows_of(folder: Path, crew, points: list[dict[str, str]]) -> list[Row]:
     """Run the pole with these values, into a folder."""
     with Journal(study_folder(folder, "pole")) as journal:
-        return Study(pole(folder.parent), [], journal, crew).run(points)
+        return Study(pole(folder.parent), [], Sweep(SCENARIO_RUNS, journal, crew)).run(points)

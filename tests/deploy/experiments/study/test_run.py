@@ -14,7 +14,8 @@ import pytest
 
 from deploy.experiments.study.design import points, read
 from deploy.experiments.study.journal import JOURNAL, Journal, study_folder
-from deploy.experiments.study.run import Row, Study, play
+from deploy.experiments.study.run import SCENARIO_RUNS, Row, Study
+from deploy.experiments.sweep import Sweep
 from deploy.launch import machine
 from deploy.launch.cluster import ClusterCrew
 from deploy.launch.workers import LocalCrew
@@ -32,7 +33,9 @@ def seeds(count: int) -> list[dict[str, str]]:
 
 def test_a_row_is_a_run_that_can_be_had_again(tmp_path: Path) -> None:
     with Journal(study_folder(tmp_path / "study", "")) as journal:
-        study = Study("paper", ["run.duration_s=0.2"], journal, Alone(), seeds=2)
+        study = Study(
+            "paper", ["run.duration_s=0.2"], Sweep(SCENARIO_RUNS, journal, Alone()), seeds=2
+        )
         rows = study.run([{"link.loss": "0.5"}])
     assert [row["run.seed"] for row in rows] == [1, 2]
     settings = ["run.duration_s=0.2", "link.loss=0.5", "run.seed=2"]
@@ -71,7 +74,12 @@ def test_what_takes_another_run_is_measured_when_it_is_asked_for(tmp_path: Path)
     folder = study_folder(tmp_path / "study", "")
     for further in (False, True, False):
         with Journal(folder) as journal:
-            study = Study("paper", ["run.duration_s=0.1"], journal, Alone(), further=further)
+            study = Study(
+                "paper",
+                ["run.duration_s=0.1"],
+                Sweep(SCENARIO_RUNS, journal, Alone()),
+                further=further,
+            )
             (row,) = study.run([{"link.loss": "0.3"}])
     assert row["astray_deg"] > 0.0
     assert len((folder / JOURNAL).read_text("utf-8").splitlines()) == 2
@@ -95,8 +103,11 @@ def test_of_2000_runs_none_is_lost_when_a_worker_is_killed(
 
     done: list[int] = []
     source = pole(tmp_path)
-    with LocalCrew(play) as crew, Journal(study_folder(tmp_path / "together", "")) as journal:
-        study = Study(source, [], journal, crew, on_row=kill_half_way)
+    with (
+        LocalCrew(SCENARIO_RUNS.work) as crew,
+        Journal(study_folder(tmp_path / "together", "")) as journal,
+    ):
+        study = Study(source, [], Sweep(SCENARIO_RUNS, journal, crew), on_row=kill_half_way)
         rows = study.run(seeds(MANY))
     assert killed
     assert [row["run.seed"] for row in rows] == list(range(1, MANY + 1))
@@ -121,10 +132,12 @@ def test_on_a_cluster_it_is_the_same(tmp_path: Path) -> None:
         with distributed.Client(cluster) as client:
             pids = client.run(os.getpid)
         with (
-            ClusterCrew(play, cluster.scheduler_address) as crew,
+            ClusterCrew(SCENARIO_RUNS.work, cluster.scheduler_address) as crew,
             Journal(study_folder(tmp_path / "cluster", "")) as journal,
         ):
-            study = Study(pole(tmp_path), [], journal, crew, on_row=kill_half_way)
+            study = Study(
+                pole(tmp_path), [], Sweep(SCENARIO_RUNS, journal, crew), on_row=kill_half_way
+            )
             rows = study.run(seeds(100))
     assert rows == rows_of(tmp_path / "alone", Alone(), seeds(100))
 

@@ -1,0 +1,75 @@
+"""The posture measurements as resumable experiments.
+
+The stimulus is not stored, because it follows from the scenario.
+"""
+
+import numpy as np
+from msgspec import convert
+
+from deploy.experiments.posture import raised_cosine
+from deploy.experiments.posture.excitation import excitation, support_motion
+from deploy.experiments.posture.frequency_response import FrequencyResponse
+from deploy.experiments.posture.raised_cosine import StepResult
+from deploy.experiments.posture.run import Answer, PostureCase, PostureResult, measure
+from deploy.experiments.posture.step_response import StepResponse
+from deploy.experiments.posture.sway import Sway
+from deploy.experiments.study.journal import Entry
+from deploy.experiments.sweep import Experiment, journal_key
+
+PERIODIC_FIELDS = ("cycles", "ending", "ended_s", "path_mm_s", "state_sha256")
+
+
+def _encode_periodic(result: PostureResult) -> Entry:
+    angles = {name: _encode_answer(answer) for name, answer in result.angles.items()}
+    return {"angles": angles, **{name: getattr(result, name) for name in PERIODIC_FIELDS}}
+
+
+def _decode_periodic(case: PostureCase, entry: Entry) -> PostureResult:
+    angles = {name: _decode_answer(answer) for name, answer in dict(entry["angles"]).items()}
+    fields = {name: entry[name] for name in PERIODIC_FIELDS}
+    return PostureResult(case, excitation(case.resolved), angles=angles, **fields)
+
+
+def _encode_answer(answer: Answer) -> Entry:
+    frequencies_hz, response, coherence = answer.response
+    bands = np.array([frequencies_hz, response.real, response.imag, coherence])
+    return {"bands": bands.tolist(), "sway": answer.sway}
+
+
+def _decode_answer(entry: Entry) -> Answer:
+    frequencies_hz, real, imaginary, coherence = np.array(entry["bands"], np.float64)
+    response = FrequencyResponse(frequencies_hz, real + 1j * imaginary, coherence)
+    return Answer(response, convert(entry["sway"], Sway))
+
+
+def _encode_step(result: StepResult) -> Entry:
+    return {
+        "ending": result.ending,
+        "curves": [curve.tolist() for curve in (result.times_s, result.support, result.answer)],
+        "response": result.response,
+        "state_sha256": result.state_sha256,
+    }
+
+
+def _decode_step(case: PostureCase, entry: Entry) -> StepResult:
+    motion = support_motion(case.resolved)
+    assert motion is not None, "checked by raised_cosine.grid"
+    times_s, support, answer = (np.array(curve, np.float64) for curve in entry["curves"])
+    response = convert(entry["response"], StepResponse | None)
+    return StepResult(
+        case, motion, entry["ending"], times_s, support, answer, response, entry["state_sha256"]
+    )
+
+
+FREQUENCY_RESPONSES = Experiment[PostureCase, PostureResult](
+    task=measure,
+    key=lambda case: journal_key(case.resolved, measure="frequency response"),
+    encode=_encode_periodic,
+    decode=_decode_periodic,
+)
+STEP_RESPONSES = Experiment[PostureCase, StepResult](
+    task=raised_cosine.measure,
+    key=lambda case: journal_key(case.resolved, measure="step response"),
+    encode=_encode_step,
+    decode=_decode_step,
+)
