@@ -1,8 +1,9 @@
 """Typed configuration of one board, derived from the resolved scenario."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
+from module_agent.firmware.file_fields import file_fields
 from module_agent.firmware.superposition import Air
 from protocol.arithmetic.functions import ARITHMETICS, Arithmetic, ArithmeticName
 from protocol.robot.cadence import Cadence, cadence_of
@@ -18,7 +19,7 @@ from protocol.robot.hardware import (
 )
 from protocol.robot.scenario import Controls, OutsideClass, Scenario
 from protocol.robot.sensors import EXACT, SensorSheet
-from protocol.wire.board_file import board_file, encode_board_file
+from protocol.wire.board_file import BoardFile, encode_board_file
 
 
 class ElectionConfig(NamedTuple):
@@ -127,7 +128,7 @@ def board_config(scenario: Scenario, joint: str) -> BoardConfig:
     own, run, rule = scenario.boards[index], scenario.run, scenario.election
     adjacent, air = scenario.near[index], rule.air
     cables = scenario.structure.near[index]
-    return BoardConfig(
+    config = BoardConfig(
         joint=joint,
         index=index,
         boards=len(scenario.boards),
@@ -165,8 +166,13 @@ def board_config(scenario: Scenario, joint: str) -> BoardConfig:
         torque_rate_nm_s=own.actuator.torque_rate_nm_s,
         air=None if air is None else Air(air.weakest, air.noise),
         no_cable_to=tuple(other for other in adjacent if other not in cables),
-        file=encode_board_file(board_file(scenario, joint)),
     )
+    return replace(config, file=encode_board_file(file_fields(config, scenario)))
+
+
+def board_file(scenario: Scenario, joint: str, *, session: str = "") -> BoardFile:
+    """Build the board file of a joint; `session` is the path of its Zenoh configuration."""
+    return file_fields(board_config(scenario, joint), scenario, session)
 
 
 def _source(scenario: Scenario, named: OutsideClass | None) -> Source | None:

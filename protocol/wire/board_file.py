@@ -6,13 +6,9 @@ behind its `"key":`. Numbers read back as the same float 64.
 
 from typing import Annotated, NamedTuple
 
-from protocol.robot.cadence import cadence_of
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.events import LinkParameters
-from protocol.robot.scenario import Scenario
 from protocol.wire.fields import field
-from protocol.wire.frames import VERSION
-from protocol.wire.wiring import board_session, rig_of
 
 
 class BoardFile(NamedTuple):
@@ -118,114 +114,6 @@ class BoardFile(NamedTuple):
     portable: Annotated[int, field("1: portable arithmetic; 0 or absent: the platform's libm")] = 0
 
 
-def board_file(scenario: Scenario, joint: str, *, session: str = "") -> BoardFile:
-    """Gather what the board of a joint has to know. Raises ValueError for another joint.
-
-    `session`: file with the configuration of its Zenoh session.
-    """
-    number = scenario.joints.index(joint)
-    own, run, election = scenario.boards[number], scenario.run, scenario.election
-    sensors = own.sensors
-    near = scenario.near[number]
-    rig, gains, link = rig_of(scenario), own.servo, own.link
-    told_nm_rad = gains.load_stiffness_nm_rad
-    load_nm_rad = gains.kp_nm_rad if told_nm_rad is None else told_nm_rad
-    dial = board_session(rig, number, near)["connect"]["endpoints"]
-    return BoardFile(
-        version=VERSION,
-        rig=rig.name,
-        joint=joint,
-        board=number,
-        boards=len(scenario.boards),
-        neighbours=tuple(scenario.joints[other] for other in near),
-        neighbour_boards=near,
-        scenario_digest=scenario.digest.hex(),
-        listen=rig.address(1 + number).own_endpoint,
-        dial=tuple(dial),
-        session=session,
-        lease_ms=rig.lease_ms,
-        seed=run.seed,
-        tick_s=run.tick_s,
-        link_faults=tuple(
-            value for other in near for value in scenario.standing_link(other, number)
-        ),
-        controls=own.controls,
-        reference_rad=own.reference_rad,
-        lumped_delay_ticks=own.lumped_delay_ticks,
-        imu=int(own.imu),
-        imu_height_m=sensors.imu_height_m,
-        encoder_step_rad=sensors.encoder_step_rad,
-        differentiates=int(sensors.differentiates),
-        joint_rate_noise_rad_s_per_sqrt_hz=sensors.joint_rate_noise_rad_s_per_sqrt_hz,
-        imu_noise_rad_per_sqrt_hz=sensors.imu_noise_rad_per_sqrt_hz,
-        imu_rate_noise_rad_s_per_sqrt_hz=sensors.imu_rate_noise_rad_s_per_sqrt_hz,
-        imu_rate_bias_rad_s=sensors.imu_rate_bias_rad_s,
-        mass_kg=link.mass_kg,
-        length_m=link.length_m,
-        com_m=link.com_m,
-        inertia_kg_m2=link.inertia_kg_m2,
-        kp_nm_rad=gains.kp_nm_rad,
-        kd_nm_s_rad=gains.kd_nm_s_rad,
-        ki_nm_rad_s=gains.ki_nm_rad_s,
-        g_servo=gains.g_servo,
-        gravity_nm_rad=gains.gravity_weight * load_nm_rad,
-        torque_limit_nm=gains.torque_limit_nm,
-        period_ticks=election.period_ticks if election.enabled else 0,
-        rounds=election.rounds,
-        keeps_last=int(election.incomplete == "keep-last"),
-        holds_orientation=int(election.disabled_holds == "link-orientation"),
-        portable=int(run.math.portable),
-        plain=int(_is_plain(scenario, number)),
-        **_cadence(scenario, number)._asdict(),
-    )
-
-
-class _Cadence(NamedTuple):
-    """How the ticks of the plant and the periods of boards go together."""
-
-    realtime: int = 0
-    ticks_per_period: int = 1
-    neighbour_periods: tuple[int, ...] = ()
-    longest_period: int = 1
-    ticks_per_round: int = 1
-    age_ticks_max: int = 0
-    ahead_ticks_max: int = 0
-
-
-def _cadence(scenario: Scenario, board: int) -> _Cadence:
-    near, cadence = scenario.near[board], cadence_of(scenario)
-    if cadence is None:
-        return _Cadence(neighbour_periods=(1,) * len(near))
-    periods = cadence.ticks_per_period
-    return _Cadence(
-        realtime=1,
-        ticks_per_period=periods[board],
-        neighbour_periods=tuple(periods[other] for other in near),
-        longest_period=max(periods[other] for other in scenario.structure.carried(board)),
-        ticks_per_round=cadence.ticks_per_round,
-        age_ticks_max=cadence.age_ticks_max,
-        ahead_ticks_max=cadence.ahead_ticks_max,
-    )
-
-
 def encode_board_file(told: BoardFile) -> bytes:
     """Write a board's file."""
     return canonical_json(told._asdict()) + b"\n"
-
-
-def _is_plain(scenario: Scenario, board: int) -> bool:
-    own = scenario.boards[board]
-    gains, clock = own.servo, own.clock
-    return (
-        not (scenario.realtime and scenario.realtime.missed == "catch-up")
-        and scenario.election.rule is None
-        and scenario.election.air is None
-        and own.controller is None
-        and own.estimators is None
-        and own.actuator.torque_rate_nm_s is None
-        and gains.heard == "nothing"
-        and not (gains.derives_error or gains.starts_empty)
-        and clock.even
-        and not clock.overrun_ticks
-        and own.link.com_forward_m == 0.0
-    )
