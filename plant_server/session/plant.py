@@ -29,6 +29,7 @@ from plant_server.hardware.actuators import Actuators
 from plant_server.hardware.sensors import Sensors
 from plant_server.session.agenda import Agenda, StartUp
 from plant_server.session.attendance import Attendance
+from plant_server.session.board_frames import checked_frame
 from plant_server.session.config import PlantConfig
 from plant_server.session.endings import BoardLosses, is_loss, losses
 from plant_server.session.record import COMPLETE, DIVERGED, FELL, Outcome, TickRecord
@@ -62,7 +63,6 @@ from protocol.wire.frames import (
     Reason,
     TorqueFrame,
     encode_fields,
-    receive,
 )
 from protocol.wire.trace import HeardFrame, Trace
 from protocol.wire.trace_differences import decode_account
@@ -230,15 +230,9 @@ class Plant:
 
     def read_answer(self, board: int, payload: bytes, tick: int | None) -> TorqueFrame:
         """Read and check a torque frame, of any tick if `tick` is None. Raises `ProtocolError`."""
-        frame, out_of_range = receive(TorqueFrame, payload)
-        if frame.run_id != self.run_id:
-            raise ProtocolError(Reason.RUN, f"run {frame.run_id:08x}")
-        if frame.incarnation != self.roster.incarnations[board]:
-            raise ProtocolError(Reason.INCARNATION, f"incarnation {frame.incarnation}")
-        if tick is not None and frame.tick != tick:
-            raise ProtocolError(Reason.TICK, f"tick {frame.tick}, not {tick}")
-        if out_of_range is not None:
-            raise out_of_range
+        frame = checked_frame(
+            TorqueFrame, payload, self.run_id, self.roster.incarnations[board], tick
+        )
         receipts = len(frame.links)
         if frame.candidate >= self.size or receipts != len(self.roster.near[board]):
             raise ProtocolError(Reason.RANGE, f"candidate {frame.candidate}, {receipts} receipts")

@@ -11,8 +11,9 @@ from itertools import groupby
 from operator import attrgetter
 from typing import NamedTuple
 
+from plant_server.session.board_frames import checked_frame
 from protocol.robot.states import COUNTERS, Counters, FaultCode
-from protocol.wire.frames import Fault, ProtocolError, Reason, TorqueFrame, receive
+from protocol.wire.frames import Fault, ProtocolError, Reason, TorqueFrame
 
 ROUNDS_KEPT_MAX = 32
 """Rounds of an election that are kept of each board: enough for a chain of as many boards."""
@@ -94,15 +95,7 @@ class Telemetry:
 
         `tick` is the only one of which it may be; None: any, for the plant waits for nobody.
         """
-        frame, out_of_range = receive(Fault, payload)
-        if frame.run_id != run_id:
-            raise ProtocolError(Reason.RUN, f"run {frame.run_id:08x}")
-        if frame.incarnation != incarnation or incarnation == 0:
-            raise ProtocolError(Reason.INCARNATION, f"incarnation {frame.incarnation}")
-        if tick is not None and frame.tick != tick:
-            raise ProtocolError(Reason.TICK, f"tick {frame.tick}, not {tick}")
-        if out_of_range is not None:
-            raise out_of_range
+        frame = checked_frame(Fault, payload, run_id, incarnation or None, tick)
         if not frame.text.replace("\n", "").isprintable():
             raise ProtocolError(Reason.RANGE, "the text contains unprintable characters")
         if frame.part >= frame.parts:

@@ -1,0 +1,26 @@
+"""The checks common to the torque and fault frames that the plant receives."""
+
+from typing import TypeVar
+
+from protocol.wire.frames import Fault, ProtocolError, Reason, TorqueFrame, receive
+
+Frame = TypeVar("Frame", TorqueFrame, Fault)
+
+
+def checked_frame(
+    kind: type[Frame], payload: bytes, run_id: int, incarnation: int | None, tick: int | None
+) -> Frame:
+    """Decode a frame and check its run, sender, tick and ranges. Raises `ProtocolError`.
+
+    An `incarnation` of None rejects every sender; a `tick` of None accepts every tick.
+    """
+    frame, out_of_range = receive(kind, payload)
+    if frame.run_id != run_id:
+        raise ProtocolError(Reason.RUN, f"run {frame.run_id:08x}")
+    if frame.incarnation != incarnation:
+        raise ProtocolError(Reason.INCARNATION, f"incarnation {frame.incarnation}")
+    if tick is not None and frame.tick != tick:
+        raise ProtocolError(Reason.TICK, f"tick {frame.tick}, not {tick}")
+    if out_of_range is not None:
+        raise out_of_range
+    return frame
