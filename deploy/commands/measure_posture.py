@@ -15,15 +15,26 @@ if TYPE_CHECKING:
     from deploy.experiments.posture.humans import HumanLikeness
     from deploy.experiments.posture.run import PostureCase, PostureResult
 
+ScenariosArgument = Annotated[
+    list[str] | None,
+    typer.Argument(
+        metavar="SCENARIO…",
+        help="Scenario names or TOML files with a moving support. Default: tilt.",
+    ),
+]
+RaisedCosineOption = Annotated[
+    float | None,
+    typer.Option(
+        min=0.01,
+        max=1000,
+        metavar="S",
+        help="Use one movement of this duration.",
+    ),
+]
+
 
 def posture(
-    scenarios: Annotated[
-        list[str] | None,
-        typer.Argument(
-            metavar="SCENARIO…",
-            help="Scenario names or TOML files with a moving support. Default: tilt.",
-        ),
-    ] = None,
+    scenarios: ScenariosArgument = None,
     amplitude: Annotated[
         float | None,
         typer.Option(help="Override the peak-to-peak amplitude (degrees or cm)."),
@@ -38,15 +49,7 @@ def posture(
             metavar="HZ,HZ,…", help="Replace the stimulus with sines of these frequencies."
         ),
     ] = None,
-    raised_cosine: Annotated[
-        float | None,
-        typer.Option(
-            min=0.01,
-            max=1000,
-            metavar="S",
-            help="Use one movement of this duration.",
-        ),
-    ] = None,
+    raised_cosine: RaisedCosineOption = None,
     seeds: Annotated[
         int, typer.Option(min=1, help="Runs per body, each with a different seed.")
     ] = 1,

@@ -58,7 +58,7 @@ def test_a_full_disk_loses_the_files_and_nothing_else(
     def write() -> list[Path]:
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), "out/te.csv")
 
-    with pytest.raises(FailedError, match=r"^cannot write out/te\.csv: No space left") as caught:
+    with pytest.raises(FailedError, match=r"^cannot write to out/te\.csv: No space left") as caught:
         tell({"runs": [1, 2]}, [table(), "A legend."], write, as_json=as_json)
     assert caught.value.code == ExitCode.NO_OUTPUT
     said = capsys.readouterr().out

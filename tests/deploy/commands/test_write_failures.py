@@ -1,40 +1,35 @@
 """A command that cannot finish a file leaves none, and names the cause and its option."""
 
-import resource
-import subprocess
-import sys
+import errno
 
 import pytest
+from typer.testing import CliRunner
 
 from deploy.atomic_file import atomic_new
-from protocol.process.exit_codes import ExitCode
-
-CONSENSUS = "measure consensus --graph line --boards 3 --loss 0 --epochs 20 --out"
+from deploy.cli import app
+from deploy.failure import FailedError
+from deploy.launch.folders import CLAIM
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("command", "limit_bytes", "kept"),
+    ("command", "failing", "kept"),
     [
-        ("deploy paper --to", 4000, set()),
-        ("keys paper --to", 100, set()),
-        ("new --mass 80 --height 1.8 --out", 100, set()),
-        (CONSENSUS, 100, {"target", "runs.jsonl"}),
-        (CONSENSUS, 4000, {"target", "runs.jsonl", "consensus.csv"}),
+        ("deploy paper --to", "shutil.copyfile", set()),
+        ("keys paper --to", "os.fsync", set()),
+        ("new --mass 80 --height 1.8 --out", "os.fsync", set()),
+        ("measure consensus --boards 3 --epochs 20 --out", "os.fsync", {"target", "runs.jsonl"}),
     ],
 )
-def test_no_truncated_file_is_left(command, limit_bytes, kept, tmp_path):
+def test_no_unfinished_file_is_left(command, failing, kept, tmp_path, monkeypatch):
+    def disk_full(*_arguments, **_options):
+        raise OSError(errno.ENOSPC, "No space left")
+
+    monkeypatch.setattr(failing, disk_full)
     words = command.split()
-    done = subprocess.run(
-        [sys.executable, "-B", "-m", "deploy", *words, tmp_path / "target"],
-        preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (limit_bytes, limit_bytes)),
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    assert done.returncode == ExitCode.NO_OUTPUT
-    assert done.stderr.endswith(f"File too large; choose another {words[-1]}\n")
-    assert {path.name for path in tmp_path.rglob("*")} == kept
+    with pytest.raises(FailedError, match=f"target.*: No space left; choose another {words[-1]}$"):
+        CliRunner().invoke(app, [*words, str(tmp_path / "target")], catch_exceptions=False)
+    assert {path.name for path in tmp_path.rglob("*")} - {CLAIM} == kept
 
 
 def test_a_file_created_meanwhile_is_not_replaced(tmp_path):

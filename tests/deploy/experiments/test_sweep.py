@@ -1,11 +1,14 @@
 """Every built-in study resumes from its journal with identical results."""
 
+import json
+
 import pytest
 
+from deploy.experiments.readings.run import FITS, QUICK, cases
 from deploy.experiments.study.journal import JOURNAL
 from deploy.experiments.sweep import journal_key
 from deploy.scenario_file.load import load
-from tests.commands import typed
+from tests.commands import decmesh
 
 
 def test_an_unused_input_keeps_the_key():
@@ -20,17 +23,24 @@ def test_an_unused_input_keeps_the_key():
     [
         "measure posture --sines 1 --cycles 2",
         "measure posture --raised-cosine 1",
-        "study readings --only equation",
     ],
 )
 def test_resuming_repeats_only_the_damaged_case(command, tmp_path):
-    words = *command.split(), "--out", tmp_path, "--json"
-    first = typed(*words).stdout
+    words = *command.split(), "--out", str(tmp_path), "--json"
+    first = decmesh(*words).stdout
     tables = {path: path.read_bytes() for path in tmp_path.glob("*.csv")}
     lost, *kept = (tmp_path / JOURNAL).read_bytes().splitlines()
     only_key = lost.partition(b",")[0] + b"}"
     lines = [*kept, b"5", b"{}", b"\xff", only_key, lost[:50]]
     (tmp_path / JOURNAL).write_bytes(b"\n".join(lines))
-    assert typed(*words).stdout == first
+    assert decmesh(*words).stdout == first
     assert {path: path.read_bytes() for path in tables} == tables != {}
     assert (tmp_path / JOURNAL).read_bytes().splitlines() == [*lines, lost]
+
+
+@pytest.mark.slow
+def test_a_fit_survives_the_journal():
+    shipped, searched = cases(["equation"], QUICK, 1)
+    assert len(set(map(FITS.key, (shipped, searched, searched._replace(seed=2))))) == 3
+    result = FITS.task(shipped)
+    assert FITS.decode(shipped, json.loads(json.dumps(FITS.encode(result)))) == result

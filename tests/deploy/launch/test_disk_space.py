@@ -5,10 +5,12 @@ import shutil
 from types import SimpleNamespace
 
 import pytest
+from typer.testing import CliRunner
 
+from deploy.cli import app
 from deploy.launch.disk_space import expected_size, size_notes, space_warnings
 from deploy.scenario_file.load import load
-from tests.commands import decmesh, typed
+from tests.commands import decmesh
 
 
 @pytest.mark.slow
@@ -30,5 +32,7 @@ def test_the_spool_counts_towards_the_required_space(tmp_path, monkeypatch):
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: disk)
     assert space_warnings(size, tmp_path) == []
     disk.free = size.mcap_bytes
-    (warning,) = json.loads(typed("check", "paper", "--json").stdout)["warnings"]
+    (warning,) = json.loads(CliRunner().invoke(app, ["check", "paper", "--json"]).stdout)[
+        "warnings"
+    ]
     assert "disk space" in warning
