@@ -39,6 +39,8 @@ LABELS_MAX, STRIP_LABELS_MAX = 6, 4
 STRIP_LABEL_SIZE = 6.0
 TIME_TICKS_S = (0.1, 0.3, 1.0, 3.0, 10.0, 30.0, 100.0, 300.0, 1000.0)
 """On the scale of colours, beside both its ends."""
+WHOLE_S = 100.0
+"""Later times on that scale are written in whole seconds."""
 
 INK, PALE = "0.25", "0.8"
 LINK_COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9")
@@ -269,8 +271,11 @@ def draw_time_scale(figure: Figure, axes: Axes, frame: Frame) -> None:
     bar = figure.colorbar(ScalarMappable(frame.time_norm, TIME_COLOURS), cax=axes)
     end_s = frame.end_s - frame.start_s
     ticks_s = [0.0, *(tick_s for tick_s in TIME_TICKS_S if tick_s < 0.7 * end_s), end_s]
-    bar.set_ticks(ticks_s, labels=[f"{round(frame.start_s + tick_s, 3):.5g}" for tick_s in ticks_s])
+    bar.set_ticks(
+        ticks_s,
+        labels=[f"{tick_s:.3g}" if tick_s < WHOLE_S else f"{tick_s:.0f}" for tick_s in ticks_s],
+    )
     bar.minorticks_off()
     bar.outline.set_visible(False)
     axes.tick_params(length=1.5)
-    axes.set_title("t (s)", loc="left", size=6.5)
+    axes.set_title("Δt (s)" if frame.start_s else "t (s)", loc="left", size=6.5)

@@ -86,7 +86,7 @@ def elections(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         reading=(
             "All panels share the time axis. A mark in the top row is an election with no winner "
             "or several. To find its cause, look at the urgencies w, rounds, packet loss and "
-            "injected faults below it."
+            "injected faults below it. In long runs, a pale bar applies to part of its interval."
         ),
         wide=True,
     )
