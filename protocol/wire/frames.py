@@ -416,8 +416,7 @@ def encode(frame: AnyFrame) -> bytes:
 
 def encode_fields(kind: type, fields: tuple[Any, ...]) -> bytes:
     """The same of plain tuples, which are made and written in half the time of named ones."""
-    payload = _encode((VERSION, KINDS[kind], fields))
-    payload += _crc_bytes(crc32(payload))
+    payload = seal(_encode((VERSION, KINDS[kind], fields)))
     assert len(payload) <= FRAME_BYTES_MAX, f"{kind.__name__} of {len(payload)} bytes"
     return payload
 
@@ -427,12 +426,9 @@ def decode(expected: type[Frame], payload: bytes) -> Frame:
 
     A float that has no bounds may be a NaN: what that means is up to the receiver.
     """
-    frame: Frame
-    body = opened(payload)
-    try:
-        _, _, frame = _decoders[expected].decode(body)
-    except (msgspec.DecodeError, UnicodeDecodeError) as error:
-        raise _refusal(expected, body, error)[1] from error
+    frame, out_of_range = receive(expected, payload)
+    if out_of_range is not None:
+        raise out_of_range
     return frame
 
 
