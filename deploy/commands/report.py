@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from pathlib import Path
+from tempfile import gettempdir
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -46,7 +47,8 @@ def report(
 
     Example: decmesh report runs/storm-20260101-120000 --epoch 12
     """
-    from deploy.report.compose import compose, write  # noqa: PLC0415 - slow to import
+    from deploy.columns import scratch_folder  # noqa: PLC0415 - slow to import
+    from deploy.report.compose import compose, write  # noqa: PLC0415 - as above
     from deploy.report.runs import read_runs  # noqa: PLC0415 - as above
 
     times_s = [quantity(time, "time") for time in still or []]
@@ -54,10 +56,11 @@ def report(
         raise typer.BadParameter(
             f"--animation and --still take one run, but {len(runs)} were given", param_hint="DIR"
         )
-    found = read_runs(runs)
-    with err.status("analysing ..."):
-        page, pictures = compose(found, epoch)
-    pictures.draw()  # By forks, so without a status meanwhile: that has a thread.
+    with writing(Path(scratch_folder() or gettempdir()), "TMPDIR"):
+        found = read_runs(runs)
+        with err.status("analysing ..."):
+            page, pictures = compose(found, epoch)
+        pictures.draw()  # Forks, so the status thread must have ended.
     folder = _folder(runs, out_folder)
     with writing(folder):
         written, *drawn = write(page, pictures, folder)

@@ -57,32 +57,11 @@ def divided(work: Callable[[int], Result], pieces: int, processes: int) -> list[
     return [found[piece] if piece in found else work(piece) for piece in range(pieces)]
 
 
-def begun(work: Callable[[], Result], processes: int) -> Callable[[], Result]:
-    """Let a fork begin with this work; return what waits for its result, and is called once.
-
-    What a fork raises is raised by the work being done again here.
-    """
-    if processes == 1 or not _can_fork():
-        return work
-    connection, process = _start(work)
-
-    def result() -> Result:
-        try:
-            with suppress(EOFError, OSError):
-                found: Result = connection.recv()
-                return found
-        finally:
-            _end(connection, process)
-        return work()
-
-    return result
-
-
 @contextmanager
 def made_ahead(work: Callable[[], Iterator[Result]], processes: int) -> Iterator[Iterator[Result]]:
     """Let a fork make items before they are asked for, some thousands at most.
 
-    They are of Python's own types. As above, what a fork raises is raised by the work done here.
+    They are of Python's own types. What a fork raises is raised by the work done here.
     """
     started = None
     if processes > 1 and _can_fork():

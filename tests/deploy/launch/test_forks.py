@@ -30,22 +30,6 @@ threading.Thread(target=time.sleep, args=(0.01,), daemon=True).start()
 """As of a status line that has been told to end, and has not yet."""
 
 
-BEGUN = """
-import json, os, signal
-from deploy.launch.forks import begun
-
-
-def work():
-    if os.getpid() != parent:
-        {fate}
-    return os.getpid()
-
-parent = os.getpid()
-result = begun(work, {processes})
-print(json.dumps([parent, result()]))
-"""
-
-
 def run(script: str) -> Any:
     """What a process with one thread, which this is not, prints; it says nothing else."""
     done = subprocess.run(
@@ -78,27 +62,6 @@ def test_what_a_killed_fork_had_done_is_done_here() -> None:
     parent, found = play(2, tuple(range(4, 12)))
     assert [number for number, _ in found] == list(range(12))
     assert {who for _, who in found} == {parent}
-
-
-def test_a_fork_does_what_is_begun() -> None:
-    parent, who = run(BEGUN.format(fate="pass", processes=2))
-    assert who != parent
-
-
-@pytest.mark.parametrize("fate", ["os.kill(os.getpid(), signal.SIGKILL)", "raise ValueError"])
-def test_what_a_fork_does_not_come_back_with_is_done_here(fate: str) -> None:
-    parent, who = run(BEGUN.format(fate=fate, processes=2))
-    assert who == parent
-
-
-def test_one_core_begins_nothing_beside() -> None:
-    parent, who = run(BEGUN.format(fate="pass", processes=1))
-    assert who == parent
-
-
-def test_what_draws_is_loaded_while_a_recording_is_read() -> None:
-    script = "import sys, json, deploy.report.runs; print(json.dumps('matplotlib' in sys.modules))"
-    assert run(script) is False
 
 
 AHEAD = """
