@@ -11,7 +11,7 @@ import os
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from math import prod
-from tempfile import SpooledTemporaryFile
+from tempfile import SpooledTemporaryFile, gettempdir
 from typing import Any
 from weakref import WeakSet, finalize
 
@@ -63,7 +63,6 @@ class ColumnBuffer:
             self._extend(rows)
             if size <= RESIDENT_BYTES_MAX:
                 return self._read(0, rows)
-            self._file.flush()
             mapping = mmap.mmap(self._file.fileno(), size)
             _mappings.add(mapping)
             return np.frombuffer(mapping, self._dtype).reshape(shape)
@@ -82,7 +81,12 @@ class ColumnBuffer:
     def _write(self, first: int, block: NDArray[Any]) -> None:
         assert block.nbytes == len(block) * self._row_bytes, "rows have the column's shape"
         self._file.seek(first * self._row_bytes)
-        self._file.write(block.tobytes())
+        try:
+            self._file.write(block.tobytes())
+            self._file.flush()
+        except OSError as error:
+            place = f"for temporary files in {scratch_folder() or gettempdir()} (set TMPDIR)"
+            raise OSError(error.errno, f"{error.strerror} {place}") from error
         self.rows = max(self.rows, first + len(block))
 
 

@@ -2,30 +2,26 @@
 
 from enum import StrEnum
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
+from deploy.commands.live import quantity
 from deploy.commands.terminal import JsonOption, print_files, print_json, say, writing
 from deploy.progress import ticks_shown
+from deploy.recording.time_range import TimeRange
 from protocol.process.streams import one_line
 
-if TYPE_CHECKING:
-    from plant_server.spool.spool import Spool
-
 RecordingArgument = Annotated[
-    Path, typer.Argument(metavar="RECORDING", help="A run's folder, its run.mcap, or a spool.")
-]
-FileArgument = Annotated[
-    Path, typer.Argument(metavar="RECORDING", help="A run's folder, or its run.mcap.")
+    Path, typer.Argument(metavar="RECORDING", help="Run folder, its run.mcap, or a spool.")
 ]
 OutOption = Annotated[
-    Path | None, typer.Option("--out", help="Folder to write to; default: beside the recording.")
+    Path | None, typer.Option("--out", help="Output folder. Default: beside the recording.")
 ]
 
 
 class Format(StrEnum):
-    """Files that others can read."""
+    """Table formats."""
 
     CSV = "csv"
     NPZ = "npz"
@@ -37,14 +33,32 @@ ControllersOption = Annotated[
     typer.Option(
         "--controllers",
         metavar="FOLDER",
-        help="Execute controllers from outside, by files of the recorded hashes from there.",
+        help="Execute the custom controllers in this folder whose hashes match the recording.",
     ),
 ]
+StartOption = Annotated[
+    str | None, typer.Option(metavar="TIME", help="Skip the run before this time, e.g. 1.5s.")
+]
+EndOption = Annotated[
+    str | None, typer.Option(metavar="TIME", help="Skip the run from this time on, e.g. 90s.")
+]
+PythonBoardsOption = Annotated[
+    bool,
+    typer.Option(
+        "--python-boards", help="Replay with the Python boards, to cross-check those in C."
+    ),
+]
+
+
+def time_range(start: str | None, end: str | None) -> TimeRange:
+    """Parse the values of `--start` and `--end`."""
+    return TimeRange(*(None if text is None else quantity(text, "time") for text in (start, end)))
 
 
 def replay(
     recording: RecordingArgument,
     controllers: ControllersOption = None,
+    python_boards: PythonBoardsOption = False,
     as_json: JsonOption = False,
 ) -> None:
     """Simulate a recorded run again and compare every value.
@@ -57,16 +71,14 @@ def replay(
     Example: decmesh replay runs/storm-20260101-120000
     """
     # Numpy and the file libraries are slow to import.
-    from deploy.recording.custom import RecordedParts, permitted_files  # noqa: PLC0415
-    from deploy.recording.files import recording_file  # noqa: PLC0415
-    from deploy.recording.spools import read_spool_of  # noqa: PLC0415
-    from deploy.recording.verification import verify  # noqa: PLC0415
+    from deploy.recording.replay.custom import RecordedParts, permitted_files  # noqa: PLC0415
+    from deploy.recording.replay.verification import verify  # noqa: PLC0415
+    from deploy.recording.source import RecordSource  # noqa: PLC0415
 
-    file = recording_file(recording)
-    spool = read_spool_of(file)
-    custom = RecordedParts(spool, permitted_files(spool.scenario, controllers))
-    with ticks_shown("replay", spool.scenario) as on_tick:
-        result = verify(spool, file, custom, on_tick)
+    source = RecordSource(recording)
+    custom = RecordedParts(source.head, permitted_files(source.scenario, controllers))
+    with ticks_shown("replay", source.scenario) as on_tick:
+        result = verify(source, custom, on_tick, python_boards=python_boards)
     if result.other_arithmetic:
         say(
             f"the arithmetic fingerprint of {one_line(', '.join(result.other_arithmetic))} differs"
@@ -82,61 +94,62 @@ def replay(
 def recover(
     recording: RecordingArgument, out_folder: OutOption = None, as_json: JsonOption = False
 ) -> None:
-    """Make run.mcap from what there is of a run that was cut off.
+    """Create run.mcap from a spool or from the intact part of a damaged file.
 
-    Executes no code that a recording names.
+    The input is kept, and no custom code is executed.
 
     Example: decmesh recover runs/storm-20260101-120000
     """
-    from deploy.recording.custom import RecordedParts  # noqa: PLC0415 - as above
-    from deploy.recording.files import is_mcap  # noqa: PLC0415 - as above
-    from deploy.recording.logical_digest import logical_sha256  # noqa: PLC0415 - as above
-    from deploy.recording.recovery import places, rescue  # noqa: PLC0415 - as above
-    from deploy.recording.spools import read_spool_of  # noqa: PLC0415 - as above
+    from deploy.recording.reading import collect  # noqa: PLC0415 - as above
+    from deploy.recording.recovery import places  # noqa: PLC0415 - as above
+    from deploy.recording.replay.custom import RecordedParts  # noqa: PLC0415 - as above
+    from deploy.recording.source import RecordSource  # noqa: PLC0415 - as above
+    from deploy.recording.writing import write_recording  # noqa: PLC0415 - as above
 
-    source, target = places(recording, out_folder)
-    spool = read_spool_of(source, whole=False)
-    with ticks_shown("recover", spool.scenario) as on_tick, writing(target):
-        rescue(spool, target, on_tick, source=source if is_mcap(source) else None)
+    file, target = places(recording, out_folder)
+    source = RecordSource(file, whole=False)
+    with ticks_shown("reading", source.scenario) as on_tick:
+        found = collect(source, on_tick=on_tick)
+    with ticks_shown("recover", source.scenario) as on_tick, writing(target):
+        target.parent.mkdir(parents=True, exist_ok=True)
+        write_recording(source, found, target, on_tick)
     if as_json:
-        facts = {"file": target, "ticks": spool.ticks[-1].tick + 1, "complete": spool.complete}
-        print_json({**facts, "logical_sha256": logical_sha256(spool)})
-    else:
-        print(f"{target}: {_ticks(spool)}")
-        for named in RecordedParts(spool).standing_in:
-            print(f"what {named} answered is as recorded: it was not executed")
+        facts = {"file": target, "ticks": found.next_tick, "complete": found.complete}
+        print_json({**facts, "logical_sha256": found.logical_sha256})
+        return
+    unfinished = "" if found.complete else "; the recording is incomplete"
+    print(f"{target}: {found.next_tick} ticks{unfinished}")
+    for controller in RecordedParts(source.head).standing_in:
+        print(f"{controller} was not executed; its recorded output was used")
 
 
 def export(
-    recording: FileArgument,
-    to: Annotated[Format, typer.Option("--to", help="Which kind of files.")],
+    recording: RecordingArgument,
+    to: Annotated[Format, typer.Option("--to", help="File format.")],
+    start: StartOption = None,
+    end: EndOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Write ticks, epochs and events as tables, for an analysis of your own.
+    """Export ticks, epochs and events as tables.
 
-    Every column is named with its unit; the chapter on recordings explains
-    them: deploy/docs/recordings.md.
+    Column names end in their unit; deploy/docs/recordings.md describes them.
 
     Example: decmesh export runs/storm-20260101-120000 --to csv
     """
-    from deploy.recording.export import tables, write_tables  # noqa: PLC0415 - as above
+    from deploy.recording.export import tables  # noqa: PLC0415 - as above
     from deploy.recording.files import recording_file  # noqa: PLC0415 - as above
     from deploy.recording.reading import read_recording  # noqa: PLC0415 - as above
+    from deploy.recording.table_files import write_tables  # noqa: PLC0415 - as above
 
-    found = read_recording(recording)
+    found = read_recording(recording, time_range(start, end))
     folder = out_folder or recording_file(recording).parent
-    with writing(folder):
-        files = write_tables(tables(found), folder, to.value)
+    with ticks_shown("export", found.trajectory.scenario) as on_tick, writing(folder):
+        files = write_tables(tables(found, on_tick), folder, to.value)
     if as_json:
         print_json({"files": files})
     else:
         print_files(files)
-
-
-def _ticks(spool: "Spool") -> str:
-    unfinished = "" if spool.complete else "; the recording is incomplete"
-    return f"{spool.ticks[-1].tick + 1} ticks{unfinished}"
 
 
 ALL = (replay, recover, export)

@@ -288,7 +288,7 @@ def _run(
             )
         except StoppedError:
             code = ExitCode.STOPPED
-    concluded, files = _conclude(folder, twin=twin)
+    concluded, files = _conclude(folder)
     if code == ExitCode.STOPPED:
         for path in files:
             say(f"{path}: partial run saved")
@@ -299,9 +299,9 @@ def _run(
     if concluded is None:
         line = "the run ended before any data was recorded"
         raise RunFailedError(ExitCode.NO_OUTPUT if ended else code, line)
-    if ended and not (files and concluded.spool.complete):
+    if ended and not (files and concluded.recording.complete):
         code = ExitCode.NO_OUTPUT
-    if died and not concluded.spool.complete:
+    if died and not concluded.recording.complete:
         who, ticks = "in-process run" if twin else "plant", concluded.trajectory.ticks
         say(f"the {who} died; {ticks:,} ticks were recorded")
     for line in concluded.trajectory.lost.lines(scenario.run.tick_s):
@@ -315,7 +315,7 @@ def _load_results() -> None:
         import deploy.outcome.results  # noqa: F401, PLC0415 - numpy
 
 
-def _conclude(folder: Path, *, twin: bool) -> "tuple[FinishedRun | None, list[Path]]":
+def _conclude(folder: Path) -> "tuple[FinishedRun | None, list[Path]]":
     """Sum up a run, and write its files. That one cannot be written is worth a line, and no more.
 
     None: there is nothing to sum up.
@@ -326,16 +326,17 @@ def _conclude(folder: Path, *, twin: bool) -> "tuple[FinishedRun | None, list[Pa
     try:
         from deploy.launch.twin import no_collector  # noqa: PLC0415 - by `_load_results`
         from deploy.outcome import results  # noqa: PLC0415 - as above
-        from deploy.recording.mcap.replayed import replayed_ahead  # noqa: PLC0415 - as above
+        from deploy.recording.reading import collect  # noqa: PLC0415 - as above
 
         with no_collector():
-            spool = results.recorded(folder)
-            if spool is None:
+            source = results.recorded(folder)
+            if source is None:
                 return None, []
-            with replayed_ahead(spool) as replayed:
-                concluded = results.summed_up(spool, "twin" if twin else "processes")
+            with results.replayed_ahead(source) as replayed:
+                with ticks_shown("summary", source.scenario) as on_tick:
+                    concluded = results.summed_up(source, collect(source, on_tick=on_tick))
                 if concluded is not None:
-                    with ticks_shown("run.mcap", spool.scenario) as on_tick:
+                    with ticks_shown("run.mcap", source.scenario) as on_tick:
                         files.extend(results.write(concluded, folder, on_tick, replayed))
     except OSError as error:
         say(f"cannot write to {folder}: {error.strerror}; {RECOVER.format(folder)}")

@@ -1,7 +1,7 @@
 """The channels of `run.mcap`, from the schemas that it carries."""
 
 from deploy.generated.markdown import table
-from deploy.recording.mcap.messages import channels as channels_of
+from deploy.recording.mcap.channels import channels as channels_of
 from protocol.robot.structure import in_line
 
 JOINTS, NEAR = ["knee", "hip"], in_line(2).near

@@ -29,7 +29,7 @@ Result = TypeVar("Result")
 _NUMBER = struct.Struct("<I")
 ENDING_S = 0.05
 """How long a thread may take to end that was asked to."""
-BATCH_ITEMS, BATCHES_AHEAD_MAX = 512, 16
+BATCH_ITEMS, BATCHES_AHEAD_MAX = 1, 16
 PIECES_MAX = 4096
 """As many numbers as a pipe holds until somebody reads them, and a few less."""
 

@@ -19,12 +19,6 @@ from deploy.recording.mcap import topics, viewer_schema, viewers
 from deploy.recording.mcap.log_time import log_time_ns
 from protocol.process.exit_codes import ExitCode
 
-KINDS = {
-    topics.TRANSFORMS: viewer_schema.TRANSFORMS,
-    topics.JOINT_STATES: viewer_schema.JOINT_STATES,
-    topics.SCENE: viewer_schema.SCENE,
-    topics.LOG: viewer_schema.LOG,
-}
 NOBODY_S, NEWS_WITHIN_S = 0.2, 1.0
 """How often it looks for viewers, and how long it waits for news of a robot that stands still."""
 
@@ -43,7 +37,7 @@ class FoxgloveServer:
         context = self._context = foxglove.Context()
         self._channels = {
             topic: foxglove.Channel(topic, schema=kind.schema(()), context=context)
-            for topic, kind in KINDS.items()
+            for topic, kind in viewer_schema.CHANNELS.items()
         }
         try:
             self._server = foxglove.start_server(

@@ -1,82 +1,90 @@
-"""From a run's spool to its results. Imports numpy, so it is imported once the run is started.
+"""From a run's spool to its summary and `run.mcap`.
 
-Rule: the spool goes when `run.mcap` is whole, and not before. Whatever comes in between, a full
-disk or Ctrl-C, what was recorded is there, and `decmesh recover` makes the file of it. The spool of
-a run whose recording was cut off stays as well: it may hold more than could be read.
+The spool is deleted only when it is complete and `run.mcap` has been written, so `decmesh recover`
+can finish the job after a full disk or an interrupt.
 """
 
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
 from rich.console import Group
 
+from deploy.launch.forks import made_ahead
+from deploy.launch.machine import cores
 from deploy.launch.processes import SPOOL
 from deploy.launch.run import SUMMARY
 from deploy.outcome.overview import overview
 from deploy.outcome.realtime_table import realtime_table
-from deploy.outcome.summary import Mode, Summary, summary, write_summary
+from deploy.outcome.summary import Summary, summary, write_summary
 from deploy.outcome.table_ii import report
-from deploy.recording.files import MCAP
-from deploy.recording.logical_digest import logical_sha256
-from deploy.recording.mcap.replayed import Replayed
-from deploy.recording.realtime_times import realtime_times
-from deploy.recording.recovery import rescue
-from deploy.recording.spools import read_spool_of
-from deploy.recording.trajectory import Trajectory, recorded_trajectory
-from plant_server.spool.spool import Spool, read_spool
+from deploy.recording.arrays import Recording
+from deploy.recording.files import MCAP, UnreadableError
+from deploy.recording.mcap.messages import Series
+from deploy.recording.replay.regenerated import regenerated_messages
+from deploy.recording.source import RecordSource
+from deploy.recording.trajectory import Trajectory
+from deploy.recording.writing import write_recording
+
+FORKED_TICKS_MIN = 1000
 
 
 class FinishedRun(NamedTuple):
-    """A run that is over, as far as it was recorded."""
+    """A run that has ended, as far as it was recorded."""
 
-    spool: Spool
-    trajectory: Trajectory
+    source: RecordSource
+    recording: Recording
     summary: Summary
 
+    @property
+    def trajectory(self) -> Trajectory:
+        """The motion."""
+        return self.recording.trajectory
 
-def read_run(folder: Path) -> Trajectory | None:
-    """Read a run back from its folder; None if it never got as far as an end."""
-    spool = read_spool_of(folder)
-    if spool.outcome is None or spool.outcome.tick <= 0:
+
+def recorded(folder: Path) -> RecordSource | None:
+    """Open the spool of a run that has ended; None if it has no tick."""
+    with suppress(UnreadableError):
+        source = RecordSource(folder / SPOOL)
+        if source.head.ticks:
+            return source
+    return None
+
+
+def replayed_ahead(source: RecordSource) -> AbstractContextManager[Iterator[list[Series]]]:
+    """Start the replay that `write` needs on another core, if that is worthwhile."""
+    processes = cores() if source.scenario.run.ticks >= FORKED_TICKS_MIN else 1
+    return made_ahead(partial(regenerated_messages, source), processes)
+
+
+def summed_up(source: RecordSource, recording: Recording) -> FinishedRun | None:
+    """Summarise a run; None if it ended during warm-up."""
+    if not recording.trajectory.ticks:
         return None
-    return recorded_trajectory(spool)
-
-
-def recorded(folder: Path) -> Spool | None:
-    """Read the spool of a run that is over; None if not even its beginning was written."""
-    try:
-        return read_spool(folder / SPOOL)
-    except (OSError, ValueError):
-        return None
-
-
-def summed_up(spool: Spool, mode: Mode) -> FinishedRun | None:
-    """Sum up a run; None if its body was never free."""
-    run = recorded_trajectory(spool) if spool.ticks else None
-    if run is None or not run.ticks:
-        return None
-    digest, times = logical_sha256(spool), realtime_times(spool)
-    return FinishedRun(spool, run, summary(run, mode=mode, logical_sha256=digest, realtime=times))
+    values = summary(
+        recording.trajectory,
+        mode="twin" if recording.facts.get("mode") == "twin" else "processes",
+        logical_sha256=recording.logical_sha256,
+        realtime=recording.realtime,
+        epochs=recording.epochs,
+    )
+    return FinishedRun(source, recording, values)
 
 
 def write(
-    concluded: FinishedRun,
+    run: FinishedRun,
     folder: Path,
     on_tick: Callable[[int], None],
-    replayed: Replayed | None = None,
+    regenerated: Iterator[list[Series]] | None = None,
 ) -> Iterator[Path]:
-    """Write `summary.json`, then `run.mcap`; give each when it is there.
-
-    Raises OSError, or `UnreadableError` when what boards have said cannot have come from boards.
-    """
-    write_summary(folder / SUMMARY, concluded.summary)
+    """Write `summary.json`, then `run.mcap`, yielding each. Raises OSError or `UnreadableError`."""
+    write_summary(folder / SUMMARY, run.summary)
     yield folder / SUMMARY
-    spool, run, digest = concluded.spool, concluded.trajectory, concluded.summary["logical_sha256"]
-    rescue(spool, folder / MCAP, on_tick, run, replayed=replayed, digest=digest)
-    if concluded.spool.complete:
-        with suppress(OSError):  # It does no harm if it stays.
+    write_recording(run.source, run.recording, folder / MCAP, on_tick, regenerated)
+    if run.recording.complete:
+        with suppress(OSError):  # A leftover spool is harmless.
             (folder / SPOOL).unlink()
     yield folder / MCAP
 

@@ -9,8 +9,6 @@ Rule 3: the history of a link follows the frame, by the tick in which it was sai
 from dataclasses import dataclass
 from typing import Any
 
-import numpy as np
-
 from deploy.columns import Flags, Integers
 from deploy.recording.epochs import Epochs
 from deploy.recording.frame_fate import FrameFate
@@ -83,11 +81,8 @@ class Recording:
     twin. Of a joint that had several boards: seconds of all, memory of the largest."""
     clocks_shared: bool
     """Whether all processes read one clock, so that a frame's way can be timed."""
+    next_tick: int = 0
+    """The tick after the last one that was read; negative if the run ended during warm-up."""
     realtime: RealtimeTimes | None = None
     """How boards kept their time, of a run in realtime. Then `links` is empty: frames have no
     tick in which they ought to be heard, and so no fate; and boards tell of turns, not of ticks."""
-
-
-def a_tick_later(arrived_ns: Integers) -> Integers:
-    """By the tick in which a frame was said, what is known by the tick in which it is used."""
-    return np.append(arrived_ns[1:], 0)

@@ -9,16 +9,14 @@ Rule 4: in realtime there is no barrier, and so no tick in which all have played
         in it then, and the maximum is the largest that any of them ever knew.
 """
 
-from dataclasses import dataclass
-from typing import Self
+from dataclasses import dataclass, fields
 
 import numpy as np
 from numpy.typing import NDArray
 
-from deploy.columns import Floats, Integers
+from deploy.columns import BLOCK_ROWS, ColumnBuffer, Floats, Integers, blocks
 from deploy.recording.trajectory import Trajectory
 from protocol.robot.cadence import cadence_of
-from protocol.robot.scenario import Scenario
 
 NOT_KNOWN = -1
 """In place of a number of rounds: not within the epoch's rounds."""
@@ -26,39 +24,24 @@ NOT_KNOWN = -1
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Epochs:
-    """E epochs that had members, of N boards."""
+    """The elections of a run: E epochs with at least one member, for N boards."""
 
     number: Integers
-    """Which epoch it is, (E,)."""
+    """Number of the epoch, from 0, (E,)."""
     first_tick: Integers
-    """When it began, (E,)."""
+    """First tick of the epoch, (E,)."""
     latch_tick: Integers
-    """When its last round was over and the boards decided; in realtime its last tick, (E,)."""
+    """Tick of the decision; in realtime, a tick near the end of the epoch, (E,)."""
     members: NDArray[np.bool_]
-    """(E, N)."""
+    """Whether each board took part, (E, N)."""
     w_rad: Floats
-    """What each member began with (the paper's w); NaN for others, (E, N)."""
+    """Initial urgency of each member (the paper's w); NaN for other boards, (E, N)."""
     known_after: Integers
-    """After how many rounds each member knew the maximum, or `NOT_KNOWN`, (E, N)."""
+    """Rounds until each member knew the maximum; -1 if it never did, (E, N)."""
     agreed_after: Integers
-    """After how many rounds all members knew it, or `NOT_KNOWN`, (E,)."""
+    """Rounds until all members knew the maximum; -1 if they never did, (E,)."""
     enabled: NDArray[np.bool_]
     """Which members were enabled after the last round, (E, N)."""
-
-    @classmethod
-    def unknown(cls, epochs: int, boards: int) -> Self:
-        """So many epochs without members, to be filled in."""
-        shape = epochs, boards
-        return cls(
-            number=np.zeros(epochs, np.int64),
-            first_tick=np.zeros(epochs, np.int64),
-            latch_tick=np.zeros(epochs, np.int64),
-            members=np.zeros(shape, np.bool_),
-            w_rad=np.full(shape, np.nan),
-            known_after=np.full(shape, NOT_KNOWN, np.int64),
-            agreed_after=np.full(epochs, NOT_KNOWN, np.int64),
-            enabled=np.zeros(shape, np.bool_),
-        )
 
     @property
     def enabled_boards(self) -> Integers:
@@ -72,19 +55,38 @@ def epochs(trajectory: Trajectory) -> Epochs | None:
     election = trajectory.scenario.election
     if not election.enabled:
         return None
-    if cadence_of(trajectory.scenario) is not None:
-        return _without_barrier(trajectory)
-    rounds = election.rounds
-    first = np.arange(0, trajectory.ticks - rounds, election.period_ticks, dtype=np.int64)
-    number = np.arange(len(first))
+    numbers = epoch_numbers(trajectory)
+    find = _in_lockstep if trajectory.scenario.realtime is None else _without_barrier
+    columns: dict[str, ColumnBuffer] = {}
+    for block in blocks(len(numbers), max(1, BLOCK_ROWS // election.period_ticks)):
+        part = find(trajectory, np.array(numbers[block], np.int64))
+        for field in fields(part):
+            values = getattr(part, field.name)
+            if field.name not in columns:
+                columns[field.name] = ColumnBuffer(values.dtype, *values.shape[1:])
+            columns[field.name].append(values)
+    return Epochs(**{name: column.finish() for name, column in columns.items()})
+
+
+def epoch_numbers(trajectory: Trajectory) -> range:
+    """Return the epochs that start within a trajectory and have time for all their rounds."""
+    election, realtime = trajectory.scenario.election, trajectory.scenario.realtime
+    needed = (election.rounds + 1) * (realtime.ticks_per_round if realtime else 1)
+    period = election.period_ticks
+    return range(-(-trajectory.start_tick // period), (trajectory.end_tick - needed) // period + 1)
+
+
+def _in_lockstep(trajectory: Trajectory, number: Integers) -> Epochs:
+    election, start = trajectory.scenario.election, trajectory.start_tick
+    rounds, first = election.rounds, number * election.period_ticks - start
     begun = (trajectory.epoch[first] == number[:, None]) & (trajectory.round[first] == 0)
     held = begun.any(axis=1)
     number, first, members = number[held], first[held], begun[held]
     known = _known(trajectory, number, first[:, None] + np.arange(rounds + 1), members)
     return Epochs(
         number=number,
-        first_tick=first,
-        latch_tick=first + rounds,
+        first_tick=start + first,
+        latch_tick=start + first + rounds,
         members=members,
         w_rad=np.where(members, trajectory.urgency[first], np.nan),
         known_after=np.where(members, _first(known), NOT_KNOWN),
@@ -112,36 +114,26 @@ def _first(known: NDArray[np.bool_]) -> Integers:
     return np.where(known.any(axis=1), known.argmax(axis=1), NOT_KNOWN)
 
 
-def epochs_played(scenario: Scenario, ticks: int) -> int | None:
-    """Epochs in realtime that had time for all their rounds, and one more to tell of it."""
-    election, cadence = scenario.election, cadence_of(scenario)
-    if not election.enabled or cadence is None:
-        return None
-    period, rounds = election.period_ticks, election.rounds
-    return max(0, (ticks - (rounds + 1) * cadence.ticks_per_round) // period + 1)
-
-
-def _without_barrier(trajectory: Trajectory) -> Epochs:
+def _without_barrier(trajectory: Trajectory, number: Integers) -> Epochs:
     """Boards reckon the plant's tick, so one may begin an epoch, and leave it, some ticks early."""
     period = trajectory.scenario.election.period_ticks
     cadence = cadence_of(trajectory.scenario)
     assert cadence is not None
-    early = cadence.ticks_per_round // 2
-    number = np.arange(epochs_played(trajectory.scenario, trajectory.ticks) or 0, dtype=np.int64)
-    latch = np.minimum((number + 1) * period, trajectory.ticks) - 1 - early
+    early, start = cadence.ticks_per_round // 2, trajectory.start_tick
+    latch = np.minimum((number + 1) * period - start, trajectory.ticks) - 1 - early
     members = trajectory.epoch[latch] == number[:, None]
     held = members.any(axis=1)
     number, latch, members = number[held], latch[held], members[held]
     w_rad = np.full(members.shape, np.nan)
     known_after = np.full(members.shape, NOT_KNOWN, np.int64)
     for row, (epoch, last) in enumerate(zip(number, latch, strict=True)):
-        window = slice(max(0, int(epoch) * period - early), int(last) + 1)
+        window = slice(max(0, int(epoch) * period - start - early), int(last) + 1)
         w_rad[row], known_after[row] = _heard(trajectory, window, int(epoch), members[row])
     everybody = (known_after != NOT_KNOWN) | ~members
     return Epochs(
         number=number,
         first_tick=number * period,
-        latch_tick=latch,
+        latch_tick=start + latch,
         members=members,
         w_rad=w_rad,
         known_after=known_after,

@@ -4,7 +4,6 @@ from pathlib import Path
 
 from deploy.failure import FailedError
 from deploy.launch.processes import SPOOL
-from plant_server.spool.chunks import MAGIC as SPOOL_MAGIC
 from protocol.process.exit_codes import ExitCode
 
 MCAP = "run.mcap"
@@ -31,20 +30,11 @@ def recording_file(path: Path) -> Path:
         str(part) for part in path.iterdir() if (part / MCAP).exists() or (part / SPOOL).exists()
     )
     more = ["..."] if len(inner) > HINTS_MAX else []
-    hint = f"; there are some in {', '.join(inner[:HINTS_MAX] + more)}" if inner else ""
-    raise UnreadableError(f"{path} holds no recording, neither {MCAP} nor {SPOOL}{hint}")
+    hint = f"; found recordings in {', '.join(inner[:HINTS_MAX] + more)}" if inner else ""
+    raise UnreadableError(f"{path} contains neither {MCAP} nor {SPOOL}{hint}")
 
 
 def is_mcap(file: Path) -> bool:
     """Whether a file is MCAP. Raises OSError."""
-    return _begins_with(file, MCAP_MAGIC)
-
-
-def is_spool(file: Path) -> bool:
-    """Whether a file is what a plant writes while a run goes on. Raises OSError."""
-    return _begins_with(file, SPOOL_MAGIC)
-
-
-def _begins_with(file: Path, magic: bytes) -> bool:
     with file.open("rb") as opened:
-        return opened.read(len(magic)) == magic
+        return opened.read(len(MCAP_MAGIC)) == MCAP_MAGIC

@@ -12,42 +12,40 @@ Rule 1: no wall time, no fact of a machine, and no count of refused frames, whic
 Rule 2: observations and link frames follow from these: a link frame is there as its CRC-32.
 """
 
-from collections.abc import Iterator
 from hashlib import sha256
 from typing import Any
 
 import msgspec
 
-from deploy.recording.answers import REFUSED
-from plant_server.spool.spool import Spool
-from protocol.robot.scenario import meaning
-from protocol.wire.frames import TorqueFrame, decode
+from deploy.recording.chunk import NO_FRAME, RecordChunk
+from deploy.recording.replay.answers import REFUSED
+from plant_server.session.record import Outcome
+from protocol.robot.scenario import Scenario, meaning
+from protocol.wire.frames import TorqueFrame
 
-_COUNTED = TorqueFrame._fields.index("counted")
-
-
-def logical_sha256(spool: Spool) -> str:
-    """Digest a recording, as hex digits."""
-    digest = sha256()
-    pack = msgspec.msgpack.Encoder().encode
-    for item in _items(spool):
-        digest.update(pack(item))
-    return digest.hexdigest()
+_pack = msgspec.msgpack.Encoder().encode
 
 
-def _items(spool: Spool) -> Iterator[Any]:
-    yield [meaning(spool.scenario)]
-    for tick, *motion, answers, events in spool.ticks:
-        yield [tick, *motion, [_frame(answer) for answer in answers], events]
-    outcome = spool.outcome
-    yield None if outcome is None else outcome._replace(wall_s=0.0)
+class LogicalDigest:
+    """Hashes a recording chunk by chunk."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self._hash = sha256(_pack([meaning(scenario)]))
+        self._outcome: Outcome | None = None
+
+    def add(self, chunk: RecordChunk) -> None:
+        """Include the next chunk."""
+        for record, frames in zip(chunk.records.ticks, chunk.answers, strict=True):
+            self._hash.update(_pack([*record[:4], [*map(_frame, frames)], record.events]))
+        self._outcome = chunk.records.outcome or self._outcome
+
+    def finish(self) -> str:
+        """Return the digest in hex."""
+        self._hash.update(_pack(self._outcome and self._outcome._replace(wall_s=0.0)))
+        return self._hash.hexdigest()
 
 
-def _frame(answer: bytes) -> list[Any] | None:
-    if not answer:
-        return None
-    frame = decode(TorqueFrame, answer)
-    fields: list[Any] = [*frame]
-    if frame.counter in REFUSED:
-        fields[_COUNTED] = 0
-    return fields
+def _frame(frame: TorqueFrame) -> tuple[Any, ...] | None:
+    if frame.counted and frame.counter in REFUSED:
+        return frame._replace(counted=0)
+    return None if frame is NO_FRAME else frame

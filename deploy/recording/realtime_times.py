@@ -6,26 +6,28 @@ Rule 2: ages are in the plant's time, as each board knew it. So no clocks need t
 Rule 3: only what was after the release counts.
 """
 
-from bisect import bisect_right
-from collections.abc import Callable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from functools import partial
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from deploy.columns import Floats, Integers
-from deploy.recording.epochs import epochs_played
-from plant_server.spool.spool import PLANT, Spool
-from protocol.robot.cadence import cadence_of
-from protocol.robot.events import Admission, Departure, Event, FreshTorque, StaleTorque
+from deploy.columns import ColumnBuffer, Floats, Integers, blockwise
+from deploy.recording.chunk import AHEAD_TICKS_MAX, RecordChunk
+from deploy.recording.epochs import epoch_numbers
+from deploy.recording.trajectory import Trajectory
+from plant_server.spool.spool import PLANT
+from protocol.robot.events import Admission, Departure, FreshTorque, StaleTorque
 from protocol.robot.scenario import Scenario
-from protocol.wire.frames import NO_TICK, TorqueFrame, decode
+from protocol.wire.frames import NO_TICK
 from protocol.wire.trace import Mark, TickTrace, Trace
-from protocol.wire.trace_differences import decode_account
 
 US_PER_MS = 1e3
-"""Events after which a board's torque is too old to be applied, or no longer."""
+TURN_FIELDS = ("incarnation", *TickTrace._fields[:-1])
+"""The columns of a table of loop iterations; the newest tick of each neighbour follows."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,214 +89,147 @@ class RealtimeTimes:
     """Wall time that it gave up because it was too late."""
 
 
-class RunClock:
-    """Turns ticks into milliseconds, for one board."""
+class RealtimeBuilder:
+    """Collects the traces of the ticks in a range and derives the timing of each board."""
 
-    def __init__(self, tick_ms: float, ticks_per_period: int) -> None:
-        self.tick_ms = tick_ms
-        self.ticks_per_period = ticks_per_period
+    def __init__(self, scenario: Scenario, ticks: range) -> None:
+        self._scenario, self._ticks, boards = scenario, ticks, len(scenario.boards)
+        self._turns = [ColumnBuffer(np.int64, len(TURN_FIELDS) + len(n)) for n in scenario.near]
+        self._sent_ms = ColumnBuffer(float, boards, fill=np.nan)
+        """When each board sent the frames that carry each tick."""
+        self._torque_tick = ColumnBuffer(np.int64, boards)
+        """The tick of the torque frame in force at each tick."""
+        self._pace: dict[str, float] = {}
 
-    def tick(self, lived: TickTrace) -> int:
-        """The first tick of the period that a turn is for."""
-        return lived.slot * self.ticks_per_period
+    def add(self, chunk: RecordChunk) -> None:
+        """Take the next chunk."""
+        first, stop = self._ticks.start, self._ticks.stop
+        answers = chunk.answers[chunk.rows(first, stop)]
+        self._torque_tick.append([[frame.tick for frame in frames] for frames in answers])
+        for board, pace in chunk.records.realtime:
+            if board == PLANT:
+                self._pace = {name: float(value) for name, value in pace.items()}
+        rows = defaultdict(list)
+        for board, trace in chunk.traces:
+            for turn in trace.lived if isinstance(trace, Trace) else ():
+                newest = [taken.newest_tick for taken in turn.taken]
+                rows[board].append((trace.incarnation, *turn[:-1], *newest))
+        stop = min(stop, first + self._torque_tick.rows + AHEAD_TICKS_MAX)
+        for board, entries in rows.items():
+            turns = _Turns(np.array(entries, np.int64), self._scenario, board)
+            kept = (turns.tick >= first) & (turns.tick < stop)
+            self._turns[board].append(turns.table[kept])
+            self._sent_ms.put(turns.tick[kept] - first, board, turns.sent_ms[kept])
 
-    def woke_ms(self, lived: TickTrace) -> float:
-        """When a turn began, since the release."""
-        return self.tick(lived) * self.tick_ms + lived.phase_us / US_PER_MS
-
-    def said_ms(self, lived: TickTrace) -> float:
-        """When its torque was on the way."""
-        return self.woke_ms(lived) + lived.busy_us / US_PER_MS
-
-
-Lives = list[list[TickTrace]]
-"""What a joint's boards lived through: in order, a list for each incarnation."""
-
-
-class RealtimeRecord(NamedTuple):
-    """What times are found from: of a run with N boards, which was free for T ticks."""
-
-    lives: list[Lives]
-    """From the ground up."""
-    said_tick: Integers
-    """When the torque in force in each tick was said; `NO_TICK`: there was none, (T, N)."""
-    events: Sequence[tuple[int, Event]]
-    """What happened to the robot, with its tick."""
-    account: dict[str, float]
-    """What the plant reported of its own pace, as the fields below; empty: it did not get to."""
-
-
-def turns(spool: Spool) -> list[Lives]:
-    """What each board lived through, from the ground up."""
-    found: list[dict[int, list[TickTrace]]] = [{} for _ in spool.scenario.boards]
-    for board, payload in spool.realtime:
-        report = None if board == PLANT else decode_account(payload)
-        if isinstance(report, Trace):
-            found[board].setdefault(report.incarnation, []).extend(report.lived)
-    return [list(lives.values()) for lives in found]
-
-
-def _record(spool: Spool) -> RealtimeRecord:
-    """What a spool has of a run in realtime."""
-    free = [record for record in spool.ticks if record.tick >= 0]
-    said_tick = [
-        [decode(TorqueFrame, answer).tick if answer else NO_TICK for answer in record.answers]
-        for record in free
-    ]
-    events = [(record.tick, event) for record in spool.ticks for event in record.events]
-    accounts: list[dict[str, float]] = [
-        report for board, report in spool.realtime if board == PLANT
-    ]
-    boards = len(spool.scenario.boards)
-    return RealtimeRecord(
-        turns(spool),
-        np.array(said_tick, np.int64).reshape(-1, boards),
-        events,
-        accounts[-1] if accounts else {},
-    )
+    def finish(self, run: Trajectory) -> RealtimeTimes:
+        """Return the timing of the run whose chunks were added."""
+        settings = run.scenario.realtime
+        assert settings is not None
+        sent_ms = self._sent_ms.finish(self._sent_ms.rows + 1)
+        analysis = _TimingAnalysis(run, sent_ms, self._torque_tick.finish(run.ticks))
+        return RealtimeTimes(
+            boards=[analysis.board(i, turns.finish()) for i, turns in enumerate(self._turns)],
+            policy=settings.missed,
+            round_ms=settings.ticks_per_round * analysis.tick_ms,
+            epochs=len(analysis.epochs) if run.scenario.election.enabled else None,
+            behind_ms_max=self._pace.get("behind_ms_max"),
+            slipped_s=self._pace.get("slipped_s"),
+        )
 
 
-def realtime_times(spool: Spool) -> RealtimeTimes | None:
-    """Find out from a spool; None of a run in lockstep."""
-    if not spool.in_realtime:
-        return None
-    return times_of(spool.scenario, _record(spool))
+class _Turns:
+    """Consecutive loop iterations of one board; indexing gives a column of `TURN_FIELDS`."""
+
+    def __init__(self, table: Integers, scenario: Scenario, board: int) -> None:
+        self.table = table
+        self.tick = self["slot"] * (scenario.boards[board].ticks_per_period or 1)
+        self.woke_ms = self.tick * (scenario.run.tick_s * 1e3) + self["phase_us"] / US_PER_MS
+        self.sent_ms = self.woke_ms + self["busy_us"] / US_PER_MS
+
+    def __getitem__(self, name: str) -> Integers:
+        return self.table[:, TURN_FIELDS.index(name)]
 
 
-def times_of(scenario: Scenario, record: RealtimeRecord) -> RealtimeTimes:
-    """Find out how boards kept their time in a run of this scenario, which is one in realtime."""
-    cadence = cadence_of(scenario)
-    assert cadence is not None
-    lives = [
-        [[turn for turn in life if turn.slot >= 0] for life in of_board]
-        for of_board in record.lives
-    ]
-    lived = [[turn for life in of_board for turn in life] for of_board in lives]
-    tick_ms = scenario.run.tick_s * 1e3
-    clocks = [RunClock(tick_ms, ticks) for ticks in cadence.ticks_per_period]
-    said_ms = [
-        {turn.slot * clock.ticks_per_period: clock.said_ms(turn) for turn in own}
-        for clock, own in zip(clocks, lived, strict=True)
-    ]
-    epochs = epochs_played(scenario, len(record.said_tick))
-    there = [_presence(record.events, board) for board in range(len(lived))]
-    return RealtimeTimes(
-        boards=[
-            OwnTimeBoardTimes(
-                **_loop(lived[board], clocks[board]),
-                period_ms=_periods_ms(lives[board]),
-                neighbour_age_ms={
-                    other: _neighbour_ages_ms(
-                        [turn for turn in lived[board] if there[other](turn.seen_tick)],
-                        link,
-                        clocks[board],
-                        said_ms[other],
-                    )
-                    for link, other in enumerate(scenario.near[board])
-                },
-                torque_age_ms=_torque_ages_ms(record.said_tick[:, board], said_ms[board], tick_ms),
-                torque_stale_ticks=_stale_ticks(record, board),
-                decision_ms=_decisions_ms(lived[board], clocks[board], scenario, epochs),
-            )
-            for board in range(len(lived))
-        ],
-        policy="catch-up" if cadence.catches_up else "skip",
-        round_ms=cadence.ticks_per_round * tick_ms,
-        epochs=epochs,
-        behind_ms_max=record.account.get("behind_ms_max"),
-        slipped_s=record.account.get("slipped_s"),
-    )
+class _TimingAnalysis:
+    def __init__(self, run: Trajectory, sent_ms: Floats, torque_tick: Integers) -> None:
+        self._run, self._sent_ms, self._torque_tick = run, sent_ms, torque_tick
+        self.tick_ms = run.tick_s * 1e3
+        self.epochs = epoch_numbers(run) if run.scenario.election.enabled else range(0)
+
+    def board(self, board: int, table: Integers) -> OwnTimeBoardTimes:
+        scenario, tick_ms = self._run.scenario, self.tick_ms
+        period_ms = (scenario.boards[board].ticks_per_period or 1) * tick_ms
+
+        def column(compute: Callable[[_Turns], Any], overlap: int = 0) -> Any:
+            def part(rows: slice) -> Any:
+                return compute(_Turns(table[rows.start : rows.stop + overlap], scenario, board))
+
+            return blockwise(len(table), part)
+
+        return OwnTimeBoardTimes(
+            rate_hz=1e3 / period_ms,
+            due_s=column(lambda turns: turns["slot"] * period_ms / 1e3),
+            late=column(lambda turns: turns["marks"] & Mark.LATE > 0),
+            skipped=column(lambda turns: turns["skipped"]),
+            period_ms=column(_periods_ms, overlap=1),
+            wake_late_ms=column(lambda turns: turns["late_us"] / US_PER_MS),
+            busy_ms=column(lambda turns: turns["busy_us"] / US_PER_MS),
+            observation_age_ms=column(
+                lambda turns: np.maximum(turns.woke_ms - turns["seen_tick"] * tick_ms, 0.0)
+            ),
+            neighbour_age_ms={
+                other: column(partial(self._neighbour_ages_ms, link, other))
+                for link, other in enumerate(scenario.near[board])
+            },
+            torque_age_ms=blockwise(self._run.ticks, partial(self._torque_ages_ms, board)),
+            torque_stale_ticks=self._stale_ticks(board),
+            decision_ms=self._decisions_ms(
+                _Turns(column(lambda t: t.table[t["marks"] & Mark.LATCHED > 0]), scenario, board)
+            ),
+        )
+
+    def _ages_ms(self, now_ms: Any, sender: int, ticks: Integers) -> Floats:
+        """Return the ages of a board's frames. Without a trace, a frame dates from its tick."""
+        now_ms, ticks = now_ms[ticks != NO_TICK], ticks[ticks != NO_TICK]
+        rows = np.clip(ticks - self._run.start_tick, -1, len(self._sent_ms) - 1)
+        sent_ms = self._sent_ms[rows, sender]  # The last row is NaN.
+        ages: Floats = now_ms - np.where(np.isnan(sent_ms), ticks * self.tick_ms, sent_ms)
+        return np.maximum(ages, 0.0)  # Two estimates of one clock can differ slightly.
+
+    def _neighbour_ages_ms(self, link: int, other: int, turns: _Turns) -> Floats:
+        present = np.zeros(len(turns.table), bool)
+        for tick, event in self._run.events:
+            if isinstance(event, Admission | Departure) and event.board == other:
+                present[turns["seen_tick"] >= tick] = isinstance(event, Admission)
+        newest = turns.table[present, len(TURN_FIELDS) + link]
+        return self._ages_ms(turns.woke_ms[present], other, newest)
+
+    def _torque_ages_ms(self, board: int, rows: slice) -> Floats:
+        now_ms = (self._run.start_tick + np.arange(rows.start, rows.stop)) * self.tick_ms
+        return self._ages_ms(now_ms, board, self._torque_tick[rows, board])
+
+    def _decisions_ms(self, latches: _Turns) -> Floats:
+        period, epochs = self._run.scenario.election.period_ticks, self.epochs
+        number = latches.tick // period
+        kept = (number >= epochs.start) & (number < epochs.stop)
+        found = np.full(len(epochs), np.nan)
+        took_ms = latches.sent_ms - number * period * self.tick_ms
+        found[number[kept] - epochs.start] = took_ms[kept]
+        return found
+
+    def _stale_ticks(self, board: int) -> int:
+        """Count the ticks in which a board's torque was too old to be applied."""
+        run, ticks, since = self._run, 0, None
+        for tick, event in run.events:
+            if isinstance(event, StaleTorque | FreshTorque | Departure) and event.board == board:
+                now = max(tick, run.start_tick)
+                ticks += 0 if since is None else now - since
+                since = now if isinstance(event, StaleTorque) else None
+        return ticks if since is None else ticks + run.end_tick - since
 
 
-def _loop(lived: Sequence[TickTrace], clock: RunClock) -> dict[str, Any]:
-    """What follows from a board's own turns."""
-    period_ms = clock.ticks_per_period * clock.tick_ms
-    return {
-        "rate_hz": 1e3 / period_ms,
-        "due_s": np.array([turn.slot * period_ms / 1e3 for turn in lived], np.float64),
-        "late": np.array([bool(turn.marks & Mark.LATE) for turn in lived], np.bool_),
-        "skipped": np.array([turn.skipped for turn in lived], np.int64),
-        "wake_late_ms": np.array([turn.late_us for turn in lived], np.float64) / US_PER_MS,
-        "busy_ms": np.array([turn.busy_us for turn in lived], np.float64) / US_PER_MS,
-        "observation_age_ms": _ages(
-            clock.woke_ms(turn) - turn.seen_tick * clock.tick_ms for turn in lived
-        ),
-    }
-
-
-def _periods_ms(lives: Sequence[Sequence[TickTrace]]) -> Floats:
-    """From one turn to the next of the same incarnation; turns made up for begin at once."""
-    found = [np.diff(np.array([turn.woke_us for turn in life], np.float64)) for life in lives]
-    between_us: Floats = np.concatenate([*found, np.empty(0)])
-    return between_us[between_us > 0.0] / US_PER_MS
-
-
-def _decisions_ms(
-    lived: Sequence[TickTrace], clock: RunClock, scenario: Scenario, epochs: int | None
-) -> Floats:
-    found: Floats = np.full(epochs or 0, np.nan)
-    period_ticks = scenario.election.period_ticks
-    for turn in lived:
-        epoch = turn.slot * clock.ticks_per_period // period_ticks
-        if turn.marks & Mark.LATCHED and epoch < len(found):
-            found[epoch] = clock.said_ms(turn) - epoch * period_ticks * clock.tick_ms
-    return found
-
-
-def _torque_ages_ms(said_ticks: Integers, said_ms: dict[int, float], tick_ms: float) -> Floats:
-    """Age of the torque in force at the beginning of each tick."""
-    return _ages(
-        tick * tick_ms - said_ms.get(said_tick, said_tick * tick_ms)
-        for tick, said_tick in enumerate(said_ticks.tolist())
-        if said_tick != NO_TICK
-    )
-
-
-def _stale_ticks(record: RealtimeRecord, board: int) -> int:
-    """Ticks in which the torque of a board was too old to be applied."""
-    ticks, since = 0, None
-    for tick, event in record.events:
-        if tick < 0 or not isinstance(event, StaleTorque | FreshTorque | Departure):
-            continue
-        if event.board != board:
-            continue
-        if since is not None:
-            ticks += tick - since
-        since = tick if isinstance(event, StaleTorque) else None
-    return ticks if since is None else ticks + len(record.said_tick) - since
-
-
-def _presence(events: Sequence[tuple[int, Event]], board: int) -> Callable[[int], bool]:
-    """Tells of a tick whether a board was on the roster."""
-    changes = [
-        (tick, isinstance(event, Admission))
-        for tick, event in events
-        if isinstance(event, Admission | Departure) and event.board == board
-    ]
-
-    def present(tick: int) -> bool:
-        before = bisect_right(changes, tick, key=lambda change: change[0])
-        return before > 0 and changes[before - 1][1]
-
-    return present
-
-
-def _neighbour_ages_ms(
-    lived: Sequence[TickTrace], link: int, clock: RunClock, said_ms: dict[int, float]
-) -> Floats:
-    """Time since the newest frame of a neighbour had been said, whenever a turn began."""
-
-    def ages() -> Iterator[float]:
-        for turn in lived:
-            said_tick = turn.taken[link].newest_tick
-            if said_tick != NO_TICK:
-                said = said_ms.get(said_tick, said_tick * clock.tick_ms)
-                yield clock.woke_ms(turn) - said
-
-    return _ages(ages())
-
-
-def _ages(values: Iterator[float]) -> Floats:
-    """Ages by two estimates of one clock can come out below 0, by next to nothing."""
-    found: Floats = np.maximum(np.fromiter(values, np.float64), 0.0)
-    return found
+def _periods_ms(turns: _Turns) -> Floats:
+    """Return the intervals within an incarnation, without those of catch-up iterations."""
+    between_us = np.diff(turns["woke_us"].astype(np.float64))
+    kept: Floats = between_us[(between_us > 0.0) & (np.diff(turns["incarnation"]) == 0)]
+    return kept / US_PER_MS

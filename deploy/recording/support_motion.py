@@ -1,11 +1,13 @@
 """How the support moved in a run: nobody records it, for it follows from the commands."""
 
+from collections import deque
 from collections.abc import Sequence
+from operator import attrgetter
 from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 
+from deploy.columns import Floats, blockwise
 from plant_server.body.platform import Platform
 from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.events import Event, SupportCommand
@@ -21,26 +23,26 @@ class SupportState(NamedTuple):
 
 
 def support_motion(
-    events: Sequence[tuple[int, Event]], *, ticks: int, tick_s: float, arithmetic: Arithmetic = LIBM
-) -> NDArray[np.float64] | None:
-    """Its state before each tick and after the last, (T + 1, 4), as in `SupportState`.
-
-    None if it never moved.
-    """
-    commands = [(tick, event) for tick, event in events if isinstance(event, SupportCommand)]
+    events: Sequence[tuple[int, Event]],
+    *,
+    ticks: int,
+    tick_s: float,
+    arithmetic: Arithmetic = LIBM,
+    start_tick: int = 0,
+) -> Floats | None:
+    """Return the `SupportState` before each tick and after the last; None if it never moves."""
+    commands = deque((tick, event) for tick, event in events if isinstance(event, SupportCommand))
     if not commands:
         return None
-    platform = Platform(tick_s, arithmetic)
-    states = np.zeros((ticks + 1, len(SupportState._fields)))
-    waiting = iter([*commands, (ticks + 1, None)])
-    due, command = next(waiting)
-    for tick in range(min(due, 0), ticks + 1):
-        if platform.moves and tick >= 0:
-            now = platform.at(tick)
-            states[tick] = (
-                now.tilt_rad, now.tilt_rad_s, now.translation_m, now.translation_m_s,
-            )  # fmt: skip
-        while command is not None and due <= tick:  # What begins in a tick shows in the next.
-            platform.begin(due, command)
-            due, command = next(waiting)
-    return states
+    platform, values = Platform(tick_s, arithmetic), attrgetter(*SupportState._fields)
+
+    def states(rows: slice) -> Floats:
+        found = np.zeros((rows.stop - rows.start, len(SupportState._fields)))
+        for row, tick in enumerate(range(start_tick + rows.start, start_tick + rows.stop)):
+            while commands and commands[0][0] < tick:  # A command takes effect in the next tick.
+                platform.begin(*commands.popleft())
+            if platform.moves:
+                found[row] = values(platform.at(tick))
+        return found
+
+    return blockwise(ticks + 1, states)

@@ -1,28 +1,33 @@
-"""A run as arrays: what every index, figure and table is made from."""
+"""The motion of a run as arrays: the basis of every index, figure and table."""
 
 import hashlib
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import chain
 from typing import Self
 
 import numpy as np
 from numpy.typing import NDArray
 
-from deploy.columns import Floats, Integers, blocks
-from deploy.recording.support_motion import support_motion
+from deploy.columns import ColumnBuffer, Floats, Integers, blocks
+from deploy.recording.chunk import NO_FRAME, RecordChunk, chunked
+from deploy.recording.support_motion import SupportState, support_motion
+from deploy.recording.time_range import ALL_TICKS, EXCERPT
 from plant_server.session.endings import BoardLosses, losses
 from plant_server.session.record import CUT_OFF, Outcome, TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.events import Event
 from protocol.robot.scenario import Scenario
-from protocol.wire.frames import NO_EPOCH, TorqueFrame, decode
+from protocol.wire.frames import TorqueFrame
 
-NOBODY = TorqueFrame(0, 0, 0, 0.0, 0, 0, 0.0, NO_EPOCH, 0, 0.0, -1, 0, 0, ())
-"""What a joint without a board says."""
-PER_TICK = (
-    *("torques_nm", "asked_nm", "controlled_rad", "state", "enabled"),
-    *("epoch", "round", "urgency", "candidate"),
-)
+STATES = ("angles_rad", "rates_rad_s")
+FRAME_FIELDS = {
+    "asked_nm": "torque_nm",
+    **{name: name for name in ("controlled_rad", "state", "enabled", "epoch", "round")},
+    **{name: name for name in ("urgency", "candidate")},
+}
+"""The arrays that come from torque frames, and the field of each."""
+PER_TICK = ("torques_nm", *FRAME_FIELDS)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -33,9 +38,9 @@ class Trajectory:
     """
 
     scenario: Scenario
-    """Values of the resolved scenario."""
+    """The resolved scenario."""
     events: list[tuple[int, Event]]
-    """What happened to the robot, with its tick; boards that came in warm-up have negative ones."""
+    """Events with their ticks, which are negative during warm-up."""
     ending: str
     wall_s: float
     angles_rad: Floats
@@ -45,7 +50,7 @@ class Trajectory:
     torques_nm: Floats
     """Torques applied to the joints, (T, N)."""
     asked_nm: Floats
-    """Torques that the boards asked for, which may be no numbers; 0 where there is none, (T, N)."""
+    """Commanded torques, which may be non-finite; 0 where there is no board, (T, N)."""
     controlled_rad: Floats
     """Each board's controlled variable, one lumped delay old, (T, N)."""
     state: Integers
@@ -61,7 +66,7 @@ class Trajectory:
     candidate: Integers
     """Index of the board whose urgency that is, (T, N)."""
     support: Floats | None = None
-    """Of a support that moved, `SupportState` of each state, (T + 1, 4); None: level, at rest."""
+    """Tilt, tilt rate, translation and velocity of the support, (T + 1, 4); None if at rest."""
     start_tick: int = 0
     """The tick of row 0. It is positive only for a time range; events keep absolute ticks."""
 
@@ -88,7 +93,7 @@ class Trajectory:
 
     @property
     def ticks(self) -> int:
-        """T: how many ticks the body was free."""
+        """T: the number of ticks, excluding warm-up."""
         return len(self.torques_nm)
 
     @property
@@ -108,13 +113,13 @@ class Trajectory:
 
     @property
     def orientations_rad(self) -> Floats:
-        """Orientations of the links in space, from the vertical, forward positive, (T + 1, N)."""
+        """Segment angles from the vertical, forward positive, (T + 1, N)."""
         from_support_rad = self._in_space(self.angles_rad)
         return from_support_rad if self.support is None else from_support_rad + self.support[:, :1]
 
     @property
     def orientation_rates_rad_s(self) -> Floats:
-        """Their rates, (T + 1, N)."""
+        """Angular rates of the segments, (T + 1, N)."""
         from_support = self._in_space(self.rates_rad_s)
         return from_support if self.support is None else from_support + self.support[:, 1:2]
 
@@ -139,69 +144,83 @@ class Trajectory:
         return digest.hexdigest()
 
 
+class TrajectoryBuilder:
+    """Collects the ticks in a range from consecutive chunks."""
+
+    def __init__(self, scenario: Scenario, ticks: range = ALL_TICKS) -> None:
+        self._scenario, self._ticks, joints = scenario, ticks, len(scenario.boards)
+        self._motion = {name: ColumnBuffer(float, joints) for name in (*STATES, "torques_nm")}
+        self._telemetry = {
+            name: ColumnBuffer(type(getattr(NO_FRAME, field)), joints)
+            for name, field in FRAME_FIELDS.items()
+        }
+        self._support = ColumnBuffer(float, len(SupportState._fields))
+        self._events: list[tuple[int, Event]] = []
+        self._opened_ns = 0
+        self.end: Outcome | None = None
+        """The final state. Without an outcome it is that at the start of the last known tick."""
+
+    def add(self, chunk: RecordChunk) -> None:
+        """Take the next chunk. Raises ValueError or `ProtocolError` for an invalid frame."""
+        records, first, stop = chunk.records, self._ticks.start, self._ticks.stop
+        self._events += [entry for entry in chunk.events if entry[0] < stop]
+        self._support.append([state for at, state in chunk.support.items() if first <= at <= stop])
+        rows = chunk.rows(first, stop + 1)
+        if ticks := records.ticks[rows]:
+            self._append(ticks, chunk.answers[rows])
+        if known := records.ticks[: rows.stop]:
+            opened_ns = [walls.opened_ns for walls in records.walls[rows] if walls] or [0]
+            self._opened_ns = self._opened_ns or opened_ns[0]
+            last, wall_s = known[-1], max(0, opened_ns[-1] - self._opened_ns) / 1e9
+            ending = EXCERPT if last.tick == stop else CUT_OFF
+            self.end = Outcome(last.tick, last.angles_rad, last.rates_rad_s, ending, wall_s)
+        if (outcome := records.outcome) and outcome.tick <= stop:
+            self.end = outcome._replace(wall_s=self.end.wall_s) if first and self.end else outcome
+
+    def _append(self, ticks: Sequence[TickRecord], answers: list[list[TorqueFrame]]) -> None:
+        for name, column in self._motion.items():
+            column.append([getattr(record, name) for record in ticks])
+        values = dict(zip(TorqueFrame._fields, zip(*chain(*answers), strict=True), strict=True))
+        if (candidate := max(values["candidate"])) >= len(self._scenario.boards):
+            raise ValueError(f"candidate {candidate} is not a board of this robot")
+        for name, field in FRAME_FIELDS.items():
+            self._telemetry[name].append(np.reshape(values[field], (len(ticks), -1)))
+
+    def finish(self) -> Trajectory:
+        """Return the trajectory."""
+        end, first, run = self.end, self._ticks.start, self._scenario.run
+        assert end is not None, "a chunk had a tick or the outcome"
+        ticks = max(0, end.tick - first)
+        for name in STATES:
+            self._motion[name].put(np.array([ticks]), slice(None), getattr(end, name))
+        if self._support.rows not in (0, ticks + 1):
+            raise ValueError("the state of the support is missing in some ticks")
+        support: Floats | None
+        if self._support.rows:
+            support = self._support.finish()
+        else:
+            support = support_motion(
+                self._events, ticks=ticks, tick_s=run.tick_s, arithmetic=run.math, start_tick=first
+            )
+        columns = self._motion | self._telemetry
+        return Trajectory(
+            scenario=self._scenario,
+            events=self._events,
+            ending=end.ending,
+            wall_s=end.wall_s,
+            support=support,
+            start_tick=first,
+            **{name: column.finish(ticks + (name in STATES)) for name, column in columns.items()},
+        )
+
+
 def trajectory(scenario: Scenario, records: Sequence[TickRecord], outcome: Outcome) -> Trajectory:
-    """Turn the records of a run, warm-up included, into arrays."""
-    free = [record for record in records if 0 <= record.tick < outcome.tick]
-    joints = len(scenario.boards)
-    frames = [
-        decode(TorqueFrame, answer) if answer else NOBODY
-        for record in free
-        for answer in record.answers
-    ]
-    # Each field of all frames; one more goes first, as there may be none.
-    said = dict(zip(TorqueFrame._fields, zip(NOBODY, *frames, strict=True), strict=True))
-
-    def states(name: str, last: tuple[float, ...]) -> Floats:
-        return np.array([*(getattr(record, name) for record in free), last], dtype=np.float64)
-
-    def floats(name: str) -> Floats:
-        return np.array(said[name][1:], dtype=np.float64).reshape(-1, joints)
-
-    def integers(name: str) -> Integers:
-        return np.array(said[name][1:], dtype=np.int64).reshape(-1, joints)
-
-    events = [(record.tick, event) for record in records for event in record.events]
-    return Trajectory(
-        scenario=scenario,
-        events=events,
-        ending=outcome.ending,
-        wall_s=outcome.wall_s,
-        angles_rad=states("angles_rad", outcome.angles_rad),
-        rates_rad_s=states("rates_rad_s", outcome.rates_rad_s),
-        torques_nm=np.array([record.torques_nm for record in free]).reshape(-1, joints),
-        asked_nm=floats("torque_nm"),
-        controlled_rad=floats("controlled_rad"),
-        state=integers("state"),
-        enabled=integers("enabled"),
-        epoch=integers("epoch"),
-        round=integers("round"),
-        urgency=floats("urgency"),
-        candidate=integers("candidate"),
-        support=support_motion(
-            events, ticks=len(free), tick_s=scenario.run.tick_s, arithmetic=scenario.run.math
-        ),
-    )
-
-
-def recorded_trajectory(spool: Spool) -> Trajectory:
-    """Turn a recording into arrays, also one that was cut off.
-
-    What the last tick before a cut led to is not known, so that tick has no part in it.
-    """
-    return trajectory(spool.scenario, spool.ticks, spool.outcome or _cut_off(spool))
-
-
-def _cut_off(spool: Spool) -> Outcome:
-    last = spool.ticks[-1]
-    wall_s = cut_off_s(last.tick, [walls.opened_ns for walls in spool.walls if walls is not None])
-    return Outcome(last.tick, last.angles_rad, last.rates_rad_s, CUT_OFF, wall_s)
-
-
-def cut_off_s(last_tick: int, opened_ns: Sequence[int]) -> float:
-    """Wall time from the release to the last tick, of times of ticks; 0: not known."""
-    if last_tick <= 0 or len(opened_ns) <= last_tick:
-        return 0.0
-    return (opened_ns[-1] - opened_ns[-1 - last_tick]) / 1e9
+    """Convert the records of an in-process run, including warm-up, to arrays."""
+    builder = TrajectoryBuilder(scenario)
+    run = Spool(scenario, {}, [*records], [None] * len(records), [], outcome, complete=True)
+    for chunk in chunked([run]):
+        builder.add(chunk)
+    return builder.finish()
 
 
 def spans(true: NDArray[np.bool_]) -> Iterator[tuple[int, int]]:

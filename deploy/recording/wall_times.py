@@ -1,16 +1,16 @@
-"""When it all happened: wall times of plant and boards, as arrays over the ticks.
+"""Wall times of plant and boards as columns.
 
-Rule: a time is monotonic, in nanoseconds, on the clock of the process that took it; 0: not known.
+Times are monotonic nanoseconds on the clock of the process that measured them; 0 means unknown.
 """
 
-from collections.abc import Sequence
-from dataclasses import dataclass
-from typing import Any, Self
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 import numpy as np
 
-from deploy.columns import Integers
-from protocol.robot.structure import Near
+from deploy.columns import ColumnBuffer
+from deploy.recording.chunk import AHEAD_TICKS_MAX, RecordChunk
+from protocol.robot.scenario import Scenario
 from protocol.wire.timing import NOT_HEARD, TickTiming, Timing
 
 TWIN = "twin"
@@ -18,57 +18,42 @@ PLANT = "plant"
 KB_PER_MB = 1024
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class PlantTimes:
-    """What the plant's clock said, in T ticks with N boards."""
+class WallTimeBuilder:
+    """Collects the timestamps of the ticks in a range."""
 
-    opened_ns: Integers
-    """(T,)."""
-    answered_ns: Integers
-    """(T, N)."""
-    closed_ns: Integers
-    """(T,)."""
+    def __init__(self, scenario: Scenario, ticks: range) -> None:
+        self._ticks, boards = ticks, len(scenario.boards)
+        self._links = max(map(len, scenario.near))
+        self._known_tick = 0
+        self.plant = ColumnBuffer(np.int64, 2 + boards)
+        """Opened, closed, and the arrival of each torque."""
+        self.boards = ColumnBuffer(np.int64, boards, 3 + self._links)
+        """Observed, computed, sent, and the arrival of each neighbour's previous frame."""
+        self.latest: dict[tuple[int, int], Timing] = {}
+        """The last report of each board and incarnation."""
 
-    @classmethod
-    def unknown(cls, ticks: int, boards: int) -> Self:
-        """Of so many ticks, to be filled in."""
-        return cls(
-            opened_ns=np.zeros(ticks, np.int64),
-            answered_ns=np.zeros((ticks, boards), np.int64),
-            closed_ns=np.zeros(ticks, np.int64),
-        )
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class BoardTimes:
-    """What each board's own clock said, in T ticks with N boards."""
-
-    taken_up_ns: Integers
-    """(T, N)."""
-    decided_ns: Integers
-    """(T, N)."""
-    said_ns: Integers
-    """(T, N)."""
-    arrived_ns: Integers
-    """What each neighbour had said in the tick before, in their order, (T, N, most of them)."""
-
-
-def board_times(timings: Sequence[tuple[int, Timing]], ticks: int, near: Near) -> BoardTimes:
-    """Times that boards reported of the ticks 0 ... T-1; of what they did not get to tell, 0."""
-    links = max(map(len, near))
-    reported_ns = np.zeros((ticks, len(near), 3 + links), np.int64)
-    for board, timing in timings:
-        us = np.array([_of_links(entry, links) for entry in timing.ticks], np.int64)
-        ns = np.where(us < 0, 0, timing.base_ns + us * 1000).reshape(-1, 3 + links)
-        first, last = max(0, timing.tick), min(ticks, timing.tick + len(us))
-        if first < last:
-            reported_ns[first:last, board] = ns[first - timing.tick : last - timing.tick]
-    return BoardTimes(
-        taken_up_ns=reported_ns[..., 0],
-        decided_ns=reported_ns[..., 1],
-        said_ns=reported_ns[..., 2],
-        arrived_ns=reported_ns[..., 3:],
-    )
+    def add(self, chunk: RecordChunk) -> None:
+        """Take the next chunk."""
+        records, first, stop = chunk.records, self._ticks.start, self._ticks.stop
+        timed = {
+            record.tick - first: (walls.opened_ns, walls.closed_ns, *walls.answered_ns)
+            for record, walls in zip(records.ticks, records.walls, strict=True)
+            if walls and first <= record.tick < stop
+        }
+        self.plant.put(np.array([*timed]), slice(None), [*timed.values()])
+        self._known_tick = records.ticks[-1].tick if records.ticks else self._known_tick
+        entries = []
+        for board, timing in records.timings:
+            self.latest[board, timing.incarnation] = timing
+            entries += [
+                (tick - first, board, timing.base_ns, *_of_links(entry, self._links))
+                for tick, entry in enumerate(timing.ticks, timing.tick)
+                if first <= tick <= min(stop, self._known_tick + AHEAD_TICKS_MAX)
+            ]
+        if entries:
+            table = np.array(entries, np.int64)
+            base_ns, us = table[:, 2:3], table[:, 3:]
+            self.boards.put(table[:, 0], table[:, 1], np.where(us < 0, 0, base_ns + us * 1000))
 
 
 def _of_links(entry: TickTiming, links: int) -> list[int]:
@@ -77,14 +62,14 @@ def _of_links(entry: TickTiming, links: int) -> list[int]:
     return [*told, *arrived[:links], *[NOT_HEARD] * (links - len(arrived))]
 
 
-def clocks_shared(facts: dict[str, Any], timings: Sequence[tuple[int, Timing]]) -> bool:
+def clocks_shared(facts: dict[str, Any], latest: Mapping[tuple[int, int], Timing]) -> bool:
     """Whether all processes of a run said that they read one clock."""
-    clocks = {facts.get("clock", 0), *(timing.clock for _, timing in timings)}
-    return bool(timings) and len(clocks) == 1 and 0 not in clocks
+    clocks = {facts.get("clock", 0), *(timing.clock for timing in latest.values())}
+    return bool(latest) and len(clocks) == 1 and 0 not in clocks
 
 
 def efforts(
-    joints: Sequence[str], facts: dict[str, Any], timings: Sequence[tuple[int, Timing]]
+    joints: Sequence[str], facts: dict[str, Any], latest: Mapping[tuple[int, int], Timing]
 ) -> dict[str, tuple[float, float]]:
     """CPU seconds and peak memory in MB of each process, by "plant" or "twin", or its joint.
 
@@ -94,8 +79,7 @@ def efforts(
     if "cpu_s" in facts:
         name = TWIN if facts.get("mode") == TWIN else PLANT
         found[name] = (facts["cpu_s"], facts["memory_kb"] / KB_PER_MB)
-    last = {(board, timing.incarnation): timing for board, timing in timings}
-    for (board, _), timing in sorted(last.items(), key=lambda entry: entry[0]):
+    for (board, _), timing in sorted(latest.items(), key=lambda entry: entry[0]):
         cpu_s, memory_mb = found.get(joints[board], (0.0, 0.0))
         seconds, megabytes = timing.cpu_us / 1e6, timing.memory_kb / KB_PER_MB
         found[joints[board]] = (cpu_s + seconds, max(memory_mb, megabytes))

@@ -8,15 +8,21 @@ from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from deploy.atomic_file import atomic_file
 from deploy.launch.processes import SCENARIO
 from deploy.launch.run import SUMMARY
 from deploy.outcome.indices import Indices, all_indices
 from deploy.outcome.results import FinishedRun, summed_up, write
-from deploy.outcome.summary import Mode, Summary, write_summary
-from deploy.recording.epochs import Epochs, epochs
-from deploy.recording.files import MCAP
+from deploy.outcome.summary import Summary, write_summary
+from deploy.progress import ticks_shown
+from deploy.recording.arrays import Recording
+from deploy.recording.epochs import Epochs
+from deploy.recording.files import MCAP, recording_file
+from deploy.recording.reading import collect
+from deploy.recording.source import RecordSource
+from deploy.recording.time_range import WHOLE_RUN, TimeRange
 from deploy.recording.trajectory import Trajectory
-from plant_server.spool.spool import Spool
+from plant_server.spool.spool import Spool, joined
 from protocol.robot.events import tag_of
 from protocol.robot.named_events import named
 from protocol.robot.scenario import Scenario, canonical
@@ -25,6 +31,7 @@ if TYPE_CHECKING:
     from matplotlib.figure import Figure
 
 NOTEBOOK_DOTS_PER_INCH = 120
+KEPT_BYTES_MAX = 64 << 20
 
 
 class HappenedEvent(NamedTuple):
@@ -55,14 +62,24 @@ class Result:
     ticks after warm-up.
     """
 
-    def __init__(self, spool: Spool, source: Path | None = None) -> None:
-        self._spool = spool
-        self._stored = source and source.read_bytes()
+    def __init__(self, origin: Spool | Path, time_range: TimeRange = WHOLE_RUN) -> None:
+        self._source, self._whole = RecordSource(origin), time_range == WHOLE_RUN
+        self._copy: bytes | None = None
+        if isinstance(origin, Spool):
+            return
+        with ticks_shown("reading", self.scenario) as on_tick:
+            self._recording = collect(self._source, time_range, on_tick)
+        # A small recording stays in memory, so that `save` works after the file is deleted.
+        if self._whole and recording_file(origin).stat().st_size <= KEPT_BYTES_MAX:
+            if self._source.mcap:
+                self._copy = self._source.mcap.read_bytes()
+            else:
+                self._source = RecordSource(joined(one.records for one in self._source.chunks()))
 
     @property
     def scenario(self) -> Scenario:
         """The resolved scenario, with all defaults filled in."""
-        return self._spool.scenario
+        return self._source.scenario
 
     @property
     def ending(self) -> str:
@@ -77,7 +94,7 @@ class Result:
     @cached_property
     def epochs(self) -> Epochs | None:
         """Data per election, or None if elections are disabled."""
-        return epochs(self.ticks)
+        return self._finished.recording.epochs
 
     @cached_property
     def events(self) -> list[HappenedEvent]:
@@ -86,6 +103,7 @@ class Result:
         return [
             HappenedEvent(tick, tick * run.tick_s, tag_of(event), named(event, run.scenario))
             for tick, event in run.events
+            if max(tick, 0) >= run.start_tick
         ]
 
     @cached_property
@@ -109,17 +127,21 @@ class Result:
 
         Raises:
             FileExistsError: The folder is not empty.
+            ValueError: The result was loaded with a time range.
             OSError: The files cannot be written.
 
         """
+        if not self._whole:
+            raise ValueError("a time range cannot be saved; load the run without start_s and end_s")
         place = Path(folder)
         place.mkdir(parents=True, exist_ok=True)
         if any(place.iterdir()):
             raise FileExistsError(f"{place} is not empty; choose a new or empty folder")
         (place / SCENARIO).write_bytes(canonical(self.scenario))
-        if self._stored:  # This machine may be unable to regenerate its frames bit for bit.
+        if self._copy:
             write_summary(place / SUMMARY, self.summary)
-            (place / MCAP).write_bytes(self._stored)
+            with atomic_file(place / MCAP) as file:
+                file.write(self._copy)
             return place
         for _ in write(self._finished, place, lambda _tick: None):
             pass
@@ -148,9 +170,12 @@ class Result:
         return f'<p>{words}</p><img alt="{words}" src="data:image/png;base64,{picture}">'
 
     @cached_property
+    def _recording(self) -> Recording:
+        return collect(self._source)
+
+    @cached_property
     def _finished(self) -> FinishedRun:
-        mode: Mode = "twin" if self._spool.facts.get("mode") == "twin" else "processes"
-        found = summed_up(self._spool, mode)
+        found = summed_up(self._source, self._recording)
         if found is None:
             raise ValueError("the run has no ticks after warm-up; with a Robot, call step() first")
         return found

@@ -8,8 +8,7 @@ from tempfile import TemporaryDirectory
 from deploy.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from deploy.launch.run import run as launch
 from deploy.progress import ticks_shown
-from deploy.recording.files import is_mcap, recording_file
-from deploy.recording.spools import read_spool_of
+from deploy.recording.time_range import TimeRange
 from deploy.scripting.result import Result
 from deploy.scripting.robot import Robot
 from deploy.scripting.scenario import Changes, EditableScenario, resolve
@@ -55,21 +54,24 @@ def run(
     return robot.result()
 
 
-def load(folder: str | PathLike[str]) -> Result:
-    """Read a recorded run.
+def load(
+    folder: str | PathLike[str], *, start_s: float | None = None, end_s: float | None = None
+) -> Result:
+    """Read a recorded run, or a time range of it.
 
     Args:
-        folder: A run folder or its `run.mcap` file.
+        folder: A run folder, its `run.mcap` file or a spool.
+        start_s: The simulated time of the first tick to read. Default: the release of the body.
+        end_s: The simulated time at which to stop. Default: the end of the run.
 
     Returns:
         The result, in the same form as from `run`.
 
     Raises:
-        FailedError: The recording is missing or unreadable.
+        FailedError: The recording is missing or unreadable, or the time range is empty.
 
     """
-    file = recording_file(Path(folder))
-    return Result(read_spool_of(file), file if is_mcap(file) else None)
+    return Result(Path(folder), TimeRange(start_s, end_s))
 
 
 def _in_processes(scenario: Scenario) -> Result:

@@ -27,7 +27,7 @@ def _converted(records: Records, neighbours: list[int]) -> Records:
         match record:
             case [spool.TICK, *state, answers, events, walls]:
                 frames = [one and wire1.upgrade_version(TorqueFrame, one) for one in answers]
-                yield [spool.TICK, *state, frames, events, walls]
+                yield [spool.TICK, *state, tuple(frames), events, walls]
             case [spool.REPORT, board, payload]:
                 yield [spool.REPORT, board, wire1.upgrade_timing(payload, neighbours[board])]
             case [spool.REALTIME, board, bytes(payload)]:

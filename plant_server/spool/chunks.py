@@ -14,10 +14,13 @@ import threading
 from collections import deque
 from collections.abc import Iterator
 from pathlib import Path
+from typing import IO
 from zlib import crc32
 
 BACKLOG_BYTES_MAX = 16 << 20
 """How far the disk may fall behind: some ten seconds of a run."""
+CHUNK_BYTES_MAX = 4 * BACKLOG_BYTES_MAX
+"""A longer chunk is corrupt: the writer stops before it has collected this much."""
 WRITE_EVERY_S = 1.0
 CLOSE_WITHIN_S = 5.0
 """How long the end of a run waits for the disk."""
@@ -91,14 +94,13 @@ class ChunkWriter:
         os.fsync(self._file.fileno())
 
 
-def read_chunks(content: bytes) -> Iterator[bytes]:
-    """Take complete chunks from the beginning of a file, up to the first that is not."""
-    start = 0
-    while start + _HEADER.size <= len(content):
-        magic, length, checksum = _HEADER.unpack_from(content, start)
-        start += _HEADER.size
-        chunk = content[start : start + length]
-        if magic != MAGIC or len(chunk) < length or crc32(chunk) != checksum:
+def read_chunks(file: IO[bytes]) -> Iterator[bytes]:
+    """Yield the chunks of a file, up to the first that is truncated or corrupt."""
+    while len(header := file.read(_HEADER.size)) == _HEADER.size:
+        magic, length, checksum = _HEADER.unpack(header)
+        if magic != MAGIC or length > CHUNK_BYTES_MAX:
+            return
+        chunk = file.read(length)
+        if len(chunk) < length or crc32(chunk) != checksum:
             return
         yield chunk
-        start += length

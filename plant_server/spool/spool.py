@@ -1,16 +1,14 @@
-"""The spool: what a run leaves behind while it goes on, for whoever reads it afterwards.
+"""The spool: the crash-safe raw recording that the plant writes during a run.
 
-Rule 1: appending is cheap; everything that takes time happens on another thread or after the run.
-Rule 2: the spool is chunks (`chunks`) of msgpack records, each a kind and its fields.
-Rule 3: trouble with the disk never reaches the control loop; one report, and recording stops.
-Rule 4: the record of how the run ended is the last one, so without it a spool is incomplete.
-Rule 5: the first record says of which version of the wire the frames in it are. Another one is not
-        read: its numbers could mean anything.
+It consists of checksummed chunks of msgpack records, each a kind and its fields. The first record
+holds the scenario and the wire version. The last holds the outcome; without it the spool is
+incomplete. A disk error never reaches the control loop: it is reported once and recording stops.
 """
 
 import json
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import islice
 from pathlib import Path
 from types import TracebackType
 from typing import Any, NamedTuple, Self
@@ -33,6 +31,7 @@ from protocol.wire.timing import Timing
 CHUNK_BYTES = 1 << 18
 SCENARIO, TICK, OUTCOME, FACTS, REPORT = range(5)
 REALTIME = 8
+PART_RECORDS = 256
 ITEMS_MAX = 100_000
 """Of a list or a table in a record: the largest are of boards, and of what happens in a tick."""
 PLANT = -1
@@ -98,7 +97,7 @@ class SpoolWriter:
         if self._chunks.trouble is None:
             self._chunks.put(self._pack((TICK, *record, walls)))
         else:
-            self._complain(f"recording stopped at tick {record.tick}", "; the run goes on")
+            self._complain(f"recording stopped at tick {record.tick}", "; the run continues")
 
     def close(self, outcome: Outcome | None) -> None:
         """Keep how the run ended, if it did, and write what is left. Closing twice is harmless."""
@@ -120,7 +119,7 @@ class SpoolWriter:
 
 
 class Spool(NamedTuple):
-    """What was read back."""
+    """The records of a run, or of a consecutive part of it."""
 
     scenario: Scenario
     facts: dict[str, Any]
@@ -151,56 +150,69 @@ class Spool(NamedTuple):
         return self.scenario.realtime is not None
 
 
-Records = Iterator[list[Any]]
+Records = Iterator[Sequence[Any]]
 
 
-def read_spool(path: Path, convert: Callable[[Records], Records] = iter) -> Spool:
-    """Read all complete chunks of a spool, passing its records through `convert`.
+def read_spool(path: Path) -> Spool:
+    """Read a whole spool into memory. Raises as `read_parts`."""
+    return joined(read_parts(path))
 
-    Raises ValueError if not even the first is there, or if its scenario is of another version.
+
+def joined(parts: Iterable[Spool]) -> Spool:
+    """Concatenate the parts of a run."""
+    every = list(parts)
+    return every[-1]._replace(
+        ticks=[record for part in every for record in part.ticks],
+        walls=[walls for part in every for walls in part.walls],
+        reports=[report for part in every for report in part.reports],
+        realtime=tuple(entry for part in every for entry in part.realtime),
+    )
+
+
+def read_parts(path: Path, convert: Callable[[Records], Records] = iter) -> Iterator[Spool]:
+    """Read a spool in short parts, passing its records through `convert`.
+
+    Each part has the facts known so far. Raises OSError, or ValueError for an invalid file.
     """
-    scenario: Scenario | None = None
-    facts: dict[str, Any] = {}
+    records = convert(_records(path))
+    match next(records, None):
+        case [kind, payload, *version] if kind == SCENARIO:
+            check_version("wire version", version[0] if version else 1, VERSION)
+            scenario = recorded_scenario(payload)
+        case _:
+            raise ValueError("it is neither an MCAP file nor a spool with a complete first chunk")
+    part = _part(scenario, {}, islice(records, PART_RECORDS))
+    yield part
+    while batch := list(islice(records, PART_RECORDS)):
+        part = _part(scenario, part.facts, batch)
+        yield part
+
+
+def _part(scenario: Scenario, facts: dict[str, Any], records: Iterable[Sequence[Any]]) -> Spool:
     ticks: list[TickRecord] = []
     walls: list[TickWallTimes | None] = []
     reports: list[tuple[int, Report]] = []
     realtime: list[tuple[int, Any]] = []
     outcome: Outcome | None = None
-    for kind, *fields in convert(_records(path.read_bytes())):
+    for kind, *fields in records:
         if kind == TICK:
-            tick, angles, rates, torques, answers, events, times = fields
-            ticks.append(
-                TickRecord(
-                    tick,
-                    tuple(angles),
-                    tuple(rates),
-                    tuple(torques),
-                    tuple(answers),
-                    tuple(map(event_of, events)),
-                )
-            )
-            walls.append(
-                None if times is None else TickWallTimes(times[0], tuple(times[1]), times[2])
-            )
+            *state, events, times = fields
+            ticks.append(TickRecord._make((*state, tuple(map(event_of, events)))))
+            walls.append(times and TickWallTimes._make(times))
         elif kind == REPORT:
-            board, payload = fields
-            reports.append(
-                (board, payload if isinstance(payload, REPORTS) else decode_report(payload))
-            )
+            board, report = fields  # `convert` may have decoded it already.
+            decoded = isinstance(report, REPORTS)
+            reports.append((board, report if decoded else decode_report(report)))
         elif kind == OUTCOME:
-            tick, angles, rates, ending, wall_s, undriven = fields
-            joints = tuple(UndrivenJoint(*joint) for joint in undriven)
-            outcome = Outcome(tick, tuple(angles), tuple(rates), ending, wall_s, joints)
+            *state, undriven = fields
+            outcome = Outcome._make((*state, tuple(map(UndrivenJoint._make, undriven))))
         elif kind == FACTS:
-            facts |= json.loads(fields[0])
+            facts = facts | json.loads(fields[0])
         elif kind == REALTIME:
             board, payload = fields
             realtime.append((board, payload))
         else:
-            check_version("wire version", fields[1] if fields[1:] else 1, VERSION)
-            scenario = recorded_scenario(fields[0])
-    if scenario is None:
-        raise ValueError("it holds no complete chunk of a run")
+            raise ValueError(f"unknown record kind {kind!r:.20}")
     complete = outcome is not None
     return Spool(scenario, facts, ticks, walls, reports, outcome, complete, tuple(realtime))
 
@@ -210,7 +222,7 @@ def recorded_scenario(payload: bytes) -> Scenario:
     try:
         return decode_scenario(payload)
     except ScenarioError as error:
-        raise ValueError(f"its scenario: {error}") from error
+        raise ValueError(f"invalid scenario: {error}") from error
 
 
 def check_version(what: str, found: object, current: int) -> None:
@@ -222,11 +234,14 @@ def check_version(what: str, found: object, current: int) -> None:
     raise ValueError(f"decmesh {RELEASE} does not support {what} {found!r:.20}; {fix}")
 
 
-def _records(content: bytes) -> Iterator[list[Any]]:
-    for chunk in read_chunks(content):
-        # What a record says of its own length is no reason to make room for it.
-        unpacker = msgpack.Unpacker(
-            max_buffer_size=len(chunk), max_array_len=ITEMS_MAX, max_map_len=ITEMS_MAX
-        )
-        unpacker.feed(chunk)
-        yield from unpacker
+def _records(path: Path) -> Records:
+    with path.open("rb") as file:
+        for chunk in read_chunks(file):
+            unpacker = msgpack.Unpacker(  # The limits stop a corrupt length from allocating memory.
+                max_buffer_size=len(chunk),
+                max_array_len=ITEMS_MAX,
+                max_map_len=ITEMS_MAX,
+                use_list=False,
+            )
+            unpacker.feed(chunk)
+            yield from unpacker

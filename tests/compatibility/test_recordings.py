@@ -12,8 +12,8 @@ from msgspec.structs import replace
 from deploy.experiments.study.journal import JOURNAL, Journal
 from deploy.failure import FailedError
 from deploy.live.recorded_run import RecordedRun
-from deploy.recording.custom import shipped_files
 from deploy.recording.reading import read_recording
+from deploy.recording.replay.custom import shipped_files
 from deploy.scenario_file.load import load as load_scenario
 from deploy.scripting.run import load, run
 from deploy.upgrade.origin import RELEASED_CONTROLLERS

@@ -14,14 +14,14 @@ from deploy.launch.twin import run_twin
 from deploy.recording.arrays import LinkHistory, Recording
 from deploy.recording.epochs import epochs
 from deploy.recording.frame_fate import FrameFate
-from deploy.recording.mcap.file import write_mcap
 from deploy.recording.reading import read_recording
-from deploy.recording.trajectory import Trajectory, recorded_trajectory, trajectory
+from deploy.recording.trajectory import Trajectory, trajectory
 from deploy.scenario_file.load import load
 from deploy.scenario_file.reading import SCENARIOS
 from plant_server.spool.spool import Spool
 from protocol.robot.events import Event, LinkChange, Push
 from protocol.robot.scenario import ElectionSettings
+from tests.recorded import write_mcap
 
 START_NS = 5_000_000_000
 
@@ -37,7 +37,7 @@ def read_back(of: Spool) -> Recording:
     """What the report reads of the file that is made of a spool."""
     with TemporaryDirectory() as folder:
         path = Path(folder) / "run.mcap"
-        write_mcap(of, recorded_trajectory(of), path, lambda _tick: None)
+        write_mcap(of, path)
         return read_recording(path)
 
 

@@ -16,12 +16,13 @@ from zlib import decompress
 import pytest
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
+from msgspec import to_builtins
 
 from deploy.launch.twin import Twin
 from deploy.outcome.summary import summary
-from deploy.recording.mcap import bodies, schema
-from deploy.recording.mcap.json_text import dump
-from deploy.recording.replay import Replay
+from deploy.recording.mcap import channels, messages
+from deploy.recording.mcap.channel import encode_all
+from deploy.recording.replay.engine import Replay
 from deploy.recording.trajectory import Trajectory
 from deploy.recording.words import Wording
 from deploy.report.sections.happenings import happenings, timeline
@@ -31,6 +32,7 @@ from plant_server.session.record import COMPLETE, Outcome, TickRecord
 from plant_server.session.watch import PlantWatch
 from plant_server.spool.spool import SpoolWriter, read_spool
 from protocol.robot.events import COMMANDS, EVENTS, Consequence, Excuse, check_event, values_of
+from protocol.robot.named_events import event_from
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import FRAME_BYTES_MAX
 from protocol.wire.terminals import encode_terminal_request
@@ -91,9 +93,8 @@ def test_every_event_comes_back_from_spool_and_mcap(
         writer.append(record, None)
         writer.close(Outcome(1, *state, COMPLETE, 0.0))
     assert read_spool(path).ticks == [record]
-    body = bodies.of_event(0, event, scenario())
-    assert set(body) <= set(schema.EVENT.fields)
-    assert bodies.to_event(json.loads(dump(body)), scenario()) == event
+    (message,) = channels.EVENT.decode(encode_all([messages.of_event(0, event, scenario())]))
+    assert event_from(message.what, to_builtins(message), scenario()) == event
 
 
 @pytest.mark.parametrize("tag", COMMANDS)

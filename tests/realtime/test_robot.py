@@ -14,8 +14,7 @@ import pytest
 from deploy.outcome.indices import elections
 from deploy.outcome.realtime_summary import realtime_summary
 from deploy.outcome.realtime_table import verdict
-from deploy.recording.realtime_replay import RealtimeReplay, replay
-from deploy.recording.realtime_times import realtime_times, turns
+from deploy.recording.replay.realtime import RealtimeReplay
 from deploy.recording.trajectory import Trajectory, trajectory
 from deploy.scenario_file.load import load
 from plant_server.spool.spool import Spool
@@ -23,6 +22,7 @@ from protocol.robot.events import Ready, tag_of
 from protocol.robot.states import State
 from tests.deploy.recordings import run
 from tests.realtime.robot import MS, Host, RealtimeRobot
+from tests.recorded import realtime_times, replay, turns
 
 pytestmark = pytest.mark.slow
 

@@ -14,7 +14,6 @@ import psutil
 import pytest
 import zenoh
 
-from deploy.outcome.results import read_run
 from plant_server.spool.spool import read_spool
 from protocol.process.credentials import with_credentials
 from protocol.robot.states import COUNTERS
@@ -24,6 +23,7 @@ from protocol.wire.frames import NO_TICK, LinkFrame, TorqueFrame, decode, encode
 from protocol.wire.timing import Timing
 from protocol.wire.wiring import Rig as Address
 from protocol.wire.wiring import rig_of, terminal_session
+from tests.recorded import read_run
 from tests.system.rig import (
     CRAWL,
     PATIENCE_S,

@@ -5,9 +5,9 @@ import shutil
 from collections.abc import Callable
 from pathlib import Path
 
-from deploy.outcome.results import read_run
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
+from tests.recorded import read_run
 from tests.system.rig import PATIENCE_S, Rig, said, twin_digest
 
 SHORT = ("--set", "run.duration_s=0.3")

@@ -11,13 +11,13 @@ from pathlib import Path
 import pytest
 
 from deploy.launch.twin import run_twin
-from deploy.outcome.results import read_run
 from deploy.recording.trajectory import trajectory
 from deploy.scenario_file.load import load
 from protocol.process.exit_codes import ExitCode, refused
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
 from tests.module_agent.outside import SERVO
+from tests.recorded import read_run
 from tests.system.rig import PATIENCE_S, Rig, eventually, said, status_of
 
 SHORT = "run.duration_s=0.4"

@@ -12,13 +12,13 @@ from pathlib import Path
 import pytest
 
 from deploy.launch import rigs
-from deploy.outcome.results import read_run
 from plant_server.session.record import CUT_OFF, STOPPED
 from plant_server.spool.spool import read_spool
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import next_run_id, run_id
 from protocol.wire.frames import TorqueFrame, decode
 from tests.commands import decmesh
+from tests.recorded import read_run
 from tests.system.rig import (
     CRAWL,
     PATIENCE_S,

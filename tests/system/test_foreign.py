@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from deploy.recording.spools import read_spool_of
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
+from tests.recorded import read_spool_of
 from tests.system.rig import twin_digest
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]

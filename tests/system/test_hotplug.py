@@ -13,7 +13,6 @@ from typing import Any
 import pytest
 
 from deploy.launch.terminal_session import Terminal
-from deploy.outcome.results import read_run
 from deploy.recording.trajectory import Trajectory
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import (
@@ -30,6 +29,7 @@ from protocol.robot.events import (
 from protocol.robot.states import State
 from protocol.wire.wiring import rig_of
 from tests.commands import decmesh
+from tests.recorded import read_run
 from tests.system.rig import (
     CRAWL,
     PATIENCE_S,

@@ -15,16 +15,13 @@ from pathlib import Path
 
 import pytest
 
-from deploy.outcome.results import read_run
-from deploy.recording.realtime_replay import replay
-from deploy.recording.realtime_times import turns
-from deploy.recording.spools import read_spool_of
 from plant_server.session.pace import SLIP_S
 from plant_server.spool.spool import PLANT, read_spool
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import Departure
 from protocol.wire.trace import TickTrace
 from tests.commands import decmesh
+from tests.recorded import read_run, read_spool_of, replay, turns
 from tests.system.rig import PATIENCE_S, Launched, Rig, eventually, said, twin_digest
 
 HEAVY = [f"board.{board}.link.inertia_kg_m2=1e5" for board in range(3)]

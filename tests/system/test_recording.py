@@ -9,7 +9,6 @@ from itertools import pairwise
 import pytest
 
 from deploy.launch.twin import run_twin
-from deploy.outcome.results import read_run
 from deploy.scenario_file.load import load
 from plant_server.session.record import STOPPED, Outcome, TickRecord
 from plant_server.spool.spool import Spool, read_spool
@@ -18,6 +17,7 @@ from protocol.process.fingerprint import BOARD_FUNCTIONS, fingerprint, libm_fing
 from protocol.process.machine import clock_id
 from protocol.robot.structure import in_line
 from protocol.wire.timing import Timing
+from tests.recorded import read_run
 from tests.system.rig import (
     PATIENCE_S,
     Process,

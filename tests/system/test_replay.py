@@ -16,10 +16,7 @@ from random import Random
 import pytest
 
 from deploy.launch.terminal_session import LiveError, Terminal
-from deploy.recording.differences import first_difference
-from deploy.recording.mcap.file import read_mcap
 from deploy.recording.reading import read_recording
-from deploy.recording.spools import read_spool_of
 from plant_server.session.endings import exit_code, losses
 from plant_server.session.record import COMPLETE, CUT_OFF, STOPPED
 from plant_server.spool.spool import read_spool
@@ -42,6 +39,7 @@ from protocol.wire.wiring import rig_of
 from tests.commands import decmesh
 from tests.deploy.checker import check
 from tests.deploy.spools import SHORT
+from tests.recorded import first_difference, read_spool_of
 from tests.system.rig import PATIENCE_S, Process, Rig, eventually, moves, recorded_ticks
 
 JOINTS = ("ankle", "knee", "hip")
@@ -188,7 +186,7 @@ def test_a_robot_that_was_poked_from_outside_at_random_replays(
     seen = {tag_of(event) for record in recorded.ticks for event in record.events}
     assert seen >= {"admitted", "push", "tilt", "energy_lost_j"}
     assert seen & {"gone", "gone_midway"}
-    assert first_difference(recorded, lambda _tick: None) is None
+    assert first_difference(recorded) is None
     check(recorded)
 
 
@@ -207,7 +205,7 @@ def test_what_a_killed_plant_has_recorded_is_recovered(
     facts = json.loads(done.stdout)
     assert facts["ticks"] >= 290
     assert not facts["complete"]
-    back = read_mcap(rig.folder / "run.mcap")
+    back = read_spool_of(rig.folder / "run.mcap")
     assert back.ticks == read_spool(spool).ticks
     replay = decmesh("replay", str(rig.folder))
     told = f"identical: {facts['ticks']} ticks; the recording is incomplete\n"
@@ -301,6 +299,6 @@ def test_a_full_disk_disturbs_no_board_and_what_it_holds_is_recovered_elsewhere(
     back = read_spool_of(folder)
     recovered = decmesh("recover", str(folder), "--out", str(tmp_path / "elsewhere"))
     assert recovered.returncode == ExitCode.OK, recovered.stderr
-    assert read_mcap(tmp_path / "elsewhere" / "run.mcap").ticks == back.ticks
+    assert read_spool_of(tmp_path / "elsewhere" / "run.mcap").ticks == back.ticks
     replayed = decmesh("replay", str(tmp_path / "elsewhere"))
     assert replayed.stdout == f"identical: {ticks + 1} ticks; the recording is incomplete\n"

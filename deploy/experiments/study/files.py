@@ -7,7 +7,7 @@ from typing import Any
 
 from deploy.atomic_file import atomic_text
 from deploy.experiments.study.run import SUMMARY, Study
-from deploy.recording.export import Column, sparse, write_tables
+from deploy.recording.table_files import Column, sparse, write_tables
 from deploy.scenario_file.reading import tree_of, written
 from deploy.scenario_file.writing import scenario_text
 

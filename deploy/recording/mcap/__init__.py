@@ -1,1 +1,1 @@
-"""The recording as an MCAP file that standard viewers open."""
+"""The format of `run.mcap`: container, channel definitions, encoding and decoding."""

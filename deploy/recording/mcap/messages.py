@@ -1,201 +1,201 @@
-"""A recording as messages: what is said on which channel of `run.mcap`, and when.
+"""Records to messages: the producer of each channel in `channels`."""
 
-Rule 1: a message has one time, the body's (`log_time`).
-Rule 2: messages come tick by tick. What the recording does not hold comes from `replayed`.
-Rule 3: what came from the recording is in them byte for byte, so it can be read back. What is said
-        again for viewers (`showing`) is not read.
-"""
-
-from collections import deque
-from collections.abc import Callable, Container, Iterable, Iterator
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import starmap
 from typing import Any
 
-from deploy.recording.epochs import epochs
-from deploy.recording.mcap import (
-    bodies,
-    frame_bodies,
-    realtime,
-    realtime_schema,
-    schema,
-    topics,
-    viewer_schema,
-)
-from deploy.recording.mcap.bodies import Body
-from deploy.recording.mcap.json_text import dump
-from deploy.recording.mcap.replayed import Messages, Replayed, replayed_messages
-from deploy.recording.mcap.schema import ChannelKind
-from deploy.recording.mcap.showing import Showing
-from deploy.recording.support_motion import SupportState
-from deploy.recording.trajectory import Trajectory
-from plant_server.session.record import TickRecord, TickWallTimes
-from plant_server.spool.spool import PLANT, Spool
-from protocol.robot.cadence import cadence_of
-from protocol.robot.structure import Near
-from protocol.wire.frames import REPORTS
+import msgspec
+
+from deploy.recording.chunk import NO_FRAME, RecordChunk
+from deploy.recording.epochs import Epochs
+from deploy.recording.frame_fate import FrameFate, FrameOutcome
+from deploy.recording.mcap import channels, topics
+from deploy.recording.mcap.channel import encode_all, mirror
+from deploy.recording.mcap.channels import EpochMessage, SupportMessage
+from plant_server.session.record import Outcome
+from plant_server.spool.spool import PLANT
+from protocol.robot.events import Event, tag_of
+from protocol.robot.host_paths import without_host_paths
+from protocol.robot.named_events import named
+from protocol.robot.scenario import Scenario, canonical
+from protocol.robot.states import COUNTERS
+from protocol.wire.fields import fields
+from protocol.wire.frames import CRC_BYTES, LinkUse, Neighbour, TorqueFrame, encode
 from protocol.wire.trace import HeardFrame, Trace
-from protocol.wire.trace_differences import decode_account
+from protocol.wire.trace_differences import encode_trace
 
-PROGRESS_EVERY_TICKS = 50
-Moments = Iterator[tuple[int, Messages]]
-"""Ticks, each with messages of its time."""
+Series = tuple[str, list[int], list[bytes]]
+"""Messages of one topic: the topic, their ticks and their JSON. Plain types cross a pipe fast."""
+_FATES = [fate.name.lower() for fate in FrameFate]
+_Neighbour, _Receipt = mirror(Neighbour), mirror(LinkUse)
+_unpack = msgspec.msgpack.Decoder().decode
 
 
-def channels(
-    joints: list[str], near: Near, *, in_realtime: bool = False, foreign: Container[int] = ()
-) -> dict[str, ChannelKind]:
-    """Every channel of a robot's recording, and what its messages say.
+def series(topic: str, messages: Sequence[Any]) -> Series:
+    """Encode messages that are logged at the tick in their field `tick`."""
+    return topic, [message.tick for message in messages], encode_all(messages)
 
-    `near`: of each board, its neighbours; `foreign`: boards that are other people's programs.
-    """
-    found = {
-        topics.SCENARIO: schema.SCENARIO,
-        topics.FACTS: schema.FACTS,
-        topics.PLANT_TICK: schema.PLANT_TICK,
-        topics.EPOCH: schema.EPOCH,
-        topics.EVENT: schema.EVENT,
-        topics.TIMING: schema.TIMING,
-        topics.REFUSED: schema.REFUSED,
-        topics.OUTCOME: schema.OUTCOME,
-        topics.TRANSFORMS: viewer_schema.TRANSFORMS,
-        topics.JOINT_STATES: viewer_schema.JOINT_STATES,
-        topics.SCENE: viewer_schema.SCENE,
-        topics.LOG: viewer_schema.LOG,
-    }
+
+def single(topic: str, tick: int, message: Any) -> Series:
+    """Encode one message."""
+    return topic, [tick], encode_all([message])
+
+
+def opening(scenario: Scenario, facts: dict[str, Any], tick: int) -> list[Series]:
+    """Return the messages that start a recording."""
+    run, resolved = scenario.run, json.loads(canonical(without_host_paths(scenario)))
+    about = scenario.name, run.seed, scenario.joints, run.tick_s, scenario.digest.hex(), resolved
+    known = {name: str(facts.get(name, "")) for name in ("mode", "started", "fingerprint")}
+    return [
+        single(topics.SCENARIO, tick, channels.ScenarioMessage(*about)),
+        single(topics.FACTS, tick, channels.FactsMessage(**known, all=facts)),
+    ]
+
+
+def of_ticks(chunk: RecordChunk, regenerated: Sequence[Series]) -> Iterator[Series]:
+    """Yield the per-tick messages. The reader needs `/plant/tick` after the torque frames."""
+    records, joints = chunk.records, chunk.records.scenario.joints
+    yield series(topics.EVENT, [of_event(*entry, records.scenario) for entry in chunk.events])
+    yield from regenerated
     for board, joint in enumerate(joints):
-        found[topics.observation(joint)] = schema.OBSERVATION
-        found[topics.torque(joint)] = schema.TORQUE
-        for kind in REPORTS:
-            found[topics.report(joint, kind)] = schema.REPORTS[kind]
-        if in_realtime or any(other in foreign for other in near[board]):
-            found[topics.heard(joint)] = realtime_schema.HEARD_FRAME
-        if in_realtime:
-            found[topics.torque(joint)] = realtime_schema.IN_FORCE
-            found[topics.turn(joint)] = realtime_schema.TURN
-            continue
-        for other in near[board]:
-            found[topics.link(joint, joints[other])] = schema.LINK
-    if in_realtime:
-        found |= {topics.EPOCH: realtime_schema.ELECTED, topics.PACE: realtime_schema.PACE}
-    return found
-
-
-Account = Trace | HeardFrame | None
-"""What a board reported of its turns; None: it is the plant's account."""
-
-
-class RecordingMessages:
-    """Turns a recording into messages."""
-
-    def __init__(self, spool: Spool, run: Trajectory, replayed: Replayed | None = None) -> None:
-        self.spool = spool
-        self.scenario = spool.scenario
-        self.joints = self.scenario.joints
-        cadence = cadence_of(spool.scenario)
-        self.channels = channels(
-            self.joints,
-            self.scenario.near,
-            in_realtime=cadence is not None,
-            foreign=self.scenario.foreign,
+        sent = {
+            record.tick: _torque(frames[board], record.answers[board])
+            for record, frames in zip(records.ticks, chunk.answers, strict=True)
+            if frames[board] is not NO_FRAME
+        }
+        yield topics.torque(joint), [*sent], encode_all([*sent.values()])
+    states = [
+        channels.TickMessage(
+            record.tick,
+            _named(joints, record.angles_rad),
+            _named(joints, record.rates_rad_s),
+            _named(joints, record.torques_nm),
+            support_at(chunk, record.tick),
         )
-        self._replayed = replayed or replayed_messages(spool)
-        self._answered = [topics.torque(joint) for joint in self.joints]
-        self._by_joint = bodies.by_joint(self.joints)
-        self._periods = cadence.ticks_per_period if cadence else ()
-        self._accounts = _decoded(spool.realtime)
-        self._next_account = next(self._accounts, None)
-        self._reports = deque(spool.reports)
-        self._epochs = deque(bodies.of_epochs(epochs(run), self.joints))
-        self._support = run.support
-        self._showing = Showing(spool.scenario)
-
-    def messages(self, on_tick: Callable[[int], None]) -> Moments:
-        """Tell it from the first tick to the last. Raises as `Reconstruction.tick`."""
-        spool = self.spool
-        first_tick, last_tick = spool.ticks[0].tick, spool.ticks[-1].tick
-        yield _one(first_tick, topics.SCENARIO, bodies.of_scenario(self.scenario))
-        yield _one(first_tick, topics.FACTS, bodies.of_facts(spool.facts))
-        yield _at(first_tick, self._showing.begin(first_tick))
-        for record, walls in zip(spool.ticks, spool.walls, strict=True):
-            tick = record.tick
-            yield tick, self._of_tick(record, walls)
-            while self._reports and self._reports[0][1].tick <= tick:
-                yield self._report()
-            if self._next_account is not None:
-                yield from self._realtime(tick)
-            while self._epochs and self._epochs[0]["tick"] == tick:
-                election = self._epochs.popleft()
-                yield _at(tick, [(topics.EPOCH, election), *self._showing.election(election)])
-            if tick % PROGRESS_EVERY_TICKS == 0:
-                on_tick(tick)
-        while self._reports:
-            yield self._report()
-        yield from self._realtime(last_tick, to_the_end=True)
-        yield last_tick, next(self._replayed)
-        if (outcome := spool.outcome) is not None:
-            body = bodies.of_outcome(outcome, self._by_joint, self._support_at(outcome.tick))
-            yield _at(outcome.tick, [(topics.OUTCOME, body), *self._showing.end(outcome)])
-
-    def _of_tick(self, record: TickRecord, walls: TickWallTimes | None) -> Messages:
-        observations, links = next(self._replayed), next(self._replayed)
-        tick, support = record.tick, self._support_at(record.tick)
-        found = [
-            (topics.EVENT, dump(bodies.of_event(tick, event, self.scenario)))
-            for event in record.events
-        ]
-        for topic, payload in observations:
-            found.append((topic, dump(frame_bodies.of_observation(payload))))
-        answers = []
-        for board, payload in enumerate(record.answers):
-            answer = frame_bodies.of_torque(payload) if payload else None
-            answers.append(answer)
-            if answer is not None:
-                found.append((self._answered[board], dump(answer)))
-        found += links
-        found.append((topics.PLANT_TICK, dump(bodies.of_tick(record, self._by_joint, support))))
-        for topic, body in self._showing.tick(record, answers, support):
-            found.append((topic, dump(body)))
-        if walls is not None:
-            found.append((topics.TIMING, dump(bodies.of_walls(tick, walls, self._by_joint))))
-        return found
-
-    def _support_at(self, tick: int) -> SupportState | None:
-        """How the support lies and moves, if it does; in warm-up it lies as at the release."""
-        if self._support is None:
-            return None
-        return SupportState(*self._support[max(tick, 0)].tolist())
-
-    def _report(self) -> tuple[int, Messages]:
-        board, report = self._reports.popleft()
-        topic = topics.report(self.joints[board], type(report))
-        return _one(report.tick, topic, bodies.of_report(report))
-
-    def _realtime(self, tick: int, *, to_the_end: bool = False) -> Moments:
-        """What boards reported of turns that are over by a tick, in the order in which it came."""
-        while self._next_account is not None:
-            board, payload, account = self._next_account
-            if account is None:
-                yield _one(tick, topics.PACE, payload)
-            elif isinstance(account, HeardFrame):
-                body = realtime.of_heard_frame(account, payload)
-                yield _one(tick, topics.heard(self.joints[board]), body)
-            else:
-                period = self._periods[board]
-                if account.lived[-1].slot * period > tick and not to_the_end:
-                    return
-                for body in realtime.of_trace(account, payload, period):
-                    yield _one(body["tick"], topics.turn(self.joints[board]), body)
-            self._next_account = next(self._accounts, None)
+        for record in records.ticks
+    ]
+    yield series(topics.PLANT_TICK, states)
+    times = [
+        channels.WallTimeMessage(
+            record.tick, walls.opened_ns, _named(joints, walls.answered_ns), walls.closed_ns
+        )
+        for record, walls in zip(records.ticks, records.walls, strict=True)
+        if walls
+    ]
+    yield series(topics.TIMING, times)
 
 
-def _one(tick: int, topic: str, body: Body) -> tuple[int, Messages]:
-    return _at(tick, [(topic, body)])
+def after_ticks(chunk: RecordChunk, last_tick: int) -> Iterator[Series]:
+    """Yield the reports and traces of a chunk in their order of arrival, then the outcome."""
+    records, joints = chunk.records, chunk.records.scenario.joints
+    for board, report in records.reports:
+        message = channels.REPORTS[type(report)].message(*_mirrored(report))
+        yield series(topics.report(joints[board], type(report)), [message])
+    decoded = iter(chunk.traces)
+    for board, payload in records.realtime:
+        if board == PLANT:
+            yield single(topics.PACE, last_tick, channels.PaceMessage(**payload))
+            continue
+        _, frame = next(decoded)
+        if isinstance(frame, HeardFrame):
+            message = channels.HEARD_FRAME.message(*frame[:-1], payload.hex())
+            yield single(topics.heard(joints[board]), last_tick, message)
+        else:
+            period = records.scenario.boards[board].ticks_per_period or 1
+            yield series(topics.turn(joints[board]), _turns(frame, payload, period))
+    if (outcome := records.outcome) is not None:
+        yield series(topics.OUTCOME, [_outcome(outcome, joints, support_at(chunk, outcome.tick))])
 
 
-def _at(tick: int, said: Iterable[tuple[str, Body]]) -> tuple[int, Messages]:
-    return tick, [(topic, dump(body)) for topic, body in said]
+def support_at(chunk: RecordChunk, tick: int) -> SupportMessage | None:
+    """Return the state of the support, or None if it never moves."""
+    return SupportMessage(*chunk.support[tick]) if chunk.support else None
 
 
-def _decoded(realtime: Iterable[tuple[int, Any]]) -> Iterator[tuple[int, Any, Account]]:
-    """What boards reported; the plant's account as it is. One by one, for a long run has many."""
-    for board, payload in realtime:
-        yield board, payload, None if board == PLANT else decode_account(payload)
+def of_event(tick: int, event: Event, scenario: Scenario) -> Any:
+    """Return the message of an event."""
+    return channels.EVENT.message(tick, tag_of(event), **named(event, scenario))
+
+
+def of_observation(payload: bytes) -> Any:
+    """Return the message of a valid observation frame."""
+    _, _, (run_id, incarnation, tick, readings, command, near) = _unpack(payload[:-CRC_BYTES])
+    return channels.OBSERVATION.message(
+        run_id, incarnation, tick, *readings, command.hex(), [*starmap(_Neighbour, near)]
+    )
+
+
+def of_link(frame: FrameOutcome, sent_crc: int | None, payload: bytes | None, size: int) -> Any:
+    """Return the message of a link frame; `payload` is None if its content is unknown."""
+    content = []
+    if payload:
+        _, _, content = _unpack(payload[:-CRC_BYTES])
+        del content[2]  # The tick.
+    return channels.LINK.message(
+        frame.said_tick, _FATES[frame.fate], frame.heard_tick, size, sent_crc, *content
+    )
+
+
+def of_rejections(
+    by_link: Mapping[tuple[str, str], Mapping[str, int]], by_joint: Mapping[str, Mapping[str, int]]
+) -> channels.RejectionsMessage:
+    """Return the message of the counts of rejected frames, given by reason."""
+    return channels.RejectionsMessage(
+        [channels.LinkRejections(*ends, *n) for ends in by_link for n in by_link[ends].items()],
+        [channels.NetworkRejections(at, *n) for at in by_joint for n in by_joint[at].items()],
+    )
+
+
+def of_epoch(epochs: Epochs, row: int, joints: Sequence[str]) -> EpochMessage:
+    """Return the message of one election."""
+    present = epochs.members[row]
+    members = [joint for joint, member in zip(joints, present, strict=True) if member]
+    return EpochMessage(
+        epoch=int(epochs.number[row]),
+        tick=int(epochs.latch_tick[row]),
+        began_tick=int(epochs.first_tick[row]),
+        members=members,
+        w_rad=_named(members, epochs.w_rad[row, present].tolist()),
+        rounds_to_agreement=int(epochs.agreed_after[row]),
+        known_after_rounds=_named(members, epochs.known_after[row, present].tolist()),
+        y=_named(members, epochs.enabled[row, present].astype(int).tolist()),
+    )
+
+
+def _torque(frame: TorqueFrame, payload: bytes) -> Any:
+    message = channels.TORQUE.message(*frame)
+    message.counter, message.links = COUNTERS[frame.counter], [*starmap(_Receipt, frame.links)]
+    if encode(frame) != payload:  # msgpack has several encodings of a number.
+        message.frame_hex = payload.hex()
+    return message
+
+
+def _turns(trace: Trace, payload: bytes, ticks_per_period: int) -> list[Any]:
+    sender, last = (trace.run_id, trace.incarnation), len(trace.lived) - 1
+    turns = [
+        channels.TURN.message(*sender, turn.slot * ticks_per_period, *_mirrored(turn), last - i)
+        for i, turn in enumerate(trace.lived)
+    ]
+    if encode_trace(trace) != payload:
+        turns[-1].frame_hex = payload.hex()
+    return turns
+
+
+def _outcome(outcome: Outcome, joints: Sequence[str], support: SupportMessage | None) -> Any:
+    state = _named(joints, outcome.angles_rad), _named(joints, outcome.rates_rad_s)
+    undriven = [channels.UndrivenMessage(*one[:-1], int(one.has_board)) for one in outcome.undriven]
+    return channels.OutcomeMessage(
+        outcome.tick, *state, outcome.ending, outcome.wall_s, undriven, support
+    )
+
+
+def _mirrored(frame: Any) -> Iterator[Any]:
+    """Yield the values of a wire frame, with its entries converted to messages."""
+    for field, value in zip(fields(frame.__class__), frame, strict=True):
+        entries = field.repeats and issubclass(field.type, tuple)
+        yield [*starmap(mirror(field.type), value)] if entries else value
+
+
+def _named(joints: Sequence[str], values: Sequence[Any]) -> dict[str, Any]:
+    return dict(zip(joints, values, strict=True))

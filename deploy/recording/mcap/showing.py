@@ -4,14 +4,15 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from deploy.recording.mcap import topics, viewers
-from deploy.recording.mcap.bodies import Body
+from deploy.recording.mcap.channels import EpochMessage, SupportMessage
 from deploy.recording.mcap.log_time import log_time_ns
-from deploy.recording.support_motion import SupportState
+from deploy.recording.mcap.viewers import Body
 from deploy.recording.words import Trouble, Wording, election_in_words
 from plant_server.session.record import COMPLETE, Outcome, TickRecord
 from protocol.robot.body_changes import Refit
 from protocol.robot.events import Admission, Event
 from protocol.robot.scenario import Scenario
+from protocol.wire.frames import TorqueFrame
 
 Shown = Iterator[tuple[str, Body]]
 """Topics, and what is said there."""
@@ -39,12 +40,12 @@ class Showing:
     def tick(
         self,
         record: TickRecord,
-        answers: Sequence[Any],
-        support: SupportState | None,
+        answers: Sequence[TorqueFrame],
+        support: SupportMessage | None,
     ) -> Shown:
         """Show the body at the start of a tick, and tell what happened in it.
 
-        `answers` are the bodies of its torque frames; None where there was none.
+        `answers` are its decoded torque frames.
         """
         for event in record.events:
             yield from self._event(record.tick, event)
@@ -58,7 +59,7 @@ class Showing:
             self._lengths_m,
             *((support.tilt_rad, support.translation_m) if support else ()),
         )
-        boards = [(said.state, said.enabled) if said else (0, 0) for said in answers]
+        boards = [(frame.state, frame.enabled) for frame in answers]
         looks = [(viewers.BOARD_COLOURS[state], enabled) for state, enabled in boards]
         if (looks, self._lengths_m) != self._shown:
             self._shown = looks, list(self._lengths_m)
@@ -68,12 +69,12 @@ class Showing:
             yield topics.TRANSFORMS, viewers.transforms(self._body, now)
             yield topics.JOINT_STATES, viewers.joint_states(self._body, now)
 
-    def election(self, election: Body) -> Shown:
+    def election(self, election: EpochMessage) -> Shown:
         """Tell of an election that did not elect one board."""
-        elected = [joint for joint, enabled in election["y"].items() if enabled]
+        elected = [joint for joint, enabled in election.y.items() if enabled]
         if len(elected) != 1:
-            words = election_in_words(election["epoch"], elected)
-            yield self._log(election["tick"], viewers.WARNING, words)
+            words = election_in_words(election.epoch, elected)
+            yield self._log(election.tick, viewers.WARNING, words)
 
     def end(self, outcome: Outcome) -> Shown:
         """Tell how the run ended, if it was cut short."""

@@ -1,116 +1,88 @@
-"""What the channels say that viewers of robotics draw without being told how.
+"""Schemas of the channels that robotics viewers display without configuration.
 
-The schemas have the names, fields and units that Foxglove publishes, which other viewers read too
-(https://docs.foxglove.dev/docs/visualization/message-schemas). Of what we never say, the fields are
-there, for they are required, and empty.
+Names, fields and units are those that Foxglove publishes
+(https://docs.foxglove.dev/docs/visualization/message-schemas). `viewers` produces the messages.
 """
 
-from deploy.recording.mcap.schema import INTEGER, NUMBER, OBJECT, TEXT, ChannelKind, Fields
+from types import GenericAlias
+from typing import Annotated, Any
 
-TIME: Fields = {
-    "sec": (INTEGER, "whole seconds; tick 0 is at 1000 s"),
-    "nsec": (INTEGER, "nanoseconds beyond them"),
-}
-DURATION: Fields = {"sec": (INTEGER, "whole seconds"), "nsec": (INTEGER, "nanoseconds beyond them")}
-VECTOR: Fields = {
-    "x": (NUMBER, "forward, in m"),
-    "y": (NUMBER, "to the left, in m"),
-    "z": (NUMBER, "up, in m"),
-}
-ROTATION: Fields = {name: (NUMBER, f"{name} of a unit quaternion") for name in "xyzw"}
-POSE: Fields = {
-    "position": (VECTOR, "of its centre"),
-    "orientation": (ROTATION, "of itself"),
-}
-COLOUR: Fields = {
-    "r": (NUMBER, "red, 0 to 1"),
-    "g": (NUMBER, "green, 0 to 1"),
-    "b": (NUMBER, "blue, 0 to 1"),
-    "a": (NUMBER, "0: cannot be seen, 1: hides what is behind it"),
-}
-SOLID: Fields = {
-    "pose": (POSE, "where it is in its frame"),
-    "size": (VECTOR, "along each axis"),
-    "color": (COLOUR, "all over"),
-}
-CYLINDER: Fields = {
-    **SOLID,
-    "bottom_scale": (NUMBER, "width of its lower end, as a share of its size"),
-    "top_scale": (NUMBER, "width of its upper end, as a share of its size"),
-}
-_AT: Fields = {"timestamp": (TIME, "when it is so")}
+from deploy.recording.mcap import topics
+from deploy.recording.mcap.channel import ChannelKind, doc, message_type
 
-TRANSFORMS = ChannelKind(
-    "foxglove.FrameTransforms",
-    "How each link lies on the one that carries it, 100 times a second.",
-    {
-        "transforms": (
-            [
-                {
-                    **_AT,
-                    "parent_frame_id": (TEXT, "the link that carries it, or the support"),
-                    "child_frame_id": (TEXT, "the link; its frame is at its joint, z along it"),
-                    "translation": (VECTOR, "from the carrier's joint to its own"),
-                    "rotation": (ROTATION, "by the angle of its joint"),
-                }
-            ],
-            "of the support and of all links, from the ground up",
-        )
-    },
+UNUSED = list[dict[str, Any]], "required by the schema; always empty"
+
+
+def _object(**parts: tuple[Any, str]) -> Any:
+    """Define an object from the type and description of each field."""
+    specs = [(name, Annotated[kind, doc(about)]) for name, (kind, about) in parts.items()]
+    return message_type("Viewer", *specs)
+
+
+def _array(**parts: tuple[Any, str]) -> Any:
+    return GenericAlias(list, _object(**parts))
+
+
+TIME = _object(sec=(int, "whole seconds"), nsec=(int, "additional nanoseconds"))
+TIMESTAMP = TIME, "simulated time; tick 0 is at 1000 s"
+VECTOR = _object(x=(float, "forward, in m"), y=(float, "left, in m"), z=(float, "up, in m"))
+ROTATION = _object(**dict.fromkeys("xyzw", (float, "component of a unit quaternion")))
+SOLID = {
+    "pose": (_object(position=(VECTOR, "centre"), orientation=(ROTATION, "rotation")), "pose"),
+    "size": (VECTOR, "extent along each axis"),
+    "color": (_object(**dict.fromkeys("rgba", (float, "0 to 1"))), "colour and opacity"),
+}
+TAPER = dict.fromkeys(("bottom_scale", "top_scale"), (float, "relative width of this end"))
+TRANSFORM_LIST = _array(
+    timestamp=TIMESTAMP,
+    parent_frame_id=(str, "the parent segment or the support"),
+    child_frame_id=(str, "the segment; its frame is at its joint, with z along the segment"),
+    translation=(VECTOR, "from the parent's joint to this joint"),
+    rotation=(ROTATION, "by the joint angle"),
 )
-JOINT_STATES = ChannelKind(
-    "foxglove.JointStates",
-    "Angles, rates and torques of the joints, 100 times a second.",
-    {
-        **_AT,
-        "joints": (
-            [
-                {
-                    "name": (TEXT, "of the joint"),
-                    "position": (NUMBER, "its angle in rad"),
-                    "velocity": (NUMBER, "its rate in rad/s"),
-                    "effort": (NUMBER, "the torque applied to it, in N m"),
-                }
-            ],
-            "from the ground up",
+JOINT_LIST = _array(
+    name=(str, "name of the joint"),
+    position=(float, "angle in rad"),
+    velocity=(float, "rate in rad/s"),
+    effort=(float, "applied torque in N m"),
+)
+ENTITY_LIST = _array(
+    timestamp=TIMESTAMP,
+    frame_id=(str, "the frame that it moves with"),
+    id=(str, "the segment, with the board at its joint"),
+    lifetime=(TIME, "0: until it is replaced"),
+    frame_locked=(bool, "true: it moves with its frame"),
+    cubes=(_array(**SOLID), "the support"),
+    spheres=(_array(**SOLID), "the board and its halo"),
+    cylinders=(_array(**SOLID, **TAPER), "the segment"),
+    **dict.fromkeys(("metadata", "arrows", "lines", "triangles", "texts", "models"), UNUSED),
+)
+CHANNELS: dict[str, ChannelKind[Any]] = {
+    topics.TRANSFORMS: ChannelKind(
+        "foxglove.FrameTransforms",
+        "The pose of each segment relative to its parent, at 100 Hz.",
+        _object(transforms=(TRANSFORM_LIST, "the support and all segments, from the ground up")),
+    ),
+    topics.JOINT_STATES: ChannelKind(
+        "foxglove.JointStates",
+        "Joint angles, rates and torques, at 100 Hz.",
+        _object(timestamp=TIMESTAMP, joints=(JOINT_LIST, "from the ground up")),
+    ),
+    topics.SCENE: ChannelKind(
+        "foxglove.SceneUpdate",
+        "Segments, and boards coloured by state; a halo marks an enabled board. Sent on change.",
+        _object(deletions=UNUSED, entities=(ENTITY_LIST, "the support and all segments")),
+    ),
+    topics.LOG: ChannelKind(
+        "foxglove.Log",
+        "Events, failed elections and an early end, as text.",
+        _object(
+            timestamp=TIMESTAMP,
+            level=(int, "2: information, 3: warning, 4: error"),
+            message=(str, "the text"),
+            name=(str, "the source; always the plant"),
+            file=(str, "always empty"),
+            line=(int, "always 0"),
         ),
-    },
-)
-_SHAPES = {name: ([OBJECT], "none") for name in ("arrows", "lines", "triangles", "texts", "models")}
-SCENE = ChannelKind(
-    "foxglove.SceneUpdate",
-    "The body to be seen: links, and boards in the colours of their states; a halo says that a"
-    " board may move. Told whole, whenever something is another than before.",
-    {
-        "deletions": ([OBJECT], "none"),
-        "entities": (
-            [
-                {
-                    **_AT,
-                    "frame_id": (TEXT, "the frame with which it moves"),
-                    "id": (TEXT, "the link, with the board at its joint"),
-                    "lifetime": (DURATION, "0: until it is told again"),
-                    "frame_locked": ("boolean", "that it moves with its frame"),
-                    "metadata": ([OBJECT], "none"),
-                    "cubes": ([SOLID], "the support"),
-                    "spheres": ([SOLID], "the board, and its halo"),
-                    "cylinders": ([CYLINDER], "the link"),
-                    **_SHAPES,
-                }
-            ],
-            "the support and all links",
-        ),
-    },
-)
-LOG = ChannelKind(
-    "foxglove.Log",
-    "What happened, in words: events, elections that did not elect one board, and a bad end.",
-    {
-        **_AT,
-        "level": (INTEGER, "2: information, 3: warning, 4: error"),
-        "message": (TEXT, "what happened"),
-        "name": (TEXT, "who says so: the plant"),
-        "file": (TEXT, "none"),
-        "line": (INTEGER, "none"),
-    },
-)
+    ),
+}

@@ -9,9 +9,8 @@ Rule 3: nothing is read back from here: it says again what other channels say. `
 
 from collections.abc import Sequence
 from math import cos, isfinite, sin
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from deploy.recording.mcap.bodies import Body
 from protocol.robot.states import State
 from protocol.robot.structure import GROUND
 
@@ -21,6 +20,7 @@ EVERY_S = 0.01
 INFORMATION, WARNING, ERROR = 2, 3, 4
 """Levels of a log, as `foxglove.Log` numbers them."""
 
+Body = dict[str, Any]
 Colour = tuple[float, float, float, float]
 _GREY, _HALO = (0.75, 0.77, 0.78, 1.0), (0.9, 0.62, 0.0, 0.4)
 _IMPAIRED, _FAILED, _WAITING = (0.9, 0.62, 0.0, 1.0), (0.75, 0.2, 0.11, 1.0), (0.5, 0.7, 0.82, 1.0)

@@ -51,7 +51,9 @@ class MessageWriter:
         self._schemas: list[Schema] = []
         self._channels: list[Channel] = []
         self._metadata: list[MetadataIndex] = []
-        self._chunks: list[ChunkIndex] = []
+        self._chunk_indexes = bytearray()
+        """Kept encoded, because an hour has about 16,000."""
+        self._spans_ns: list[tuple[int, int]] = []
         self._chunk = bytearray()
         self._numbers: dict[str, tuple[int, Iterator[int]]] = {}
         """By topic: that of its channel, and those of its messages."""
@@ -119,7 +121,8 @@ class MessageWriter:
                 Opcode.MESSAGE_INDEX, 6 + 8 * len(entries), channel, 8 * len(entries)
             )
             self._write(head + Struct(f"<{len(entries)}Q").pack(*entries))
-        self._chunks.append(
+        self._spans_ns.append((first_ns, last_ns))
+        self._chunk_indexes += _written(
             ChunkIndex(
                 chunk_length=len(record),
                 chunk_start_offset=start,
@@ -138,16 +141,15 @@ class MessageWriter:
     def _write_summary(self) -> None:
         start, summary = self._file.tell(), bytearray()
         offsets: list[SummaryOffset] = []
-        groups: list[tuple[Opcode, list[McapRecord]]] = [
-            (Opcode.SCHEMA, [*self._schemas]),
-            (Opcode.CHANNEL, [*self._channels]),
-            (Opcode.STATISTICS, [self._statistics()]),
-            (Opcode.CHUNK_INDEX, [*self._chunks]),
-            (Opcode.ATTACHMENT_INDEX, []),
-            (Opcode.METADATA_INDEX, [*self._metadata]),
-        ]
-        for opcode, records in groups:
-            group = b"".join(map(_written, records))
+        groups = {
+            Opcode.SCHEMA: _written(*self._schemas),
+            Opcode.CHANNEL: _written(*self._channels),
+            Opcode.STATISTICS: _written(self._statistics()),
+            Opcode.CHUNK_INDEX: bytes(self._chunk_indexes),
+            Opcode.ATTACHMENT_INDEX: b"",
+            Opcode.METADATA_INDEX: _written(*self._metadata),
+        }
+        for opcode, group in groups.items():
             offsets.append(SummaryOffset(opcode, start + len(summary), len(group)))
             summary += group
         offset_start = start + len(summary)
@@ -160,16 +162,17 @@ class MessageWriter:
             attachment_count=0,
             channel_count=len(self._channels),
             channel_message_counts=dict(self._counts),
-            chunk_count=len(self._chunks),
+            chunk_count=len(self._spans_ns),
             message_count=sum(self._counts.values()),
-            message_end_time=max((chunk.message_end_time for chunk in self._chunks), default=0),
-            message_start_time=min((chunk.message_start_time for chunk in self._chunks), default=0),
+            message_end_time=max((last for _, last in self._spans_ns), default=0),
+            message_start_time=min((first for first, _ in self._spans_ns), default=0),
             metadata_count=len(self._metadata),
             schema_count=len(self._schemas),
         )
 
 
-def _written(record: McapRecord) -> bytes:
+def _written(*records: McapRecord) -> bytes:
     builder = RecordBuilder()
-    record.write(builder)
+    for record in records:
+        record.write(builder)
     return bytes(builder.end())

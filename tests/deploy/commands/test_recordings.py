@@ -17,23 +17,21 @@ from deploy.cli import app_for
 from deploy.failure import FailedError
 from deploy.outcome import results
 from deploy.outcome.indices import all_indices
-from deploy.outcome.results import read_run
+from deploy.recording import writing as mcap_file
 from deploy.recording.files import UnreadableError
-from deploy.recording.logical_digest import logical_sha256
-from deploy.recording.mcap import file as mcap_file
-from deploy.recording.mcap.file import read_mcap, write_mcap
 from deploy.recording.posture import com_m
-from deploy.recording.reading import read_recording
-from deploy.recording.trajectory import recorded_trajectory
+from deploy.recording.reading import collect, read_recording
+from deploy.recording.source import RecordSource
 from plant_server.session.record import CUT_OFF
 from plant_server.spool import spool as spools
-from plant_server.spool.spool import Spool, SpoolWriter, read_spool
+from plant_server.spool.spool import Spool, SpoolWriter
 from protocol.process.exit_codes import ExitCode
 from protocol.process.fingerprint import fingerprint
-from protocol.robot.events import Plug, tag_of
+from protocol.robot.events import Excuse, MidwayDeparture, tag_of
 from protocol.wire.frames import VERSION
 from tests.commands import decmesh
 from tests.deploy.spools import spool, timed
+from tests.recorded import logical_sha256, read_run, read_spool_of, recorded_trajectory, write_mcap
 
 pytestmark = pytest.mark.slow
 
@@ -74,18 +72,23 @@ def spooled(of: Spool, folder: Path) -> Path:
 def filed(of: Spool, folder: Path) -> Path:
     """The file that is made of a run."""
     path = folder / "run.mcap"
-    write_mcap(of, recorded_trajectory(of), path, lambda _tick: None)
+    write_mcap(of, path)
     return path
 
 
 def test_a_run_that_cannot_have_been_has_a_summary_and_its_spool(tmp_path: Path) -> None:
     """Such as of foreign boards. It is told in a line; what was recorded stays."""
     of = of_here()
-    ticks = [*of.ticks[:50], of.ticks[50]._replace(events=(Plug(99),)), *of.ticks[51:]]
+    ticks = [
+        *of.ticks[:50],
+        of.ticks[50]._replace(events=(Excuse(0, 1), MidwayDeparture(1, "died"), Excuse(0, 1))),
+        *of.ticks[51:],
+    ]
     spooled(of._replace(ticks=ticks), tmp_path)
-    concluded = results.summed_up(read_spool(tmp_path / "run.spool"), "twin")
+    source = RecordSource(tmp_path)
+    concluded = results.summed_up(source, collect(source))
     assert concluded is not None
-    with pytest.raises(UnreadableError, match=r"Plug.*cannot have happened"):
+    with pytest.raises(UnreadableError, match=r"invalid event Excuse"):
         list(results.write(concluded, tmp_path, lambda _tick: None))
     assert {path.name for path in tmp_path.iterdir()} == {"run.spool", "summary.json"}
 
@@ -226,7 +229,7 @@ def test_what_is_whole_of_a_cut_recording_is_recovered(tmp_path: Path, share: fl
     drop_chunks(path, share)
     kept = path.read_bytes()
     done = typed("recover", path.parent)
-    back = read_mcap(path.with_suffix(".mcap"))
+    back = read_spool_of(path.with_suffix(".mcap"))
     ticks = len(back.ticks) - 10
     assert done.stdout.endswith(f"run.mcap: {ticks} ticks; the recording is incomplete\n")
     assert back.ticks == of.ticks[: len(back.ticks)]
@@ -265,19 +268,19 @@ def test_a_whole_spool_becomes_a_whole_file(tmp_path: Path, whole: Path) -> None
         "file": str(path.with_suffix(".mcap")),
         "ticks": 500,
         "complete": True,
-        "logical_sha256": logical_sha256(read_mcap(whole / "run.mcap")),
+        "logical_sha256": logical_sha256(read_spool_of(whole / "run.mcap")),
     }
 
 
 def test_of_a_damaged_file_the_beginning_is_recovered(tmp_path: Path, whole: Path) -> None:
     path = tmp_path / "run.mcap"
     path.write_bytes((whole / "run.mcap").read_bytes()[:-20_000])
-    with pytest.raises(UnreadableError, match="decmesh recover reads what comes before"):
+    with pytest.raises(UnreadableError, match="decmesh recover"):
         typed("replay", path)
     damaged = path.read_bytes()
     typed("recover", path)
     assert path.read_bytes() == damaged
-    assert not read_mcap(tmp_path / "run.recovered.mcap").complete
+    assert not read_spool_of(tmp_path / "run.recovered.mcap").complete
 
 
 def test_what_is_recovered_elsewhere_is_a_folder_as_any_other(tmp_path: Path, whole: Path) -> None:
@@ -289,7 +292,7 @@ def test_what_is_recovered_elsewhere_is_a_folder_as_any_other(tmp_path: Path, wh
     assert typed("replay", other).exit_code == ExitCode.OK
     assert typed("export", other, "--to", "csv").exit_code == ExitCode.OK
     assert typed("recover", other).exit_code == ExitCode.OK
-    with pytest.raises(FailedError, match="holds a recording already; choose another") as caught:
+    with pytest.raises(FailedError, match="--out") as caught:
         typed("recover", tmp_path / "cut", "--out", other)
     assert caught.value.code == ExitCode.NO_OUTPUT
 
@@ -300,7 +303,7 @@ def test_of_a_file_cut_before_its_first_tick_nothing_can_be_recovered(
     path = tmp_path / "run.mcap"
     path.write_bytes((whole / "run.mcap").read_bytes()[:100])
     for command in ("replay", "recover"):
-        with pytest.raises(UnreadableError, match="cut off; nothing of the run comes before that"):
+        with pytest.raises(UnreadableError, match="before its first tick"):
             typed(command, path)
 
 
@@ -397,9 +400,9 @@ def test_without_elections_there_is_no_table_of_them(tmp_path: Path) -> None:
     ("name", "content", "line"),
     [
         ("gone", None, "cannot read .*gone: No such file"),
-        ("empty", b"", "empty is no recording that can be used: "),
-        ("text", b"hello, world\n" * 50, "text is no recording that can be used: "),
-        ("cut.mcap", b"\x89MCAP0\r\n", "cut.mcap is no recording that can be used: it is damaged"),
+        ("empty", b"", "empty is not a valid recording: "),
+        ("text", b"hello, world\n" * 50, "text is not a valid recording: "),
+        ("cut.mcap", b"\x89MCAP0\r\n", "cut.mcap is not a valid recording: it is corrupt"),
     ],
 )
 def test_a_file_that_is_no_recording_gets_one_line(
@@ -420,7 +423,7 @@ def test_a_folder_without_a_recording_says_where_there_are_some(tmp_path: Path) 
     for name in ("original", "distributed"):
         spooled(of_here(), tmp_path / name)
     inner = f"{tmp_path / 'distributed'}, {tmp_path / 'original'}"
-    with pytest.raises(UnreadableError, match=rf"; there are some in {inner}$"):
+    with pytest.raises(UnreadableError, match=rf"; found recordings in {inner}$"):
         typed("replay", tmp_path)
 
 
@@ -442,7 +445,7 @@ def test_a_tick_of_another_body_is_refused(tmp_path: Path) -> None:
     ticks = list(of.ticks)
     ticks[20] = ticks[20]._replace(angles_rad=(1.0, 2.0))
     path = spooled(of._replace(ticks=ticks), tmp_path)
-    with pytest.raises(UnreadableError, match="tick 10 is not of 3 joints"):
+    with pytest.raises(UnreadableError, match="tick 10 .* 3 joints"):
         typed("replay", path)
 
 

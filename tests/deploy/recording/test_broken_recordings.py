@@ -10,11 +10,10 @@ from mcap.reader import make_reader
 from mcap.writer import Writer
 
 from deploy.failure import FailedError
-from deploy.recording.mcap.file import write_mcap
-from deploy.recording.trajectory import recorded_trajectory
 from protocol.process.exit_codes import ExitCode
 from tests.deploy.commands.test_recordings import typed
 from tests.deploy.spools import by_the_wall, spool, timed
+from tests.recorded import write_mcap
 
 pytestmark = pytest.mark.slow
 
@@ -80,7 +79,7 @@ def source(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
     lockstep = request.param == "lockstep"
     of = timed(spool("hotplug", *settings)) if lockstep else by_the_wall(*settings)
     path = tmp_path_factory.mktemp("broken") / "run.mcap"
-    write_mcap(of, recorded_trajectory(of), path, lambda _tick: None)
+    write_mcap(of, path)
     return path
 
 

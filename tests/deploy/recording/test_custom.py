@@ -6,21 +6,18 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from deploy.recording.custom import (
+from deploy.recording.chunk import RecordChunk
+from deploy.recording.files import UnreadableError
+from deploy.recording.replay.custom import (
     ELECTION as THE_ELECTION,
 )
-from deploy.recording.custom import (
+from deploy.recording.replay.custom import (
     RecordedParts,
     named_controllers,
     permitted_files,
     shipped_files,
 )
-from deploy.recording.differences import first_difference
-from deploy.recording.files import UnreadableError
-from deploy.recording.mcap.file import write_mcap
-from deploy.recording.realtime_replay import replay
-from deploy.recording.reconstruction import Reconstruction
-from deploy.recording.trajectory import recorded_trajectory
+from deploy.recording.replay.reconstruction import Reconstruction
 from deploy.scenario_file.load import load
 from plant_server.spool.spool import Spool
 from protocol.process.exit_codes import ExitCode
@@ -29,6 +26,7 @@ from tests.deploy.commands.test_recordings import typed
 from tests.deploy.spools import played, spool
 from tests.module_agent.outside import ELECTION, SERVO
 from tests.realtime.robot import Host, RealtimeRobot
+from tests.recorded import first_difference, replay, write_mcap
 
 pytestmark = pytest.mark.slow
 
@@ -95,7 +93,7 @@ def test_a_replay_without_executing_computes_all_else_and_finds_the_same(
     files: Files, servo: str, election: str | None, settings: tuple[str, ...]
 ) -> None:
     of = files.recorded(servo, election, *settings)
-    assert first_difference(of, lambda _tick: None) is None
+    assert first_difference(of) is None
     assert not files.executed.exists()
     users = [named.user for named in RecordedParts(of).standing_in]
     assert users == ["knee", *([THE_ELECTION] if election else [])]
@@ -107,12 +105,13 @@ def test_what_is_around_a_controller_is_compared_as_ever(files: Files) -> None:
     record = of.ticks[200]
     ticks = list(of.ticks)
     ticks[200] = record._replace(answers=(record.answers[0], record.answers[1], record.answers[0]))
-    assert first_difference(of._replace(ticks=ticks), lambda _tick: None) is not None
+    assert first_difference(of._replace(ticks=ticks)) is not None
 
 
 def test_every_link_frame_is_known_without_executing(files: Files) -> None:
     of = files.recorded(STEERS, BEST)
     told = Reconstruction(of)
+    told.preview(RecordChunk(of))
     assert all(len(told.tick(record).links) == 4 for record in of.ticks)
 
 
@@ -146,7 +145,7 @@ def test_controllers_of_ours_are_executed_if_they_are_the_very_same() -> None:
 def test_no_command_executes_what_a_recording_names(files: Files) -> None:
     of = files.recorded(STEERS, None, "run.duration_s=0.3")
     path = files.folder / "run.mcap"
-    write_mcap(of, recorded_trajectory(of), path, lambda _tick: None)
+    write_mcap(of, path)
     (named,) = named_controllers(of.scenario)
     commands: tuple[list[str | Path], ...] = (
         ["recover", path],
@@ -171,7 +170,7 @@ def test_no_command_executes_what_a_recording_names(files: Files) -> None:
 def test_a_folder_that_the_user_names_is_executed_by_hash(files: Files) -> None:
     of = files.recorded()
     path = files.folder / "run.mcap"
-    write_mcap(of, recorded_trajectory(of), path, lambda _tick: None)
+    write_mcap(of, path)
     theirs = files.folder / "theirs"
     theirs.mkdir()
     with pytest.raises(UnreadableError, match="has no file of that hash for evil:Mine of knee"):

@@ -7,12 +7,13 @@ import numpy as np
 import pytest
 
 from deploy.recording.epochs import NOT_KNOWN, Epochs, epochs
-from deploy.recording.trajectory import Trajectory, recorded_trajectory
+from deploy.recording.trajectory import Trajectory
 from deploy.scenario_file.load import load
 from protocol.robot.cadence import cadence_of
 from protocol.robot.scenario import Scenario
 from tests.deploy.recordings import run
 from tests.realtime.robot import Host, RealtimeRobot
+from tests.recorded import recorded_trajectory
 
 
 def found(run: Trajectory) -> Epochs:

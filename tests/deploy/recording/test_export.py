@@ -8,13 +8,12 @@ import numpy as np
 import pytest
 from pyarrow import parquet
 
-from deploy.recording.export import Table, tables, write_tables
-from deploy.recording.mcap.file import write_mcap
 from deploy.recording.reading import read_recording
-from deploy.recording.trajectory import recorded_trajectory
+from deploy.recording.table_files import Table, write_tables
 from protocol.robot.events import event_of, tag_of
 from protocol.robot.named_events import named
 from tests.deploy.spools import spool, timed
+from tests.recorded import tables, write_mcap
 
 pytestmark = pytest.mark.slow
 
@@ -24,7 +23,7 @@ def events(tmp_path_factory: pytest.TempPathFactory) -> Table:
     """Of a run in which much happens."""
     path = tmp_path_factory.mktemp("storm") / "run.mcap"
     of = timed(spool("storm"))
-    write_mcap(of, recorded_trajectory(of), path, lambda _tick: None)
+    write_mcap(of, path)
     return tables(read_recording(path))["events"]
 
 

@@ -6,7 +6,7 @@ from functools import cache
 import pytest
 
 from deploy.recording.frame_fate import NEVER, FrameFate, FrameOutcome
-from deploy.recording.reconstruction import Reconstruction
+from deploy.recording.replay.reconstruction import Reconstruction
 from plant_server.spool.spool import Spool
 from protocol.robot.states import COUNTERS
 from protocol.wire.frames import CRC_BYTES, TorqueFrame, decode, encode

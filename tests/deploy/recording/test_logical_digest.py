@@ -5,12 +5,12 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from deploy.recording.logical_digest import logical_sha256
 from protocol.robot.events import Push
 from protocol.robot.scenario import RigSettings
 from protocol.robot.states import COUNTERS
 from protocol.wire.frames import TorqueFrame, decode, encode
 from tests.deploy.spools import SHORT, opened_ns, spool, timed
+from tests.recorded import logical_sha256
 
 
 def test_it_is_the_same_for_the_same_run_and_differs_for_others() -> None:

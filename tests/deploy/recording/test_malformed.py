@@ -8,8 +8,6 @@ from typing import Any
 
 import pytest
 
-from deploy.recording.mcap.file import write_mcap
-from deploy.recording.trajectory import recorded_trajectory
 from protocol.robot.scenario import canonical
 from tests.deploy.recording.malformed import (
     containers,
@@ -21,6 +19,7 @@ from tests.deploy.recording.malformed import (
     write_spool,
 )
 from tests.deploy.spools import spool
+from tests.recorded import write_mcap
 
 pytestmark = pytest.mark.slow
 
@@ -62,7 +61,7 @@ def opened(folder: Path) -> dict[tuple[str, str], tuple[int, str, float]]:
 def genuine(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("genuine") / "run.mcap"
     of = spool("paper", "run.duration_s=0.05")
-    write_mcap(of, recorded_trajectory(of), path, lambda _tick: None)
+    write_mcap(of, path)
     return path
 
 

@@ -8,8 +8,7 @@ from typing import Any
 import pytest
 
 from deploy.launch.twin import Twin
-from deploy.recording.answers import NOTHING, REFUSED
-from deploy.recording.differences import Difference, first_difference
+from deploy.recording.replay.answers import NOTHING, REFUSED
 from plant_server.session.record import FELL, Outcome, TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.events import (
@@ -28,24 +27,17 @@ from protocol.robot.events import (
 from protocol.robot.scenario import next_run_id, run_id
 from protocol.wire.frames import TorqueFrame, decode, encode
 from tests.deploy.spools import SHORT, spool
+from tests.recorded import first_difference
 from tests.sim.plans import plan
 from tests.sim.robot import Robot
 
 SEEDS = range(40)
 
 
-def replayed(of: Spool) -> Difference | None:
-    played: list[int] = []
-    found = first_difference(of, played.append)
-    assert played == [record.tick for record in of.ticks][: len(played)]
-    assert (len(played) == len(of.ticks)) or found is not None
-    return found
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SHORT)
 def test_s19_a_replay_is_the_run_to_the_bit(name: str) -> None:
-    assert replayed(spool(name)) is None
+    assert first_difference(spool(name)) is None
 
 
 @pytest.mark.slow
@@ -53,7 +45,7 @@ def test_a_fall_is_replayed_to_the_ground() -> None:
     fallen = spool("paper", "board.0.servo.torque_limit_nm=1")
     assert fallen.outcome is not None
     assert fallen.outcome.ending == FELL
-    assert replayed(fallen) is None
+    assert first_difference(fallen) is None
 
 
 @pytest.mark.slow
@@ -62,7 +54,7 @@ def test_a_joint_that_comes_to_its_stop_does_so_again() -> None:
     stopped = spool("paper", "board.2.stops.low_deg=35", "run.duration_s=0.4")
     assert "energy_lost_j" in {tag_of(event) for tick in stopped.ticks for event in tick.events}
     assert min(record.angles_rad[2] for record in stopped.ticks) > radians(35.0) - 1e-8
-    assert replayed(stopped) is None
+    assert first_difference(stopped) is None
 
 
 @cache
@@ -85,8 +77,8 @@ def hunted(seed: int) -> Spool:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
-def test_any_death_at_any_moment_is_replayed(seed: int) -> None:
-    assert replayed(hunted(seed)) is None
+def test_any_death_at_any_moment_is_first_difference(seed: int) -> None:
+    assert first_difference(hunted(seed)) is None
 
 
 @pytest.mark.slow
@@ -134,7 +126,7 @@ def in_frame(**values: Any) -> Callable[[TickRecord], TickRecord]:
 def test_a_changed_value_is_found_in_its_tick(
     change: Callable[[TickRecord], TickRecord], what: str
 ) -> None:
-    found = replayed(changed(spool(), 0, change))
+    found = first_difference(changed(spool(), 0, change))
     assert found is not None
     assert found.tick == 0
     assert found.what.startswith(what)
@@ -149,14 +141,14 @@ def test_one_last_bit_is_enough() -> None:
         angles = (record.angles_rad[0], angle_rad * (1.0 + 2.0**-52), record.angles_rad[2])
         return record._replace(angles_rad=angles)
 
-    found = replayed(changed(spool(), 123, change))
+    found = first_difference(changed(spool(), 123, change))
     assert found is not None
     assert (found.tick, found.what) == (123, "angles_rad of knee")
 
 
 def test_a_tick_that_is_missing_is_found() -> None:
     whole = spool()
-    found = replayed(whole._replace(ticks=whole.ticks[:50] + whole.ticks[51:]))
+    found = first_difference(whole._replace(ticks=whole.ticks[:50] + whole.ticks[51:]))
     assert found is not None
     assert (found.what, found.recorded, found.replayed) == ("tick", 41, 40)
 
@@ -176,7 +168,7 @@ def test_a_tick_that_is_missing_is_found() -> None:
     ],
 )
 def test_an_event_that_cannot_have_been_is_named(event: Event) -> None:
-    found = replayed(changed(spool(), 20, lambda record: record._replace(events=(event,))))
+    found = first_difference(changed(spool(), 20, lambda record: record._replace(events=(event,))))
     assert found is not None
     assert (found.tick, found.replayed) == (20, NOTHING)
     assert found.what.startswith("event")
@@ -193,7 +185,7 @@ def test_an_event_that_cannot_have_been_is_named(event: Event) -> None:
 def test_how_it_ended_is_compared_too(change: dict[str, object], what: str) -> None:
     outcome = spool().outcome
     assert outcome is not None
-    found = replayed(spool()._replace(outcome=Outcome(**{**outcome._asdict(), **change})))
+    found = first_difference(spool()._replace(outcome=Outcome(**{**outcome._asdict(), **change})))
     assert found is not None
     assert found.what == what
 
@@ -206,11 +198,14 @@ def test_a_run_that_did_not_come_to_its_end_cannot_say_that_it_did() -> None:
     outcome = whole.outcome._replace(
         tick=at_half.tick, angles_rad=at_half.angles_rad, rates_rad_s=at_half.rates_rad_s
     )
-    found = replayed(whole._replace(ticks=half, outcome=outcome))
+    found = first_difference(whole._replace(ticks=half, outcome=outcome))
     assert found is not None
     assert found.what == "the run is over"
-    assert replayed(whole._replace(ticks=half, outcome=outcome._replace(ending="stopped"))) is None
-    assert replayed(whole._replace(ticks=half, outcome=None)) is None
+    assert (
+        first_difference(whole._replace(ticks=half, outcome=outcome._replace(ending="stopped")))
+        is None
+    )
+    assert first_difference(whole._replace(ticks=half, outcome=None)) is None
 
 
 def test_a_run_that_was_given_another_name_is_replayed_under_it() -> None:
@@ -223,7 +218,7 @@ def test_a_run_that_was_given_another_name_is_replayed_under_it() -> None:
     ticks = [twin.tick() for _ in range(30)]
     named = {decode(TorqueFrame, answer).run_id for tick in ticks for answer in tick.answers}
     assert named == {next_run_id(run_id(scenario.digest))}
-    assert replayed(spool()._replace(ticks=ticks, outcome=None)) is None
+    assert first_difference(spool()._replace(ticks=ticks, outcome=None)) is None
 
 
 @pytest.mark.slow
@@ -231,5 +226,5 @@ def test_what_a_network_brought_is_not_compared() -> None:
     """Counts of refused frames differ from run to run; all other counts do not."""
     for tick in range(14):
         frame = decode(TorqueFrame, spool().ticks[tick + 10].answers[1])
-        found = replayed(changed(spool(), tick, in_frame(counted=frame.counted + 3)))
+        found = first_difference(changed(spool(), tick, in_frame(counted=frame.counted + 3)))
         assert (found is None) == (frame.counter in REFUSED)

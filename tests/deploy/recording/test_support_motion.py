@@ -6,9 +6,8 @@ import numpy as np
 import pytest
 
 from deploy.launch.twin import Twin
-from deploy.recording.export import tables
 from deploy.recording.support_motion import SupportState, support_motion
-from deploy.recording.trajectory import recorded_trajectory, trajectory
+from deploy.recording.trajectory import trajectory
 from deploy.report.sections.happenings import happenings, timeline
 from deploy.scenario_file.load import load
 from plant_server.body.body import Body
@@ -16,6 +15,7 @@ from plant_server.session.record import TickRecord
 from protocol.robot.events import Push
 from tests.deploy.recordings import read_back, run
 from tests.deploy.spools import spool
+from tests.recorded import recorded_trajectory, tables
 
 EVENTS = (
     "event=[{at_s=0.1, do='tilt', peak_to_peak_deg=2, stimulus={kind='prts', state_s=0.02}},"

@@ -12,6 +12,8 @@ from deploy.launch import run as runs
 from deploy.launch.processes import SPOOL, LaunchWatch
 from deploy.outcome import results
 from deploy.recording.frame_fate import FrameFate
+from deploy.recording.reading import collect
+from deploy.recording.source import RecordSource
 from deploy.recording.trajectory import Trajectory
 from deploy.report.compose import PICTURES, REPORT, compose, write
 from deploy.report.page import Figure, Page, PageTable
@@ -21,7 +23,6 @@ from deploy.report.sections.links import NO_SHARED_CLOCK, traffic
 from deploy.report.sections.motion_and_elections import motion, one_epoch
 from deploy.report.sections.run_table import NO_WALL_TIME
 from deploy.scenario_file.load import load
-from plant_server.spool.spool import read_spool
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.deploy.recordings import chain, recording, run
@@ -240,7 +241,8 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path.mkdir()
     scenario = load("lossy", ["run.duration_s=0.3"])
     runs.run(scenario, path, twin=True, watch=LaunchWatch(lambda _tick: None, lambda _line: None))
-    done = results.summed_up(read_spool(path / SPOOL), "twin")
+    source = RecordSource(path / SPOOL)
+    done = results.summed_up(source, collect(source))
     assert done is not None
     assert len(list(results.write(done, path, lambda _tick: None))) == 2
     return path

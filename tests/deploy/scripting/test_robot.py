@@ -8,9 +8,8 @@ import pytest
 
 from deploy import decmesh
 from deploy.decmesh import packages
-from deploy.recording.differences import first_difference
-from deploy.recording.spools import read_spool_of
 from tests.deploy import recordings
+from tests.recorded import first_difference, read_spool_of
 
 SHORT = {"run.duration_s": 0.2}
 
@@ -57,7 +56,7 @@ def test_what_is_done_to_it_takes_effect_in_the_next_tick_and_replays(tmp_path: 
     assert result.events[-1].time_s == pytest.approx(0.08)
     assert result.ending == "stopped"
     spool = read_spool_of(result.save(tmp_path / "run"))
-    assert first_difference(spool, lambda _tick: None) is None
+    assert first_difference(spool) is None
     assert digest(decmesh.load(tmp_path / "run")) == digest(result)
 
 

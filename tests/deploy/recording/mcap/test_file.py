@@ -13,20 +13,19 @@ import pytest
 from mcap.reader import make_reader
 from mcap.writer import Writer
 
-from deploy.recording.logical_digest import logical_sha256
-from deploy.recording.mcap.bodies import to_event
-from deploy.recording.mcap.contents import METADATA, NoRecordingError
-from deploy.recording.mcap.file import read_mcap, write_mcap
-from deploy.recording.mcap.messages import channels
-from deploy.recording.trajectory import recorded_trajectory
+from deploy.recording.files import UnreadableError
+from deploy.recording.mcap.channels import channels
+from deploy.recording.mcap.reader import METADATA
 from plant_server.session.record import FELL, UndrivenJoint
 from plant_server.spool.spool import Spool
 from protocol.robot.events import EnergyLoss, MidwayDeparture
+from protocol.robot.named_events import event_from
 from protocol.robot.sensors import Readings
 from protocol.robot.structure import in_line
 from protocol.version import RELEASE
 from protocol.wire.frames import VERSION, LinkFrame, Observation, TorqueFrame, decode, encode, seal
 from tests.deploy.spools import SHORT, by_the_wall, opened_ns, spool, timed
+from tests.recorded import logical_sha256, read_spool_of, write_mcap
 
 pytestmark = pytest.mark.slow
 
@@ -36,7 +35,7 @@ Found = dict[str, list[tuple[int, dict[str, Any]]]]
 
 def written(of: Spool, folder: Path) -> Path:
     path = folder / "run.mcap"
-    write_mcap(of, recorded_trajectory(of), path, lambda _tick: None)
+    write_mcap(of, path)
     return path
 
 
@@ -69,7 +68,7 @@ def test_what_is_read_back_is_the_spool_byte_for_byte(
     tmp_path: Path, name: str, clothed: Callable[[Spool], Spool]
 ) -> None:
     of = clothed(spool(name))
-    back = read_mcap(written(of, tmp_path))
+    back = read_spool_of(written(of, tmp_path))
     assert_same(back, of)
 
 
@@ -109,7 +108,7 @@ def _long(value: float) -> bytes:
 def test_what_is_no_number_or_written_by_another_hand_comes_back_too(tmp_path: Path) -> None:
     of = odd(spool())
     path = written(of, tmp_path)
-    assert_same(read_mcap(path), of)
+    assert_same(read_spool_of(path), of)
     body = contents(path)["/plant/tick"][-1][1]
     assert body["angles_rad"] == {"ankle": "NaN", "knee": "Infinity", "hip": 0.0}
     assert "frame_hex" in contents(path)["/hip/torque"][-1][1]
@@ -121,7 +120,7 @@ def test_a_recording_that_was_cut_off_says_so(tmp_path: Path) -> None:
         ticks=of.ticks[:137], walls=of.walls[:137], outcome=None, complete=False, reports=[]
     )
     path = written(cut, tmp_path)
-    assert read_mcap(path) == cut
+    assert read_spool_of(path) == cut
     assert metadata(path)[METADATA]["complete"] == "false"
 
 
@@ -277,7 +276,9 @@ def test_every_epoch_and_event_is_told(found: Found) -> None:
     assert list(first["w_rad"]) == list(first["y"]) == first["members"]
     assert max(first["w_rad"].values()) == first["w_rad"]["hip"] > 0.5
     events = [event for record in storm().ticks for event in record.events]
-    assert [to_event(body, storm().scenario) for *_, body in found["/event"]] == events
+    assert [
+        event_from(body["what"], body, storm().scenario) for *_, body in found["/event"]
+    ] == events
     admitted = next(body for *_, body in found["/event"] if body["what"] == "admitted")
     assert admitted["board"] == "ankle"
     assert {"admitted", "link", "push", "unplug", "gone", "plug", "sides"} <= {
@@ -292,16 +293,16 @@ def test_ten_seconds_take_less_than_30_mb(tmp_path: Path) -> None:
 
 def test_a_file_appears_when_it_is_whole_and_not_before(tmp_path: Path) -> None:
     def stop(tick: int) -> None:
-        if tick == 100:
+        if tick >= 100:
             raise KeyboardInterrupt
 
     of, path = spool(), tmp_path / "run.mcap"
     with pytest.raises(KeyboardInterrupt):
-        write_mcap(of, recorded_trajectory(of), path, stop)
+        write_mcap(of, path, stop)
     assert list(tmp_path.iterdir()) == []
 
 
-@pytest.mark.parametrize("share", [0.0, 0.001, 0.1, 0.5, 0.9, 0.999])
+@pytest.mark.parametrize("share", [0.001, 0.1, 0.5, 0.9, 0.999])
 def test_a_file_that_was_cut_is_refused_and_read_as_far_as_it_is_whole(
     tmp_path: Path, share: float
 ) -> None:
@@ -309,11 +310,11 @@ def test_a_file_that_was_cut_is_refused_and_read_as_far_as_it_is_whole(
     path = written(of, tmp_path)
     content = path.read_bytes()
     path.write_bytes(content[: int(share * len(content))])
-    with pytest.raises(NoRecordingError, match="damaged or cut off"):
-        read_mcap(path)
+    with pytest.raises(UnreadableError, match="corrupt or truncated"):
+        read_spool_of(path)
     try:
-        back = read_mcap(path, whole=False)
-    except NoRecordingError:
+        back = read_spool_of(path, whole=False)
+    except UnreadableError:
         assert share < 0.5
         return
     assert share >= 0.1
@@ -329,8 +330,8 @@ def test_a_flipped_bit_is_found(tmp_path: Path, share: float) -> None:
     content = bytearray(path.read_bytes())
     content[int(share * len(content))] ^= 16
     path.write_bytes(content)
-    with pytest.raises(NoRecordingError, match="damaged or cut off"):
-        read_mcap(path)
+    with pytest.raises(UnreadableError, match="corrupt or truncated"):
+        read_spool_of(path)
 
 
 def test_other_files_are_told_from_ours(tmp_path: Path) -> None:
@@ -341,12 +342,12 @@ def test_other_files_are_told_from_ours(tmp_path: Path) -> None:
         schema = writer.register_schema("other", "jsonschema", b"{}")
         writer.add_message(writer.register_channel("/x", "json", schema), 1, b"{}", 1)
         writer.finish()
-    with pytest.raises(NoRecordingError, match="not of decmesh"):
-        read_mcap(path)
+    with pytest.raises(UnreadableError, match="not written by decmesh"):
+        read_spool_of(path)
     with path.open("wb") as file:
         writer = Writer(file)
         writer.start()
         writer.add_metadata(METADATA, {"format": "99"})
         writer.finish()
-    with pytest.raises(NoRecordingError, match="format 99"):
-        read_mcap(path)
+    with pytest.raises(UnreadableError, match="format 99"):
+        read_spool_of(path)

@@ -11,12 +11,8 @@ import pytest
 
 from deploy.outcome.realtime_summary import realtime_summary
 from deploy.recording.epochs import epochs
-from deploy.recording.mcap.contents import NoRecordingError
-from deploy.recording.mcap.file import read_mcap, write_mcap
+from deploy.recording.files import UnreadableError
 from deploy.recording.reading import read_recording
-from deploy.recording.realtime_replay import replay
-from deploy.recording.realtime_times import realtime_times, turns
-from deploy.recording.trajectory import recorded_trajectory
 from plant_server.spool import spool as spools
 from plant_server.spool.spool import PLANT, Spool, SpoolWriter, read_spool
 from protocol.process.exit_codes import ExitCode
@@ -26,6 +22,14 @@ from protocol.wire.trace_differences import decode_account
 from tests.deploy.commands.test_recordings import drop_chunks, tampered, typed
 from tests.deploy.recording.mcap.test_file import assert_same, contents, written
 from tests.deploy.spools import by_the_wall
+from tests.recorded import (
+    read_spool_of,
+    realtime_times,
+    recorded_trajectory,
+    replay,
+    turns,
+    write_mcap,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -70,7 +74,7 @@ def foreign(of: Spool) -> Spool:
 
 @pytest.mark.parametrize("of", [by_the_wall(), foreign(by_the_wall())], ids=["ours", "foreign"])
 def test_what_is_read_back_is_the_spool_byte_for_byte(tmp_path: Path, of: Spool) -> None:
-    back = read_mcap(written(of, tmp_path))
+    back = read_spool_of(written(of, tmp_path))
     assert_same(back, of)
     assert replay(back) == replay(by_the_wall())
     assert replay(back).differences == ()
@@ -84,7 +88,7 @@ def test_a_replay_in_which_turns_are_not_played_says_how_much_is_proved(tmp_path
     del told[last - 6]
     cut = of._replace(realtime=tuple(told))
     path = tmp_path / "run.mcap"
-    write_mcap(cut, recorded_trajectory(cut), path, lambda _tick: None)
+    write_mcap(cut, path)
     found = replay(cut)
     assert found.unplayed > 0
     assert found.differences == ()
@@ -107,7 +111,7 @@ def test_what_is_whole_of_a_cut_spool_is_recovered_as_it_is(
     of = read_spool(path)
     assert 0 < len(of.realtime) < len(by_the_wall().realtime)
     typed("recover", tmp_path)
-    back = read_mcap(tmp_path / "run.mcap")
+    back = read_spool_of(tmp_path / "run.mcap")
     assert_same(back, of)
     assert not back.complete
     done, whole = typed("replay", tmp_path), replay(of).unplayed == 0
@@ -123,10 +127,10 @@ def test_of_a_cut_file_there_are_the_turns_of_the_ticks_that_are_there(
 ) -> None:
     path = written(by_the_wall(), tmp_path)
     path.write_bytes(path.read_bytes()[: int(share * path.stat().st_size)])
-    with pytest.raises(NoRecordingError, match="damaged or cut off"):
-        read_mcap(path)
+    with pytest.raises(UnreadableError, match="corrupt or truncated"):
+        read_spool_of(path)
     typed("recover", path)
-    back = read_mcap(tmp_path / "run.recovered.mcap")
+    back = read_spool_of(tmp_path / "run.recovered.mcap")
     assert back.ticks == by_the_wall().ticks[: len(back.ticks)]
     assert back.realtime == by_the_wall().realtime[: len(back.realtime)]
     assert all(
@@ -143,7 +147,7 @@ def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The folder of a run."""
     folder = tmp_path_factory.mktemp("run")
     of = by_the_wall()
-    write_mcap(of, recorded_trajectory(of), folder / "run.mcap", lambda _tick: None)
+    write_mcap(of, folder / "run.mcap")
     return folder
 
 

@@ -14,16 +14,16 @@ import pytest
 from mcap.reader import make_reader
 from mcap.writer import CompressionType, Writer
 
+from deploy.recording.mcap.channels import channels
 from deploy.recording.mcap.log_time import log_time_ns
-from deploy.recording.mcap.messages import channels
 from deploy.recording.mcap.viewers import EARTH, SUPPORT
 from deploy.recording.posture import joint_positions_m
-from deploy.recording.trajectory import recorded_trajectory
 from deploy.report.sections.happenings import happenings
 from plant_server.spool.spool import Spool
 from protocol.robot.structure import in_line
 from tests.deploy.recording.mcap.test_file import Found, contents, odd, problems, written
 from tests.deploy.spools import by_the_wall, spool, timed
+from tests.recorded import recorded_trajectory
 
 pytestmark = pytest.mark.slow
 

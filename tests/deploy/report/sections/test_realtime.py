@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 
 from deploy.recording.arrays import Recording
-from deploy.recording.realtime_times import realtime_times
 from deploy.report.compose import compose
 from deploy.report.page import Figure, Page, PageTable
 from deploy.report.runs import look_at
@@ -16,6 +15,7 @@ from plant_server.spool.spool import Spool
 from tests.deploy.recordings import read_back, recording, run
 from tests.deploy.report.pages import page_of
 from tests.realtime.robot import MS, Host, RealtimeRobot
+from tests.recorded import realtime_times
 
 pytestmark = pytest.mark.slow
 

@@ -2,23 +2,25 @@
 
 from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass, field
-from pathlib import Path
 from typing import Any
 
-from deploy.failure import FailedError
-from deploy.recording import realtime_replay
-from deploy.recording.custom import NamedController, RecordedParts
-from deploy.recording.deviation import Deviation
-from deploy.recording.differences import Difference, first_difference
-from deploy.recording.false_messages import first_false_message
-from deploy.recording.files import is_mcap
-from deploy.recording.foreign import ForeignAccount, ForeignBoards, played_back
-from deploy.recording.realtime_replay import RealtimeReplay
-from deploy.recording.replay import UnplayableError
+from deploy.launch.twin import no_collector
+from deploy.recording.chunk import RecordChunk
+from deploy.recording.replay.custom import NamedController, RecordedParts
+from deploy.recording.replay.deviation import Deviation
+from deploy.recording.replay.differences import Difference, MismatchError, TickComparison
+from deploy.recording.replay.foreign import ForeignAccount, played_back
+from deploy.recording.replay.realtime import RealtimeReplay
+from deploy.recording.replay.reconstruction import RealtimeReconstruction, Reconstruction
+from deploy.recording.replay.regenerated import AnyReconstruction, regenerate
+from deploy.recording.replay.stored_messages import MessageComparison
+from deploy.recording.source import RecordSource
 from deploy.upgrade.origin import Origin
 from plant_server.spool.spool import Spool
 from protocol.process.exit_codes import ExitCode
 from protocol.process.fingerprint import other_arithmetic
+from protocol.robot.events import Event
+from protocol.wire.frames import ProtocolError
 
 
 @dataclass(kw_only=True)
@@ -108,30 +110,69 @@ class Verification:
 
 
 def verify(
-    spool: Spool, file: Path, custom: RecordedParts, on_tick: Callable[[int], None]
+    source: RecordSource,
+    custom: RecordedParts,
+    on_tick: Callable[[int], None] = lambda _tick: None,
+    *,
+    python_boards: bool = False,
 ) -> Verification:
-    """Replay a recording and compare every value. Raises `FailedError`."""
-    result = Verification(
-        ticks=spool.ticks[-1].tick + 1,
-        complete=spool.complete,
-        other_arithmetic=other_arithmetic(spool.facts),
-        not_executed=custom.standing_in,
-        foreign=played_back(spool),
-    )
-    if spool.in_realtime:
+    """Replay a recording in one pass and compare every value. Raises `UnreadableError`.
+
+    Boards run in C where they can, unless `python_boards` is set.
+    """
+    head = source.head
+    with source.validating(), no_collector():
+        ticks, stored = TickComparison(), MessageComparison(head) if source.mcap else None
+        replay: AnyReconstruction = (
+            RealtimeReconstruction(head, custom)
+            if head.in_realtime
+            else Reconstruction(head, custom, ticks, quick=not python_boards)
+        )
+        seen = _RunOverview(head)
         try:
-            result.realtime = realtime_replay.replay(spool, on_tick, custom)
-        except UnplayableError as error:
-            raise FailedError(ExitCode.FAILED, str(error)) from error
-        result.deviation = result.realtime.deviation
-    else:
-        foreign = ForeignBoards(spool)
-        result.difference = first_difference(spool, on_tick, custom, foreign, result.deviation)
-        result.foreign = foreign.accounts()
-    if result.mismatches:
-        until = result.difference.tick if result.difference else result.ticks
-        events = [event for one in spool.ticks if one.tick <= until for event in one.events]
-        result.fixes = Origin(spool.facts).fixes(spool.scenario, events)
-    elif is_mcap(file):
-        result.difference = first_false_message(spool, file, on_tick)
+            for chunk, regenerated in regenerate(source, replay):
+                on_tick(seen.add(chunk))
+                if stored and not ticks.first:
+                    stored.add(chunk, regenerated)
+        except (MismatchError, ProtocolError):
+            if not ticks.first:
+                raise
+            seen = _RunOverview(head)
+            for chunk in source.chunks():
+                seen.add(chunk)
+        result = Verification(
+            ticks=seen.ticks,
+            complete=seen.last.complete,
+            other_arithmetic=other_arithmetic(seen.last.facts),
+            not_executed=custom.standing_in,
+            foreign=played_back(head),
+            difference=ticks.first,
+            deviation=ticks.deviation,
+        )
+        if isinstance(replay, Reconstruction):
+            result.foreign = replay.foreign.accounts()
+        elif replay.boards:
+            result.realtime = replay.boards.finish()
+            result.deviation = result.realtime.deviation
+        if result.mismatches:
+            until = ticks.first.tick if ticks.first else seen.ticks
+            events = [event for tick, event in seen.events if tick <= until]
+            result.fixes = Origin(head.facts).fixes(head.scenario, events)
+        elif stored:
+            result.difference = stored.finish()
     return result
+
+
+@dataclass
+class _RunOverview:
+    """The length, events and final facts of a run."""
+
+    last: Spool
+    ticks: int = 0
+    events: list[tuple[int, Event]] = field(default_factory=list)
+
+    def add(self, chunk: RecordChunk) -> int:
+        self.last = chunk.records
+        self.events += chunk.events
+        self.ticks = self.last.ticks[-1].tick + 1 if self.last.ticks else self.ticks
+        return self.ticks

@@ -3,20 +3,15 @@
 Rule: what foreign boards said is compared with nothing: it comes from the recording itself.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import zip_longest
 from struct import pack
 from typing import Any, NamedTuple
 
-from deploy.recording.answers import NOTHING, Pair, answer_values, first_pair
-from deploy.recording.custom import RecordedParts
-from deploy.recording.deviation import Deviation
-from deploy.recording.foreign import ForeignBoards
-from deploy.recording.replay import Replay, UnplayableError
-from deploy.upgrade.origin import Origin
-from module_agent.assembly import CustomParts
+from deploy.recording.replay.answers import NOTHING, Pair, answer_values, first_pair
+from deploy.recording.replay.deviation import Deviation
+from deploy.recording.replay.engine import Replay, ReplayedTick, UnplayableError
 from plant_server.session.record import BY_ITSELF, Outcome, TickRecord
-from plant_server.spool.spool import Spool
 from protocol.robot.events import BoardFault
 
 
@@ -46,45 +41,40 @@ class Difference(NamedTuple):
         )
 
 
-def first_difference(
-    spool: Spool,
-    on_tick: Callable[[int], None],
-    custom: CustomParts | None = None,
-    foreign: ForeignBoards | None = None,
-    deviation: Deviation | None = None,
-) -> Difference | None:
-    """Play a recording again to its end; None if every value is the same.
+class MismatchError(Exception):
+    """A replay has departed so far from its recording that it cannot continue."""
 
-    `custom` makes what is from outside; None: that stands as it was recorded. `foreign` then knows
-    what foreign boards have said that ours would not have. With `deviation`, the replay continues
-    after the first difference and measures it.
-    """
-    scenario = spool.scenario
-    replay = Replay(
-        scenario,
-        custom or RecordedParts(spool),
-        foreign or ForeignBoards(spool),
-        origin=Origin(spool.facts),
-    )
-    first = None
-    for recorded in spool.ticks:
+
+class TickComparison:
+    """Replays ticks in lockstep; finds the first difference and the largest deviation."""
+
+    def __init__(self) -> None:
+        self.first: Difference | None = None
+        self.deviation = Deviation()
+
+    def play(self, replay: Replay, recorded: TickRecord) -> ReplayedTick:
+        """Replay and compare one tick. Raises `MismatchError`."""
+        if self.first and replay.twin.lockstep.plant.over:
+            raise MismatchError
         try:
-            played = replay.play(recorded).record
+            played = replay.play(recorded)
         except UnplayableError as error:
-            return first or Difference(recorded.tick, f"event ({error})", recorded.events, NOTHING)
-        if not _same(recorded, played):
-            if first is None:
-                found = first_pair(_tick_values(recorded, played, scenario.joints))
-                first = found and Difference(recorded.tick, *found)
-            if deviation is not None:
-                deviation.add(recorded, played)
-            if first and (deviation is None or replay.twin.lockstep.plant.over):
-                break
-        on_tick(recorded.tick)
-    if first or spool.outcome is None:
-        return first
-    found = first_pair(_outcome_values(spool.outcome, replay))
-    return found and Difference(spool.outcome.tick, *found)
+            impossible = Difference(recorded.tick, f"event ({error})", recorded.events, NOTHING)
+            self.first = self.first or impossible
+            raise MismatchError from error
+        if not _same(recorded, played.record):
+            self.deviation.add(recorded, played.record)
+            joints = replay.twin.scenario.joints
+            self._note(recorded.tick, _tick_values(recorded, played.record, joints))
+        return played
+
+    def end(self, replay: Replay, outcome: Outcome) -> None:
+        """Compare the outcome."""
+        self._note(outcome.tick, _outcome_values(outcome, replay))
+
+    def _note(self, tick: int, values: Iterator[Pair]) -> None:
+        if self.first is None and (found := first_pair(values)):
+            self.first = Difference(tick, *found)
 
 
 def _same(recorded: TickRecord, played: TickRecord) -> bool:

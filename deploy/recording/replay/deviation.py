@@ -6,6 +6,9 @@ from math import isfinite
 
 from plant_server.session.record import TickRecord
 
+ROUNDING_RAD_MAX = 1e-9
+"""Another libm moves an angle by about 1e-15 rad."""
+
 
 @dataclass(slots=True)
 class Deviation:
@@ -27,6 +30,12 @@ class Deviation:
 
     def __str__(self) -> str:
         return f"{self.angle_rad:.2g} rad, {self.rate_rad_s:.2g} rad/s, {self.torque_nm:.2g} N m"
+
+
+def on_track(recorded: TickRecord, replayed: TickRecord) -> bool:
+    """Whether a replay is in the recorded posture, so that its observations are the run's."""
+    past, now = recorded.angles_rad, replayed.angles_rad
+    return past == now or _largest(0.0, past, now) <= ROUNDING_RAD_MAX
 
 
 def _largest(so_far: float, recorded: Sequence[float], replayed: Sequence[float]) -> float:

@@ -7,12 +7,15 @@ Rule 2: in place of any other, what its board has said stands in: its torques, i
 Rule 3: what stood in is not proved by a replay, and who tells of one says so.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from hashlib import sha256
+from itertools import islice
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
+from deploy.recording.chunk import RecordChunk
 from deploy.recording.files import UnreadableError
+from deploy.recording.replay.window import history_ticks
 from deploy.upgrade.origin import RELEASED_CONTROLLERS
 from module_agent.assembly import ExecutedParts
 from module_agent.firmware.config import BoardConfig, Source
@@ -25,6 +28,7 @@ from module_agent.firmware.controller import (
     ServoInput,
     Vote,
 )
+from plant_server.session.record import TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.events import Admission, BoardFault
 from protocol.robot.scenario import OutsideClass, Scenario
@@ -94,11 +98,11 @@ def permitted_files(scenario: Scenario, folder: Path | None) -> Files:
     if folder is None:
         return files
     if not folder.is_dir():
-        raise UnreadableError(f"{folder}: no such folder of controllers")
+        raise UnreadableError(f"{folder}: no such folder; check the value of --controllers")
     files = {**files, **dict(_hashed(folder.rglob("*.py")))}
     for named in named_controllers(scenario):
         if named.sha256 not in files:
-            raise UnreadableError(f"{folder} has no file of that hash for {named}")
+            raise UnreadableError(f"{folder} contains no file with the hash of {named}")
     return files
 
 
@@ -123,14 +127,18 @@ class RecordedParts:
         self.standing_in = [one for one in named if one.sha256 not in self._files]
         """Whose answers are taken from the recording."""
         self._executed = ExecutedParts()
-        self._answers = RecordedAnswers(spool) if self.standing_in else None
+        self._answers = RecordedAnswers(spool.scenario)
+
+    def preview(self, chunk: RecordChunk) -> None:
+        """Take the recorded output of a chunk, some time before the chunk is replayed."""
+        if self.standing_in:
+            self._answers.add(chunk.records.ticks)
 
     def servo(self, source: Source, config: BoardConfig, incarnation: int) -> Controller:
         """The servo of a board."""
         file = self._files.get(source.sha256)
         if file is not None:
             return self._executed.servo(_located(source, file), config, incarnation)
-        assert self._answers is not None, "its class stands in"
         return RecordedServo(self._answers, config, incarnation)
 
     def rule(self, source: Source, config: BoardConfig, incarnation: int) -> ElectionRule:
@@ -138,15 +146,15 @@ class RecordedParts:
         file = self._files.get(source.sha256)
         if file is not None:
             return self._executed.rule(_located(source, file), config, incarnation)
-        assert self._answers is not None, "its class stands in"
         return RecordedRule(self._answers, config, incarnation)
 
 
 class RecordedAnswers:
     """What boards have said in a recording, for whoever asks for it by tick or by round."""
 
-    def __init__(self, spool: Spool) -> None:
-        self.in_realtime = spool.in_realtime
+    def __init__(self, scenario: Scenario) -> None:
+        self.in_realtime = scenario.realtime is not None
+        self._entries_max = 2 * history_ticks(scenario) * len(scenario.boards)
         self.torques_nm: dict[tuple[Boot, int], float] = {}
         """By the tick of the frame."""
         self.votes: dict[tuple[Boot, int, int], Vote] = {}
@@ -156,8 +164,16 @@ class RecordedAnswers:
         self.faults: dict[Boot, RecordedFault] = {}
         self.failed_ticks: dict[Boot, int] = {}
         """Of the first frame of each board that says that it has failed."""
-        incarnations: dict[int, int] = {}
-        for record in spool.ticks:
+        self._incarnations: dict[int, int] = {}
+
+    def add(self, records: Sequence[TickRecord]) -> None:
+        """Take the next ticks, and drop entries that are too old to be requested."""
+        tables: list[dict[Any, Any]] = [self.torques_nm, self.votes, self.last_votes]
+        for table in tables:
+            for key in list(islice(table, max(0, len(table) - self._entries_max))):
+                del table[key]
+        incarnations = self._incarnations
+        for record in records:
             for event in record.events:
                 if isinstance(event, Admission):
                     incarnations[event.board] = event.incarnation
@@ -199,9 +215,12 @@ class _FromRecording:
     def __init__(self, answers: RecordedAnswers, config: BoardConfig, incarnation: int) -> None:
         self._answers = answers
         self._boot = config.index, incarnation
-        self._fault = answers.fault(self._boot)
         cadence = config.cadence
         self._ticks_per_period = 1 if cadence is None else cadence.ticks_per_period[config.index]
+
+    @property
+    def _fault(self) -> RecordedFault | None:
+        return self._answers.fault(self._boot)
 
     def _fail(self) -> FaultError:
         assert self._fault is not None

@@ -12,13 +12,16 @@ from collections import Counter
 
 from msgspec import Struct
 
-from deploy.recording.answers import REFUSED, crc_of
-from deploy.recording.custom import RecordedParts
-from deploy.recording.fates import FateTracker
-from deploy.recording.foreign import ForeignBoards
+from deploy.recording.chunk import RecordChunk
 from deploy.recording.frame_fate import FrameOutcome
-from deploy.recording.realtime_replay import IMPOSSIBLE, PlantReplay
-from deploy.recording.replay import Link, Replay, UnplayableError
+from deploy.recording.replay.answers import REFUSED, crc_of
+from deploy.recording.replay.custom import RecordedParts
+from deploy.recording.replay.deviation import on_track
+from deploy.recording.replay.differences import TickComparison
+from deploy.recording.replay.engine import Link, Replay
+from deploy.recording.replay.fates import FateTracker
+from deploy.recording.replay.foreign import ForeignBoards
+from deploy.recording.replay.realtime import BoardReplays, PlantReplay
 from deploy.upgrade.origin import Origin
 from plant_server.session.record import TickRecord
 from plant_server.spool.spool import Spool
@@ -49,28 +52,48 @@ class ReconstructedTick(Struct, gc=False):
 
 
 class Reconstruction:
-    """Tells a recording in lockstep, tick by tick."""
+    """Reconstructs a lockstep run tick by tick. With a `comparison`, it also verifies it."""
 
-    def __init__(self, spool: Spool) -> None:
-        self._near = spool.scenario.near
+    def __init__(
+        self,
+        head: Spool,
+        custom: RecordedParts | None = None,
+        comparison: TickComparison | None = None,
+        *,
+        quick: bool = True,
+    ) -> None:
+        self._near, self._comparison = head.scenario.near, comparison
+        self._custom, self.foreign = custom or RecordedParts(head), ForeignBoards(head)
+        self.needs_preview = bool(self._custom.standing_in or head.scenario.foreign)
         self.replay = Replay(
-            spool.scenario,
-            RecordedParts(spool),
-            ForeignBoards(spool),
-            quick=True,
-            origin=Origin(spool.facts),
+            head.scenario, self._custom, self.foreign, quick=quick, origin=Origin(head.facts)
         )
         self.links = list(self.replay.twin.lockstep.plant.roster.links)
         self._ends = [(link, link[0], self._near[link[0]].index(link[1])) for link in self.links]
         """Each link, its sender, and its place among the links of that."""
-        self._all_ours = not spool.scenario.foreign
+        self._all_ours = not head.scenario.foreign
         self._fates = FateTracker(self._near)
         self._refused: dict[tuple[int, int, int], int] = {}
         """Of each board, incarnation and reason: the last count beyond the replay's own."""
 
+    def preview(self, chunk: RecordChunk) -> None:
+        """Take the recorded output of custom code and external boards in advance."""
+        self._custom.preview(chunk)
+        self.foreign.preview(chunk)
+
+    def play(self, chunk: RecordChunk) -> list[ReconstructedTick]:
+        """Reconstruct the ticks of the next chunk. Raises as `tick`."""
+        ticks = [*map(self.tick, chunk.records.ticks)]
+        if self._comparison and chunk.records.outcome:
+            self._comparison.end(self.replay, chunk.records.outcome)
+        return ticks
+
     def tick(self, recorded: TickRecord) -> ReconstructedTick:
-        """Tell the next tick. Raises `replay.UnplayableError` or `ProtocolError`."""
-        played = self.replay.play(recorded)
+        """Reconstruct one tick. Raises `UnplayableError`, `MismatchError` or `ProtocolError`."""
+        if self._comparison is None:
+            played = self.replay.play(recorded)
+        else:
+            played = self._comparison.play(self.replay, recorded)
         same = played.record.answers == recorded.answers  # Then the plant has just read them.
         latest = self.replay.twin.lockstep.plant.latest
         answers = tuple(latest) if same else _answers(recorded, self._near)
@@ -90,7 +113,8 @@ class Reconstruction:
             ):
                 links[link] = frame
         settled = list(self._fates.tick(played, answers))
-        return ReconstructedTick(recorded, answers, played.observations, links, settled)
+        observations = played.observations if on_track(recorded, played.record) else {}
+        return ReconstructedTick(recorded, answers, observations, links, settled)
 
     def end(self) -> list[FrameOutcome]:
         """Tell what became of the frames that were under way when the recording ended."""
@@ -125,23 +149,32 @@ class Reconstruction:
 
 
 class RealtimeReconstruction:
-    """The same of a recording in realtime."""
+    """Reconstructs the observations of a realtime run. With `custom`, boards are replayed too."""
 
     links: tuple[Link, ...] = ()
+    needs_preview = True
 
-    def __init__(self, spool: Spool) -> None:
-        self._plant = PlantReplay(spool)
-        self._near = spool.scenario.near
+    def __init__(self, head: Spool, custom: RecordedParts | None = None) -> None:
+        self._plant = PlantReplay(head)
+        self.boards = custom and BoardReplays(head, self._plant, custom)
 
-    def tick(self, recorded: TickRecord) -> ReconstructedTick:
-        """Tell the next tick. Raises `replay.UnplayableError` or `ProtocolError`."""
-        answers = _answers(recorded, self._near)
-        try:
-            played = self._plant.play(recorded)
-        except IMPOSSIBLE as error:
-            raise UnplayableError(f"tick {recorded.tick} cannot have been: {error}") from error
-        self._plant.forget()  # Boards are not played on it, and a long run has many frames.
-        return ReconstructedTick(recorded, answers, played, {}, [])
+    def preview(self, chunk: RecordChunk) -> None:
+        """Take the run's identifier and the traces in advance."""
+        self._plant.preview(chunk)
+        if self.boards:
+            self.boards.preview(chunk)
+
+    def play(self, chunk: RecordChunk) -> list[ReconstructedTick]:
+        """Reconstruct the ticks of the next chunk."""
+        ticks = []
+        for record, frames in zip(chunk.records.ticks, chunk.answers, strict=True):
+            observations, valid = self._plant.play(record)
+            if self.boards:
+                self.boards.add(record.tick, observations, frames)
+            ticks.append(ReconstructedTick(record, (), observations if valid else {}, {}, []))
+        if self.boards:
+            self.boards.advance()
+        return ticks
 
     def end(self) -> list[FrameOutcome]:
         """No frame is under way."""

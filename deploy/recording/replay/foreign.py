@@ -7,16 +7,17 @@ Rule 2: our firmware lives through the same ticks in its place. It draws the fau
         same to the bit, the foreign board is proved like one of ours.
 """
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
-from deploy.recording.answers import Pair, answer_values, crc_of, first_pair
+from deploy.recording.chunk import RecordChunk
+from deploy.recording.replay.answers import Pair, answer_values, crc_of, first_pair
 from module_agent.firmware.firmware import Actuation, Firmware
 from plant_server.session.record import TickRecord
-from plant_server.spool.spool import PLANT, Spool
+from plant_server.spool.spool import Spool
 from protocol.process.streams import one_line
 from protocol.wire.frames import LinkFrame, TorqueFrame, decode
 from protocol.wire.trace import HeardFrame
-from protocol.wire.trace_differences import decode_account
 
 SHOWN_MAX = 120
 """Characters of a command."""
@@ -40,7 +41,7 @@ class Unlike(NamedTuple):
     def __str__(self) -> str:
         """Name it as a line for people."""
         what, recorded, ours = self.value
-        return f"tick {self.tick}: {what}: it {recorded!r}, ours {ours!r}"
+        return f"tick {self.tick}: {what}: recorded {recorded!r}, built-in {ours!r}"
 
 
 class ForeignAccount(NamedTuple):
@@ -55,11 +56,11 @@ class ForeignAccount(NamedTuple):
 
     def __str__(self) -> str:
         """Name it as a line for people."""
-        who = f"{self.joint}, another's program ({self.program}),"
+        board = f"the external board {self.joint} ({self.program})"
         if self.proved:
-            return f"proved: {who} said what our board says, to the bit"
-        because = f"; ours says otherwise: {self.why}" if self.why else ""
-        return f"played back: what {who} said is taken from the recording{because}"
+            return f"verified: {board} is bit-identical to the built-in board"
+        because = f"; first difference from the built-in board: {self.why}" if self.why else ""
+        return f"played back: the output of {board} is taken from the recording{because}"
 
 
 def played_back(spool: Spool) -> list[ForeignAccount]:
@@ -78,8 +79,12 @@ class ForeignBoards:
         self.joints = spool.scenario.joints
         self.unlike: dict[int, Unlike] = {}
         """Boards that have said something that ours would not have."""
-        self._heard = dict(_heard(spool)) if self.boards else {}
+        self._heard: dict[SaidOn, bytes] = {}
         self._accounts = played_back(spool)
+
+    def preview(self, chunk: RecordChunk) -> None:
+        """Take the forwarded link frames of a chunk, some time before it is replayed."""
+        self._heard.update(forwarded_frames(chunk))
 
     def accounts(self) -> list[ForeignAccount]:
         """Which of them are proved, once all has been played."""
@@ -104,18 +109,14 @@ class ForeignBoards:
             firmware.config.neighbours, ours.links, receipts, strict=True
         ):
             key = SaidOn(recorded.tick, board, firmware.incarnation, receiver)
-            same = receipt.sent_crc == crc_of(own)
-            links.append(own if same else self._heard.get(key, b""))
+            forwarded = self._heard.pop(key, b"")
+            links.append(own if receipt.sent_crc == crc_of(own) else forwarded)
         return Actuation(torque, tuple(links))
 
 
-def _heard(spool: Spool) -> "list[tuple[SaidOn, bytes]]":
-    """Link frames that boards have told of, by when and to whom they were said."""
-    found = []
-    for receiver, payload in spool.realtime:
-        told = None if receiver == PLANT else decode_account(payload)
-        if isinstance(told, HeardFrame):
-            frame = decode(LinkFrame, told.frame)
-            key = SaidOn(frame.tick, told.sender, frame.incarnation, receiver)
-            found.append((key, told.frame))
-    return found
+def forwarded_frames(chunk: RecordChunk) -> Iterator[tuple[SaidOn, bytes]]:
+    """Yield the link frames that their receivers forwarded to the plant."""
+    for receiver, report in chunk.traces:
+        if isinstance(report, HeardFrame):
+            frame = decode(LinkFrame, report.frame)
+            yield SaidOn(frame.tick, report.sender, frame.incarnation, receiver), report.frame

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple, assert_never
 from msgspec import Struct
 
 from deploy.launch.twin import Twin
-from deploy.recording.foreign import ForeignBoards
+from deploy.recording.replay.foreign import ForeignBoards
 from deploy.upgrade.origin import Origin
 from module_agent.assembly import CustomParts, assemble, quickest
 from module_agent.firmware.board import Board
@@ -55,8 +55,8 @@ class DiscardedOutput(TextIOBase):
 NOWHERE = DiscardedOutput()
 
 
-class UnplayableError(Exception):
-    """What a recording says cannot have happened."""
+class UnplayableError(ValueError):
+    """The recording describes an impossible run."""
 
 
 class LinkDraw(NamedTuple):
@@ -169,9 +169,7 @@ class Replay:
         try:
             firmware.observe(payload)
         except ProtocolError as error:
-            raise UnplayableError(
-                f"board {board} has no place in an observation: {error}"
-            ) from error
+            raise UnplayableError(f"board {board} rejects its observation: {error}") from error
         actuation = self.origin.actuation(firmware.play())
         if self.foreign is not None and board in self.foreign.boards:
             actuation = self.foreign.said(firmware, recorded, actuation)
@@ -190,7 +188,7 @@ class Replay:
         try:
             check_event(event, self.twin.scenario.joints, self.twin.scenario.near)
         except EventError as error:
-            raise UnplayableError(f"{event!r} cannot have happened: {error}") from error
+            raise UnplayableError(f"invalid event {event!r}: {error}") from error
 
     def _before(self, event: BetweenTicks) -> None:
         """Carry out what happened between two ticks."""
@@ -210,11 +208,11 @@ class Replay:
         match event:
             case MidwayDeparture(board, why):
                 if observations.pop(board, None) is None:
-                    raise UnplayableError(f"{event!r} cannot have happened")
+                    raise UnplayableError(f"invalid event {event!r}")
                 self._lose(board, why)
             case Excuse(sender, receiver):
                 if receiver not in observations:
-                    raise UnplayableError(f"{event!r} cannot have happened")
+                    raise UnplayableError(f"invalid event {event!r}")
                 observations[receiver] = self.twin.lockstep.excuse(sender, receiver)
             case _:
                 assert_never(event)

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from msgspec import Struct
 
 from deploy.recording.frame_fate import NEVER, FrameFate, FrameOutcome
-from deploy.recording.replay import Link, LinkDraw, ReplayedTick
+from deploy.recording.replay.engine import Link, LinkDraw, ReplayedTick
 from protocol.robot.structure import Near
 from protocol.wire.frames import TorqueFrame
 

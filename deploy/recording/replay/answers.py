@@ -47,7 +47,7 @@ def _differ(recorded: Any, played: Any) -> bool:
 
 
 def _said(frame: bytes) -> str:
-    return "said" if frame else NOTHING
+    return "sent" if frame else NOTHING
 
 
 def crc_of(payload: bytes) -> int:

@@ -1,0 +1,100 @@
+"""The unit of the recording pipeline: a few hundred consecutive ticks with all their records."""
+
+from collections import deque
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any
+
+from plant_server.session.record import TickRecord, TickWallTimes
+from plant_server.spool.spool import PLANT, Spool
+from protocol.robot.events import Event
+from protocol.robot.scenario import Scenario
+from protocol.wire.frames import NO_EPOCH, NO_TICK, Report, TorqueFrame, decode
+from protocol.wire.trace import HeardFrame, Trace
+from protocol.wire.trace_differences import decode_account
+
+FRAMES_PER_CHUNK = 768
+"""Torque frames; about 1 MB of messages."""
+AHEAD_TICKS_MAX = 10_000
+"""A value for a tick further beyond those read so far is ignored, so it cannot inflate a column."""
+NO_FRAME = TorqueFrame(0, 0, NO_TICK, 0.0, 0, 0, 0.0, NO_EPOCH, 0, 0.0, -1, 0, 0, ())
+"""Stands for the torque frame of a joint without a board."""
+
+
+@dataclass
+class RecordChunk:
+    """Part of a recording. Only the last chunk has the outcome, and it may have no ticks."""
+
+    records: Spool
+    stored: dict[str, list[bytes]] = field(default_factory=dict)
+    """The messages that it was decoded from, by topic; empty for a spool."""
+    metadata: dict[str, str] = field(default_factory=dict)
+    other_events: list[tuple[int, Event]] = field(default_factory=list)
+    """Events of ticks that were skipped because they lie outside the time range."""
+    support: dict[int, tuple[float, ...]] = field(default_factory=dict)
+    """The stored states of a moving support, by tick."""
+
+    def rows(self, first_tick: int, end_tick: int) -> slice:
+        """Return the positions of the ticks from `first_tick` up to, but excluding, `end_tick`."""
+        start = self.records.ticks[0].tick if self.records.ticks else 0
+        return slice(max(0, first_tick - start), max(0, end_tick - start))
+
+    @cached_property
+    def answers(self) -> list[list[TorqueFrame]]:
+        """The decoded torque frames, by tick and board. Raises `ProtocolError`."""
+        return [
+            [decode(TorqueFrame, frame) if frame else NO_FRAME for frame in record.answers]
+            for record in self.records.ticks
+        ]
+
+    @cached_property
+    def traces(self) -> list[tuple[int, Trace | HeardFrame]]:
+        """The decoded traces and forwarded frames, each with the board that sent it."""
+        entries = self.records.realtime
+        return [(board, decode_account(frame)) for board, frame in entries if board != PLANT]
+
+    @cached_property
+    def events(self) -> list[tuple[int, Event]]:
+        """All events with their ticks, in order."""
+        own = [(record.tick, event) for record in self.records.ticks for event in record.events]
+        return sorted([*self.other_events, *own], key=lambda entry: entry[0])
+
+
+def chunked(parts: Iterable[Spool]) -> Iterator[RecordChunk]:
+    """Cut the parts of a spool into chunks of equal length. No report precedes its tick."""
+    ticks: deque[TickRecord] = deque()
+    walls: deque[TickWallTimes | None] = deque()
+    reports: deque[tuple[int, Report]] = deque()
+    traces: deque[tuple[int, Any]] = deque()
+    for part in parts:
+        ticks += part.ticks
+        walls += part.walls
+        reports += part.reports
+        traces += part.realtime
+        size = max(1, FRAMES_PER_CHUNK // len(part.scenario.boards))
+        while len(ticks) > size:
+            due_reports, due_traces, end_tick = [], [], ticks[size].tick
+            while reports and reports[0][1].tick < end_tick:
+                due_reports.append(reports.popleft())
+            while traces and _last_tick(part.scenario, *traces[0]) < end_tick:
+                due_traces.append(traces.popleft())
+            yield RecordChunk(
+                part._replace(
+                    ticks=[ticks.popleft() for _ in range(size)],
+                    walls=[walls.popleft() for _ in range(size)],
+                    reports=due_reports,
+                    realtime=tuple(due_traces),
+                    outcome=None,
+                )
+            )
+    yield RecordChunk(
+        part._replace(ticks=[*ticks], walls=[*walls], reports=[*reports], realtime=(*traces,))
+    )
+
+
+def _last_tick(scenario: Scenario, board: int, frame: Any) -> int:
+    trace = None if board == PLANT else decode_account(frame)
+    if not isinstance(trace, Trace):
+        return NO_TICK
+    return trace.lived[-1].slot * (scenario.boards[board].ticks_per_period or 1)

@@ -1,0 +1,1 @@
+"""Simulation of a recorded run, to regenerate its frames and to verify it."""

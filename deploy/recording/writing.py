@@ -1,0 +1,143 @@
+"""Chunks to `run.mcap`. The file holds everything that the spool held and appears atomically.
+
+The metadata precede the messages but depend on the whole run, so the caller first reads the source
+into a `Recording`; writing is the second pass.
+"""
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
+
+import msgspec
+
+from deploy.atomic_file import atomic_file
+from deploy.columns import release_pages
+from deploy.launch.twin import no_collector
+from deploy.recording.arrays import Recording
+from deploy.recording.chunk import RecordChunk
+from deploy.recording.mcap import messages, topics
+from deploy.recording.mcap.channels import channels
+from deploy.recording.mcap.log_time import RELEASE_NS, log_time_ns
+from deploy.recording.mcap.messages import Series, single
+from deploy.recording.mcap.reader import FORMAT, METADATA, read_batches
+from deploy.recording.mcap.showing import Showing
+from deploy.recording.mcap.writer import MessageWriter
+from deploy.recording.replay.regenerated import regenerated_messages
+from deploy.recording.source import RecordSource
+from deploy.upgrade.origin import Origin
+from plant_server.session.record import CUT_OFF
+from protocol.version import RELEASE
+from protocol.wire.frames import VERSION
+
+Moments = Iterator[tuple[int, list[tuple[str, bytes]]]]
+"""Ticks, each with the topics and data of the messages that are logged at it."""
+
+
+def write_recording(
+    source: RecordSource,
+    recording: Recording,
+    path: Path,
+    on_tick: Callable[[int], None] = lambda _tick: None,
+    regenerated: Iterator[list[Series]] | None = None,
+) -> None:
+    """Write a source as MCAP. `regenerated` is its replay, if the caller has started one.
+
+    The messages of an MCAP source are copied, because this machine or version may be unable to
+    regenerate them bit for bit. Raises OSError or `UnreadableError`.
+    """
+    tick_s = recording.trajectory.tick_s
+    with atomic_file(path) as file, source.validating(), no_collector():
+        writer = MessageWriter(file, library="decmesh")
+        known = _declare(writer, recording)
+        if source.mcap is not None:
+            for _, batch in read_batches(source.mcap, whole=False):
+                for topic, time_ns, data in batch:
+                    writer.add_messages(time_ns, [(topic, data)] if topic in known else [])
+                on_tick(round((time_ns - RELEASE_NS) / 1e9 / tick_s))
+        else:
+            replay = regenerated or regenerated_messages(source)
+            for tick, logged in _moments(source, recording, replay, on_tick):
+                writer.add_messages(log_time_ns(tick, tick_s), logged)
+        writer.finish()
+
+
+def description(recording: Recording) -> dict[str, str]:
+    """Return the metadata that follow from the records."""
+    run = recording.trajectory
+    return {
+        "format": str(FORMAT),
+        "wire": str(VERSION),
+        "complete": str(recording.complete and run.ending != CUT_OFF).lower(),
+        "logical_sha256": recording.logical_sha256,
+        "scenario": run.scenario.name,
+        "digest": run.scenario.digest.hex(),
+        "ticks": str(max(0, recording.next_tick)),
+    }
+
+
+def _declare(writer: MessageWriter, recording: Recording) -> set[str]:
+    """Write the metadata, schemas and channels. Returns the topics."""
+    scenario, encode = recording.trajectory.scenario, msgspec.json.encode
+    writer.add_metadata(METADATA, {**description(recording), "version": RELEASE})
+    facts = {k: v if isinstance(v, str) else encode(v).decode() for k, v in recording.facts.items()}
+    writer.add_metadata("facts", facts)
+    joints, realtime = scenario.joints, scenario.realtime is not None
+    kinds = channels(joints, scenario.near, in_realtime=realtime, foreign=scenario.foreign)
+    # Upgraded messages lack the fields that were added since.
+    relaxed: dict[str, list[str]] = {"required": []} if Origin(recording.facts).upgraded else {}
+    schemas = {
+        kind: writer.add_schema(kind.name, encode(kind.schema(joints) | relaxed))
+        for kind in dict.fromkeys(kinds.values())
+    }
+    for topic, kind in kinds.items():
+        writer.add_channel(topic, schemas[kind])
+    return set(kinds)
+
+
+def _moments(
+    source: RecordSource,
+    recording: Recording,
+    regenerated: Iterator[list[Series]],
+    on_tick: Callable[[int], None],
+) -> Moments:
+    scenario, support = source.scenario, recording.trajectory.support
+    viewers, first_tick = Showing(scenario), source.head.ticks[0].tick
+    yield from _by_tick(messages.opening(scenario, recording.facts, first_tick))
+    yield from _by_tick(single(topic, first_tick, log) for topic, log in viewers.begin(first_tick))
+    for chunk, frames in zip(source.chunks(), regenerated, strict=True):
+        ticks, outcome = [record.tick for record in chunk.records.ticks], chunk.records.outcome
+        if support is not None:  # During warm-up it rests in its initial position.
+            states = [*ticks, outcome.tick] if outcome else ticks
+            chunk.support = {tick: support[max(tick, 0)].tolist() for tick in states}
+        per_tick = *messages.of_ticks(chunk, frames), *_derived(chunk, recording, viewers)
+        yield from _by_tick(per_tick)
+        for topic, logged_at, data in messages.after_ticks(chunk, ticks[-1]):
+            yield from ((tick, [(topic, one)]) for tick, one in zip(logged_at, data, strict=True))
+        if outcome:
+            yield from _by_tick([single(on, outcome.tick, log) for on, log in viewers.end(outcome)])
+        release_pages()
+        on_tick(ticks[-1])
+
+
+def _derived(chunk: RecordChunk, recording: Recording, viewers: Showing) -> Iterator[Series]:
+    """Yield the messages for viewers and the elections that end within a chunk."""
+    ticks, epochs = chunk.records.ticks, recording.epochs
+    for record, frames in zip(ticks, chunk.answers, strict=True):
+        for topic, body in viewers.tick(record, frames, messages.support_at(chunk, record.tick)):
+            yield single(topic, record.tick, body)
+    if epochs is None:
+        return
+    for row in range(*epochs.latch_tick.searchsorted([ticks[0].tick, ticks[-1].tick + 1])):
+        election = messages.of_epoch(epochs, row, recording.trajectory.joints)
+        yield messages.series(topics.EPOCH, [election])
+        for topic, body in viewers.election(election):
+            yield single(topic, election.tick, body)
+
+
+def _by_tick(every: Iterable[Series]) -> Moments:
+    """Merge series by tick; within a tick they keep their order."""
+    moments = defaultdict(list)
+    for topic, ticks, data in every:
+        for tick, message in zip(ticks, data, strict=True):
+            moments[tick].append((topic, message))
+    return iter(sorted(moments.items()))

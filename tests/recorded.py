@@ -1,0 +1,62 @@
+"""Whole recordings in memory: shortcuts through the streaming pipeline, for short runs."""
+
+from deploy.recording.export import tables as table_blocks
+from deploy.recording.reading import collect
+from deploy.recording.replay.custom import RecordedParts
+from deploy.recording.replay.verification import verify
+from deploy.recording.source import RecordSource
+from deploy.recording.writing import write_recording
+from plant_server.session.record import CUT_OFF
+from plant_server.spool.spool import joined
+from protocol.wire.trace import Trace
+
+
+def read_spool_of(path, *, whole=True):
+    return joined(chunk.records for chunk in RecordSource(path, whole=whole).chunks())
+
+
+def recorded_trajectory(origin):
+    return collect(RecordSource(origin)).trajectory
+
+
+def read_run(folder):
+    """Return None if the run has no outcome or ended during warm-up."""
+    run = recorded_trajectory(folder)
+    return run if run.ticks and run.ending != CUT_OFF else None
+
+
+def logical_sha256(spool):
+    return collect(RecordSource(spool)).logical_sha256
+
+
+def realtime_times(spool):
+    return collect(RecordSource(spool)).realtime
+
+
+def tables(recording):
+    return {name: next(blocks, {}) for name, blocks in table_blocks(recording).items()}
+
+
+def write_mcap(spool, path, on_tick=lambda _tick: None):
+    source = RecordSource(spool)
+    write_recording(source, collect(source), path, on_tick)
+
+
+def first_difference(spool):
+    """Replay with the Python boards, which cross-checks the C boards that made the run."""
+    return verify(RecordSource(spool), RecordedParts(spool), python_boards=True).difference
+
+
+def replay(spool):
+    """Replay a realtime run."""
+    return verify(RecordSource(spool), RecordedParts(spool)).realtime
+
+
+def turns(spool):
+    """Return the loop iterations of each board, in one list per incarnation."""
+    found = [{} for _ in spool.scenario.boards]
+    for chunk in RecordSource(spool).chunks():
+        for board, trace in chunk.traces:
+            if isinstance(trace, Trace):
+                found[board].setdefault(trace.incarnation, []).extend(trace.lived)
+    return [list(lives.values()) for lives in found]
