@@ -35,7 +35,7 @@ from protocol.robot.scenario import OutsideClass, Scenario
 from protocol.robot.states import FaultCode, State
 from protocol.wire.frames import ProtocolError, TorqueFrame, decode
 
-SHIPPED = Path(__file__).parents[1] / "scenarios"
+SHIPPED = Path(__file__).parents[2] / "scenarios"
 CONTROLLER_BYTES_MAX = 10_000_000
 """No larger file is looked at."""
 ELECTION = "the election"

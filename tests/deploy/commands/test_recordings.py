@@ -445,7 +445,7 @@ def test_a_tick_of_another_body_is_refused(tmp_path: Path) -> None:
     ticks = list(of.ticks)
     ticks[20] = ticks[20]._replace(angles_rad=(1.0, 2.0))
     path = spooled(of._replace(ticks=ticks), tmp_path)
-    with pytest.raises(UnreadableError, match="tick 10 .* 3 joints"):
+    with pytest.raises(UnreadableError, match=r"tick 10 .* 3 joints"):
         typed("replay", path)
 
 

@@ -210,5 +210,17 @@ def test_epochs_of_members_that_come_and_go_are_those_of_a_walk(
     for place, name in enumerate(names):
         column = [row[place] for row in expected]
         np.testing.assert_array_equal(getattr(every, name), column, err_msg=name)
-        assert getattr(every, name).dtype.kind == getattr(Epochs.unknown(1, 3), name).dtype.kind
+        assert getattr(every, name).dtype.kind == getattr(blank_epochs(1, 3), name).dtype.kind
     assert expected
+
+
+def blank_epochs(count, boards):
+    shape = count, boards
+    return Epochs(
+        **{name: np.zeros(count, np.int64) for name in ("number", "first_tick", "latch_tick")},
+        members=np.zeros(shape, np.bool_),
+        w_rad=np.full(shape, np.nan),
+        known_after=np.full(shape, NOT_KNOWN),
+        agreed_after=np.full(count, NOT_KNOWN),
+        enabled=np.zeros(shape, np.bool_),
+    )

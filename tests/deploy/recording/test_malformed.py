@@ -28,7 +28,7 @@ OPENS = """
 import json, os, resource, sys, time
 from pathlib import Path
 from deploy.cli import app_for
-import deploy.report.compose, deploy.recording.reading, deploy.recording.spools
+import deploy.report.compose, deploy.recording.reading, deploy.recording.replay.verification
 from deploy.failure import FailedError
 pages = int(Path("/proc/self/statm").read_text().split()[0]) if Path("/proc").exists() else 0
 limit = pages * resource.getpagesize() + {gib}
