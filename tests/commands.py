@@ -20,7 +20,8 @@ from select import select
 from tempfile import TemporaryFile
 
 LOADED = (
-    "zenoh", "typer", "deploy.report.compose", "deploy.outcome.results", "deploy.recording.replay.verification",
+    "zenoh", "typer", "deploy.report.compose", "deploy.outcome.results",
+    "deploy.recording.replay.verification",
     "deploy.scenario_file.load", "deploy.analysis.stability", "deploy.launch.processes",
     "rich.progress", "deploy.launch.run", "deploy.launch.terminal_session", "deploy.launch.cluster",
 )  # fmt: skip

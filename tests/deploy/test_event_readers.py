@@ -20,9 +20,8 @@ from msgspec import to_builtins
 
 from deploy.launch.twin import Twin
 from deploy.outcome.summary import summary
-from deploy.recording.mcap import messages
+from deploy.recording.mcap import channels, messages
 from deploy.recording.mcap.channel import encode_all
-from deploy.recording.mcap.channels import channels
 from deploy.recording.replay.engine import Replay
 from deploy.recording.trajectory import Trajectory
 from deploy.recording.words import Wording

@@ -149,7 +149,7 @@ def test_a_host_that_is_too_slow_says_by_how_much_and_the_body_stands(times: flo
     spool = RealtimeRobot(load("paper", [*SECOND]), host).spool()
     found = summed_up(spool)
     assert found["slipped_s"] == pytest.approx((times - 1.0) * len(spool.ticks) / 1e3, abs=0.11)
-    assert "wall time" in verdict(found)
+    assert "wall clock" in verdict(found)
     assert np.degrees(np.abs(arrays(spool).orientations_rad[-1])).max() < 10.0
     assert all(board["epochs_decided"] >= 9 for board in found["boards"].values())
 

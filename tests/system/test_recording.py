@@ -160,7 +160,7 @@ def test_a_full_disk_ends_the_recording_and_not_the_run(make_rig: Callable[..., 
     told = [line for line in said(plant).splitlines() if "recording" in line]
     assert len(told) == 1
     assert told[0].startswith("plant: recording stopped at tick ")
-    assert told[0].endswith(": File too large; the run goes on")
+    assert told[0].endswith(": File too large; the run continues")
     assert "complete after 3000 ticks" in said(plant)
     back = read_spool(spool)
     assert not back.complete

@@ -15,7 +15,7 @@ from zlib import crc32
 from mcap.data_stream import ReadDataStream
 from mcap.exceptions import McapError
 from mcap.opcode import Opcode
-from mcap.records import Channel, Chunk, Metadata, Schema
+from mcap.records import Channel, Chunk, Header, Metadata, Schema
 from zstandard import ZstdDecompressor, ZstdError, frame_content_size
 
 from deploy.recording.files import MCAP_MAGIC
@@ -65,7 +65,9 @@ class McapContainer:
         """Yield the messages of each chunk. Raises `DamagedError`."""
         try:
             for opcode, content in self._records():
-                if opcode == Opcode.METADATA:
+                if opcode == Opcode.HEADER:
+                    Header.read(_stream(content))
+                elif opcode == Opcode.METADATA:
                     record = Metadata.read(_stream(content))
                     self.metadata[record.name] = record.metadata
                 elif opcode == Opcode.CHUNK:

@@ -173,7 +173,7 @@ def test_a_folder_that_the_user_names_is_executed_by_hash(files: Files) -> None:
     write_mcap(of, path)
     theirs = files.folder / "theirs"
     theirs.mkdir()
-    with pytest.raises(UnreadableError, match="has no file of that hash for evil:Mine of knee"):
+    with pytest.raises(UnreadableError, match="no file with the hash of evil:Mine of knee"):
         permitted_files(of.scenario, theirs)
     (files.folder / "evil.py").rename(theirs / "other_name.py")
     done = typed("replay", path, "--controllers", theirs)

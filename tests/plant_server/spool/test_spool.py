@@ -178,7 +178,7 @@ def test_a_cut_at_any_byte_loses_the_last_chunk_only(
         cut.write_bytes(content[:size])
         chunks = sum(end <= size for end in ends)
         if chunks == 0:
-            with pytest.raises(ValueError, match="no complete chunk"):
+            with pytest.raises(ValueError, match="complete first chunk"):
                 read_spool(cut)
             continue
         back = read_spool(cut)
@@ -268,7 +268,7 @@ def test_a_full_disk_is_told_once_and_never_raises(
     for tick in ticks[100:]:
         writer.append(tick, None)
     writer.close(OUTCOME)
-    assert told == ["recording stopped at tick 98: File too large; the run goes on"]
+    assert told == ["recording stopped at tick 98: File too large; the run continues"]
     assert writer.trouble is first
     back = read_spool(path)
     assert len(back.ticks) > 0
@@ -345,7 +345,7 @@ def test_a_disk_that_is_far_too_slow_ends_the_recording(
     assert writer.trouble.errno == errno.EAGAIN
     assert len(told) == 1
     assert told[0].startswith("recording stopped at tick ")
-    assert told[0].endswith(": the disk is too slow; the run goes on")
+    assert told[0].endswith(": the disk is too slow; the run continues")
 
 
 def test_a_disk_that_is_slow_at_the_end_is_not_waited_for_for_ever(
