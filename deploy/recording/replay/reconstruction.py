@@ -127,7 +127,7 @@ class Reconstruction:
         for firmware in self.replay.everybody:
             if firmware.config.index == receiver:
                 refused = firmware.refusals(firmware.config.neighbours.index(sender))
-                counts.update({str(reason): n for reason, n in refused.items() if n})
+                counts.update({str(why): refused[why] for why in Reason if refused.get(why)})
         return dict(counts)
 
     def refused_by_network(self, board: int) -> dict[str, int]:

@@ -94,6 +94,9 @@ class MessageComparison:
         if past is None:
             return None if cut_off else Difference(tick, topic, NOTHING, now)
         stored, expected = (msgspec.json.decode(one, type=dict[str, Any]) for one in (past, now))
+        if topic == topics.REFUSED:  # In 0.1.0 the order of the counts depended on the backend.
+            for counts in (*stored.values(), *expected.values()):
+                counts.sort(key=_canonical)
         if _canonical(stored) == _canonical(expected):
             return None
         if cut_off and expected.get("fate") == "pending":  # It arrived in the part that is lost.
