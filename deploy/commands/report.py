@@ -8,9 +8,11 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from deploy.commands.live import quantity
+from deploy.commands.recordings import EndOption, StartOption, time_range
 from deploy.commands.terminal import JsonOption, print_dim, print_files, print_json, writing
 from deploy.launch.folders import new_folder
 from deploy.progress import err, progress
+from deploy.recording.time_range import TimeRange
 
 if TYPE_CHECKING:
     from deploy.recording.arrays import Recording
@@ -39,6 +41,8 @@ def report(
         list[str] | None,
         typer.Option(metavar="TIME", help="Also draw the robot at this time as SVG, e.g. 1.5s."),
     ] = None,
+    start: StartOption = None,
+    end: EndOption = None,
     as_json: JsonOption = False,
 ) -> None:
     """Write an HTML report of a run, or compare several runs.
@@ -56,8 +60,10 @@ def report(
         raise typer.BadParameter(
             f"--animation and --still take one run, but {len(runs)} were given", param_hint="DIR"
         )
+    selected = time_range(start, end)
+    _check_stills(times_s, selected)
     with writing(Path(scratch_folder() or gettempdir()), "TMPDIR"):
-        found = read_runs(runs)
+        found = read_runs(runs, selected)
         with err.status("analysing ..."):
             page, pictures = compose(found, epoch)
         pictures.draw()  # Forks, so the status thread must have ended.
@@ -70,6 +76,16 @@ def report(
         return
     print_files([written, *moving])
     print_dim(f"{len(drawn)} figure files in {drawn[0].parent}")
+
+
+def _check_stills(times_s: Sequence[float], selected: TimeRange) -> None:
+    start_s, end_s = selected
+    for time_s in times_s:
+        if (start_s is not None and time_s < start_s) or (end_s is not None and time_s > end_s):
+            raise typer.BadParameter(
+                f"{time_s:g} s is outside the time range; choose a time between --start and --end",
+                param_hint="--still",
+            )
 
 
 def _moving(

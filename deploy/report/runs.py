@@ -12,9 +12,10 @@ from deploy.recording.arrays import Recording
 from deploy.recording.epochs import Epochs
 from deploy.recording.link_counts import LinkCounts, counts
 from deploy.recording.reading import read_recording
+from deploy.recording.time_range import EXCERPT, WHOLE_RUN, TimeRange
 from deploy.report.differences import differences, names_of
 from deploy.report.page import Remark
-from deploy.report.sections.happenings import EXCERPT, Happening, Span, happenings, timeline
+from deploy.report.sections.happenings import Happening, Span, happenings, timeline
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -80,13 +81,13 @@ class ReportedRun:
         return f"{self.joints[sender]} → {self.joints[receiver]}"
 
 
-def read_runs(paths: Sequence[Path]) -> list[ReportedRun]:
+def read_runs(paths: Sequence[Path], time_range: TimeRange = WHOLE_RUN) -> list[ReportedRun]:
     """Read recordings, folders or files. Raises `FailedError` with one line for the user."""
     folders: list[str] = []
     for path in paths:
         name = (path.parent if path.is_file() else path).resolve().name
         folders.append(name if name not in folders else f"{name} ({len(folders) + 1})")
-    recordings = [read_recording(path) for path in paths]
+    recordings = [read_recording(path, time_range) for path in paths]
     labels = names_of(differences(recordings), folders)
     return [
         look_at(recording, label, number, folder)

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from deploy.column_statistics import (
     matching_spans,
 )
+from deploy.recording.time_range import EXCERPT
 from deploy.recording.trajectory import Trajectory
 from deploy.recording.words import (
     ALL_LINKS,
@@ -46,7 +47,6 @@ from protocol.robot.sensors import ALL, OK
 from protocol.robot.states import State
 from protocol.robot.structure import all_pairs
 
-EXCERPT = "excerpt"
 PUSHED, SUPPORT, REFERENCE, MASS = "pushed", "support", "reference", "mass"
 
 
