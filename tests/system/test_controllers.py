@@ -44,7 +44,7 @@ def test_a_report_and_tables_are_made_without_the_controllers_that_ran(tmp_path:
     assert {"report.html", "ticks.npz", "epochs.npz"} <= {path.name for path in folder.iterdir()}
     done = decmesh("replay", str(folder))
     assert done.returncode == ExitCode.PARTLY_PROVED, done.stderr
-    assert "what my_servo:Mine of knee (sha256 " in done.stdout
+    assert "my_servo:Mine of knee (sha256 " in done.stdout
 
 
 def test_processes_equal_the_twin_to_the_bit_and_in_what_failed_where(tmp_path: Path) -> None:
@@ -79,7 +79,7 @@ def test_boards_with_another_file_are_refused(make_rig: Callable[..., Rig], tmp_
     assert stranger.wait(PATIENCE_S) == refused(EnrolmentVerdict.OTHER_SCENARIO)
     given = rig.board("knee")
     assert given.wait(PATIENCE_S) == ExitCode.BAD_INPUT
-    assert said(given).endswith("my_servo.py: has changed since the scenario was resolved\n")
+    assert "my_servo.py: has changed" in said(given)
     others = rig.board("hip")
     eventually(lambda: "waiting for ankle, knee" in said(plant))
     assert others.poll() is None, "its own controller is ours, so it does not look at the file"

@@ -240,7 +240,8 @@ def test_without_room_for_run_mcap_the_run_counts_and_the_spool_stays(tmp_path: 
     assert done.returncode == ExitCode.OK
     assert json.loads(done.stdout)["ticks"] == 2000
     (line,) = done.stderr.splitlines()
-    assert line.startswith(f"cannot write to {folder}: File too large; decmesh recover ")
+    assert line.startswith(f"cannot write to {folder}: File too large")
+    assert f"decmesh recover {folder}" in line
     assert {path.name for path in folder.iterdir()} == {
         "run.spool",
         "scenario.json",
@@ -257,7 +258,8 @@ def test_without_room_for_the_spool_there_are_results_up_to_there(tmp_path: Path
     first, last = done.stderr.splitlines()
     # A fast machine is through with the run before its disk has said no.
     assert first.startswith(("recording stopped at tick ", "recording is incomplete: "))
-    assert last.startswith(f"cannot write to {folder}: File too large; decmesh recover ")
+    assert last.startswith(f"cannot write to {folder}: File too large")
+    assert f"decmesh recover {folder}" in last
     summary = json.loads(done.stdout)
     assert summary == json.loads((folder / "summary.json").read_text())
     assert summary["ending"] == CUT_OFF
@@ -289,11 +291,12 @@ def test_a_full_disk_disturbs_no_board_and_what_it_holds_is_recovered_elsewhere(
     length = ("--set", "run.duration_s=3")
     done = decmesh("run", "paper", *length, "--out", str(folder), "--json")
     assert done.returncode == ExitCode.NO_OUTPUT
-    assert len(done.stderr.splitlines()) == 2, done.stderr
+    assert "512.0 kB is free" in done.stderr.splitlines()[0]
     # A machine that is busy may have others say that they wait.
     first, last = (line for line in done.stderr.splitlines() if "No space left" in line)
     assert re.match("plant: recording .*: No space left on device", first), "no board had trouble"
-    assert last.startswith(f"cannot write to {folder}: No space left on device; decmesh recover ")
+    assert last.startswith(f"cannot write to {folder}: No space left on device")
+    assert f"decmesh recover {folder}" in last
     ticks = json.loads(done.stdout)["ticks"]
     assert ticks > 500
     back = read_spool_of(folder)

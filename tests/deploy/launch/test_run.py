@@ -96,7 +96,7 @@ def test_a_full_disk_is_told_and_the_twin_goes_on(tmp_path: Path) -> None:
     before = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (1000, before[1]))
     try:
-        with pytest.raises(ValueError, match="no complete chunk"):
+        with pytest.raises(ValueError, match="complete first chunk"):
             in_twin(tmp_path, told)
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, before)

@@ -38,6 +38,8 @@ OTHER_DOCUMENTS = {
     "worst": "chatter in that",
     "joint": "the same",
     "summary": "the same",
+    "death": "a board's death in a summary",
+    "fault": "a board's fault in a summary",
     "body": "a message of a recording",
     "facts": "facts of a run",
     "found": "words of a pattern",
@@ -102,7 +104,7 @@ def offences(tree: ast.AST) -> Iterator[str]:
             case ast.AnnAssign(target=target, annotation=kind):
                 yield from _tables_called_scenario(last_name(target), kind)
             case ast.Call(func=ast.Attribute(attr="to_builtins"), args=[of, *_]):
-                if last_name(of) != "event":  # An array, without any key.
+                if last_name(of) not in ("event", "messages"):  # Neither holds a scenario.
                     yield ast.unparse(node)
 
 

@@ -65,7 +65,8 @@ def shown(results: list[PostureResult]) -> list[str]:
 
 def test_the_grid_is_every_body_of_every_scenario_and_seed() -> None:
     cases = grid(["tilt", "translation"], AskedMotion(4), seeds=2, settings=())
-    assert len(cases) == len(set(cases)) == 2 * 2 * len(BODIES)
+    distinct = {(case.scenario, case.body, case.seed) for case in cases}
+    assert len(cases) == len(distinct) == 2 * 2 * len(BODIES)
     for case in cases:
         scenario = load(case.scenario, list(case.settings))
         found = excitation(scenario)
