@@ -44,8 +44,9 @@ def scenarios(as_json: JsonOption = False) -> None:
     """
     from deploy.scenario_file.load import load  # noqa: PLC0415 - pydantic, needed only now
     from deploy.scenario_file.reading import available  # noqa: PLC0415 - as above
+    from deploy.scenario_file.summaries import summary_of  # noqa: PLC0415 - as above
 
-    shown = {name: load(name).description for name in available()}
+    shown = {name: summary_of(load(name)) for name in available()}
     if as_json:
         print_json(shown)
         return

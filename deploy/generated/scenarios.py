@@ -3,9 +3,10 @@
 from deploy.generated.markdown import table
 from deploy.scenario_file.load import load
 from deploy.scenario_file.reading import available
+from deploy.scenario_file.summaries import summary_of
 
 
 def scenarios() -> str:
-    """Give every scenario with its own description."""
-    rows = [(f"`{name}`", load(name).description) for name in available()]
+    """Return the table of scenario names and summaries."""
+    rows = [(f"`{name}`", summary_of(load(name))) for name in available()]
     return table(("scenario", "description"), rows)

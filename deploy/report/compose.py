@@ -19,6 +19,7 @@ from deploy.report.sections.glance import differing, glance
 from deploy.report.sections.links import traffic
 from deploy.report.sections.realtime import realtime
 from deploy.report.sections.time import effort
+from deploy.scenario_file.summaries import summary_of
 
 REPORT = "report.html"
 PICTURES = "figures"
@@ -89,7 +90,7 @@ def _listed(names: Sequence[str]) -> str:
 
 def _subtitle(runs: Sequence[ReportedRun]) -> str:
     if len(runs) == 1:
-        words: str = runs[0].recording.trajectory.scenario.description
+        words: str = summary_of(runs[0].recording.trajectory.scenario)
         return words
     return f"Comparison of {len(runs)} runs, plotted on the same scales."
 

@@ -209,7 +209,7 @@ class BoardTable(StrictTable, BoardHardware):
     """One joint board and the segment above its joint."""
 
     joint: Name
-    """Unique joint name; `plant`, `operator` and `onlooker` are reserved."""
+    """Unique joint name; `plant` is reserved; with mtls also `ca`, `operator` and `onlooker`."""
     controls: Literal["body-sway", "joint-angle", "link-orientation"]
     """The controlled variable."""
     reference_deg: Annotated[float, Field(ge=-180, le=180)] = 0.0
@@ -251,7 +251,7 @@ class ScenarioTable(StrictTable):
     """Base scenario: a name, or a path relative to this file or else to the working folder. Tables
     are merged, lists replaced."""
     description: str = ""
-    """One-line description, shown by `decmesh scenarios`."""
+    """One-line description, shown in reports. It is part of the scenario digest."""
     run: RunTable = RunTable()
     rig: RigTable = RigTable()
     election: ElectionTable = ElectionTable()

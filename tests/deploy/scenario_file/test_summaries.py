@@ -1,0 +1,13 @@
+"""Summaries replace the descriptions of built-in scenarios only."""
+
+from deploy.scenario_file.load import load
+from deploy.scenario_file.reading import available
+from deploy.scenario_file.summaries import SUMMARIES, summary_of
+
+
+def test_every_built_in_scenario_has_a_summary():
+    assert {name: summary_of(load(name)) for name in available()} == SUMMARIES
+
+
+def test_a_custom_description_is_kept():
+    assert summary_of(load("paper", ['description="My robot."'])) == "My robot."
