@@ -41,7 +41,7 @@ LAST_TICKS_MAX = 10**7
 
 
 class EventError(ValueError):
-    """No event, or a command that cannot take effect; says why."""
+    """An event is invalid or cannot be applied; the message gives the reason."""
 
 
 def _unit(unit: str) -> dict[str, str]:
@@ -475,7 +475,7 @@ def _complaint(text: str, values: Any, known: dict[str, type[Event]]) -> str:
     assert found is not None, "everything matches"
     tag = values[0] if isinstance(values, list | tuple) and values else None
     if not isinstance(tag, str):
-        return f"not [what, ...]: {str(values)[:40]}"
+        return f"invalid event {str(values)[:40]}; expected [kind, ...]"
     if tag not in known:
         return f"unknown kind {tag[:40]!r}; expected one of {', '.join(known)}"
     if found["place"] is None:

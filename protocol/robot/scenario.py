@@ -65,7 +65,7 @@ Text = Annotated[str, Meta(max_length=TEXT_LENGTH_MAX)]
 
 
 class ScenarioError(Exception):
-    """The scenario cannot be used; the message is what the user should read."""
+    """The scenario is invalid; the message is suitable for display to the user."""
 
 
 class Controls(StrEnum):

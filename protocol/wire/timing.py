@@ -54,7 +54,7 @@ class TickTiming(NamedTuple):
 
 
 class Timing(NamedTuple):
-    """When a board did what in some ticks, on its own monotonic clock, and what it has used."""
+    """A board's per-tick timestamps on its own monotonic clock, and its CPU and memory use."""
 
     run_id: Annotated[int, field("run identifier from enrolment")]
     incarnation: Annotated[int, field("sender's incarnation")]

@@ -34,7 +34,7 @@ def diagram() -> str:
 
 def fault_codes() -> str:
     rows = [f"| {code} | {code.title} |" for code in FaultCode]
-    return "\n".join(["| code | what has failed |", "|---|---|", *rows])
+    return "\n".join(["| code | cause |", "|---|---|", *rows])
 
 
 Arrow = tuple[int, State, State]

@@ -131,9 +131,9 @@ REFUSED: list[tuple[object, str]] = [
     (["sensor", 1, "encoder", "drunk", 0.0, 0], "sensor: fault: invalid enum value 'drunk'"),
     (["ready", 1], "unknown kind 'ready'; expected one of link, heal"),
     (["dance"], "unknown kind 'dance'; expected one of link, heal"),
-    ([], "not [what, ...]: []"),
-    (7, "not [what, ...]: 7"),
-    ({"do": "cut"}, "not [what, ...]: {'do': 'cut'}"),
+    ([], "invalid event []"),
+    (7, "invalid event 7"),
+    ({"do": "cut"}, "invalid event {'do': 'cut'}"),
 ]
 
 

@@ -135,11 +135,11 @@ GOOD: list[list[Any]] = [
 ]
 
 IMPOSSIBLE: list[tuple[Any, str]] = [
-    ([], "not [what, ...]"),
-    (None, "not [what, ...]"),
-    ({}, "not [what, ...]"),
-    ("unplug", "not [what, ...]"),
-    ([["unplug"], 1], "not [what, ...]"),
+    ([], "expected [kind, ...]"),
+    (None, "expected [kind, ...]"),
+    ({}, "expected [kind, ...]"),
+    ("unplug", "expected [kind, ...]"),
+    ([["unplug"], 1], "expected [kind, ...]"),
     (["dance"], "unknown kind 'dance'; expected one of link, heal"),
     (["x" * 400], "unknown kind 'xxx"),
     (["unplug"], "unplug: expected array of at least length 2"),
