@@ -128,6 +128,7 @@ class Plant:
         self._disturbances = Disturbances(self.size, config.run.tick_s, config.run.math)
         self._platform = Platform(config.run.tick_s, config.run.math)
         self._sides = [list(range(self.size))]
+        self._keep_final_state()
 
     @property
     def over(self) -> bool:
@@ -300,7 +301,18 @@ class Plant:
         self.tick = tick + 1
         if self.tick == self._ticks:
             body.check_motion()
+        self._keep_final_state()
         return TickRecord._make((tick, angles, rates, tuple(applied), tuple(answers), events))
+
+    def _keep_final_state(self) -> None:
+        """Keep the state for `outcome`.
+
+        Later events, such as a brake after a board's death, belong to the next tick. If the run
+        stops before that tick is recorded, a replay cannot reproduce their effect.
+        """
+        attendance = self._attendance
+        self._final_state = tuple(self.body.angles_rad), tuple(self.body.rates_rad_s)
+        self._final_undriven = attendance.undriven(self.roster) if attendance.undriven_since else ()
 
     def _take_events(self) -> tuple[Event, ...]:
         """What has happened in the tick that ends."""
@@ -316,12 +328,11 @@ class Plant:
         return losses(self._lost, self.config.joints)
 
     def outcome(self, wall_s: float, cut_short: str | None = None) -> Outcome:
-        """How the run ended, or that it was cut short, and by what."""
+        """Return the termination reason and the state after the last completed tick."""
         ending = cut_short or COMPLETE
         if self.body.ended:
             ending = FELL if self.body.fallen else DIVERGED
-        state = tuple(self.body.angles_rad), tuple(self.body.rates_rad_s)
-        return Outcome(self.tick, *state, ending, wall_s, self._attendance.undriven(self.roster))
+        return Outcome(self.tick, *self._final_state, ending, wall_s, self._final_undriven)
 
     def _step_on_moving_support(self, torques_nm: Sequence[float]) -> None:
         body, goal = self.body, self._platform.at(self.tick + 1)

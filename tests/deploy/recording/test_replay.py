@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from functools import cache
+from itertools import islice
 from math import nan, radians
 from typing import Any
 
@@ -9,6 +10,8 @@ import pytest
 
 from deploy.launch.twin import Twin
 from deploy.recording.replay.answers import NOTHING, REFUSED
+from deploy.scenario_file.load import load
+from module_agent.assembly import quickest
 from plant_server.session.record import FELL, Outcome, TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.events import (
@@ -54,6 +57,22 @@ def test_a_joint_that_comes_to_its_stop_does_so_again() -> None:
     stopped = spool("paper", "board.2.stops.low_deg=35", "run.duration_s=0.4")
     assert "energy_lost_j" in {tag_of(event) for tick in stopped.ticks for event in tick.events}
     assert min(record.angles_rad[2] for record in stopped.ticks) > radians(35.0) - 1e-8
+    assert first_difference(stopped) is None
+
+
+@pytest.mark.parametrize("how", ["braked", "limp"])
+@pytest.mark.parametrize("midway", [False, True])
+def test_a_run_that_stops_right_after_a_death_replays(how, midway):
+    """The death belongs to a tick that was never recorded."""
+    scenario = load("paper", [f"unattended.how={how}"])
+    twin = Twin(scenario, quickest)
+    ticks = list(islice(twin.run(), 40))
+    if midway:
+        dict(twin.lockstep.open())
+    twin.remove(2, "died")
+    outcome = twin.lockstep.plant.outcome(0.0, "stopped")
+    stopped = spool()._replace(scenario=scenario, ticks=ticks, walls=[None] * 40, outcome=outcome)
+    assert outcome.rates_rad_s[2] != 0.0
     assert first_difference(stopped) is None
 
 
