@@ -115,4 +115,8 @@ def _open_sweep(
     ):
         if len(journal):
             say(f"{journal.folder} has {len(journal)} runs already; matching runs are reused")
-        yield Sweep(experiment, journal, crew)
+        yield Sweep(experiment, journal, crew, _report_change)
+
+
+def _report_change(name: str) -> None:
+    say(f"{name} has changed; repeating the runs that depend on it")

@@ -1,7 +1,8 @@
 """The runner of all studies: independent cases on a worker pool, resumable from a journal.
 
 Each result is appended to the journal as soon as it arrives, under the key of its case. A case
-whose key is already there is not run again. Results do not depend on the number of workers.
+whose key is already there is not run again, unless an input of its custom code has changed
+(`user_inputs`). Results do not depend on the number of workers.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -11,6 +12,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Generic, TypeVar
 
+from deploy.experiments import user_inputs
 from deploy.experiments.study.journal import Entry, Journal
 from deploy.launch.workers import Crew, LostWorkError, insist
 from protocol.robot.canonical_json import canonical_json
@@ -18,6 +20,9 @@ from protocol.robot.scenario import Scenario
 
 Case = TypeVar("Case")
 Result = TypeVar("Result")
+Done = tuple[int, Result, user_inputs.Inputs | None]
+"""The number of a case, its result, and the inputs of its custom code if it has any."""
+INPUTS = "custom_inputs"
 
 
 def journal_key(scenario: Scenario, **inputs: object) -> str:
@@ -46,16 +51,27 @@ class Experiment(Generic[Case, Result]):
     """Raises KeyError, TypeError or ValueError for an unusable entry; the case then runs again."""
     lost: Callable[[Case, LostWorkError], Result] = insist
     """Supplies the result of a case that kills its workers. By default the sweep fails."""
+    scenario: Callable[[Case], Scenario] | None = None
+    """Required if a case can have custom code. Must be picklable."""
 
     @property
-    def work(self) -> Callable[[tuple[int, Case]], tuple[int, Result]]:
+    def work(self) -> Callable[[tuple[int, Case]], Done[Result]]:
         """The function for the worker pool of a `Sweep`."""
-        return partial(_numbered, self.task)
+        return partial(_run_case, self.task, self.scenario)
 
 
-def _numbered(task: Callable[[Case], Result], piece: tuple[int, Case]) -> tuple[int, Result]:
+def _run_case(
+    task: Callable[[Case], Result],
+    scenario: Callable[[Case], Scenario] | None,
+    piece: tuple[int, Case],
+) -> Done[Result]:
     number, case = piece
-    return number, task(case)
+    folder = scenario and user_inputs.custom_folder(scenario(case))
+    if folder is None:
+        return number, task(case), None
+    with user_inputs.observed(folder) as inputs:
+        result = task(case)
+    return number, result, inputs
 
 
 class Sweep(Generic[Case, Result]):
@@ -65,13 +81,17 @@ class Sweep(Generic[Case, Result]):
         self,
         experiment: Experiment[Case, Result],
         journal: Journal,
-        crew: Crew[tuple[int, Case], tuple[int, Result]],
+        crew: Crew[tuple[int, Case], Done[Result]],
+        on_change: Callable[[str], object] = lambda _name: None,
     ) -> None:
+        """`on_change` receives, once each, the changed inputs that invalidate stored results."""
         self.complete = False
         """Whether the last `run` finished without being interrupted."""
         self._experiment = experiment
         self._journal = journal
         self._crew = crew
+        self._on_change = on_change
+        self._changed: set[str] = set()
 
     @property
     def folder(self) -> Path:
@@ -99,24 +119,41 @@ class Sweep(Generic[Case, Result]):
                     results[number] = stored
                     on_result(case, stored)
 
-        def finish(done: tuple[int, Result]) -> None:
-            number, result = done
+        def finish(done: Done[Result]) -> None:
+            number, result, inputs = done
             case, key = running.pop(number)
             if (entry := self._experiment.encode(result)) is not None:
-                self._journal.write(key, entry)
+                self._journal.write(key, entry if inputs is None else {**entry, INPUTS: inputs})
             results[number] = result
             on_result(case, result)
 
-        def lost(piece: tuple[int, Case], error: LostWorkError) -> tuple[int, Result]:
+        def lost(piece: tuple[int, Case], error: LostWorkError) -> Done[Result]:
             number, case = piece
-            return number, self._experiment.lost(case, error)
+            return number, self._experiment.lost(case, error), None
 
         _, self.complete = self._crew.do(pending(), finish, lost)
         return [results[number] for number in sorted(results)]
 
     def _stored(self, case: Case, key: str) -> Result | None:
-        entry = self._journal.find(key)
+        if (found := self._journal.find(key)) is None:
+            return None
+        entry = dict(found)
+        inputs = entry.pop(INPUTS, None)
         try:
-            return None if entry is None else self._experiment.decode(case, entry)
+            return self._experiment.decode(case, entry) if self._current(case, inputs) else None
         except (KeyError, TypeError, ValueError):
             return None
+
+    def _current(self, case: Case, inputs: object) -> bool:
+        """Whether the stored inputs of a case's custom code are known and unchanged."""
+        scenario = self._experiment.scenario
+        folder = scenario and user_inputs.custom_folder(scenario(case))
+        if folder is None:
+            return True
+        if not isinstance(inputs, dict):
+            return False
+        changed = user_inputs.changed(inputs, folder)
+        for name in sorted(set(changed) - self._changed):
+            self._changed.add(name)
+            self._on_change(name)
+        return not changed

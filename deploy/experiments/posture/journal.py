@@ -3,6 +3,8 @@
 The stimulus is not stored, because it follows from the scenario.
 """
 
+from operator import attrgetter
+
 import numpy as np
 from msgspec import convert
 
@@ -63,12 +65,14 @@ def _decode_step(case: PostureCase, entry: Entry) -> StepResult:
 
 FREQUENCY_RESPONSES = Experiment[PostureCase, PostureResult](
     task=measure,
+    scenario=attrgetter("resolved"),
     key=lambda case: journal_key(case.resolved, measure="frequency response"),
     encode=_encode_periodic,
     decode=_decode_periodic,
 )
 STEP_RESPONSES = Experiment[PostureCase, StepResult](
     task=raised_cosine.measure,
+    scenario=attrgetter("resolved"),
     key=lambda case: journal_key(case.resolved, measure="step response"),
     encode=_encode_step,
     decode=_decode_step,

@@ -10,6 +10,7 @@ Rule 4: rows are in the order of the grid, whoever was first.
 
 from collections.abc import Callable, Iterator, Sequence
 from math import isfinite
+from operator import attrgetter
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -167,6 +168,7 @@ def _decode(piece: StudyPiece, entry: Entry) -> Row:
 
 SCENARIO_RUNS = Experiment[StudyPiece, Row](
     task=play,
+    scenario=attrgetter("scenario"),
     key=lambda piece: journal_key(piece.scenario),
     encode=lambda row: None if row["ending"] == FAILED else row,
     decode=_decode,
