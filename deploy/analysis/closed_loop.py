@@ -4,15 +4,16 @@
     u[k] = -w[k - delay]
 
 This is the law of `module_agent.firmware.servo` without its limits; references and held values are
-constants, and say nothing about stability. The state is that of the linear robot, an integral for
-each board that has one, and the values that are under way in the delays.
+constant within a mode. The state is that of the linear robot, an integral for each board that has
+one, and the values that are under way in the delays.
 
 What is not enabled holds. By the paper's equation it holds its controlled variable with the same
 gains, so the loop is the same whichever board is elected. With `disabled_holds =
 "link-orientation"` it holds something else, and the loop depends on who is elected: a `Mode`.
 
 Stable means here: in every mode each deviation from the standing posture dies out, all eigenvalues
-of the step from one tick to the next are inside the unit circle.
+of the step from one tick to the next are inside the unit circle. Switching between modes and the
+held values that it latches are analysed in `deploy.analysis.switched`.
 """
 
 from collections.abc import Sequence
@@ -23,10 +24,13 @@ from typing import NamedTuple
 
 import numpy as np
 
-from deploy.analysis.gains import upright_gains
+from deploy.analysis.gains import upright_gains, with_upright_gains
 from deploy.analysis.linear_plant import LinearPlant, linear_plant
 from deploy.columns import Floats, Integers
 from protocol.robot.scenario import Scenario
+
+STATES_MAX = 1000
+"""Limit on the size of the model, because the time for eigenvalues grows with its cube."""
 
 
 class LoopMode(NamedTuple):
@@ -162,6 +166,20 @@ class ClosedLoop:
     def worst(self, tuning: Tuning) -> Dominant:
         """The dominant deviation of all modes."""
         return max(self.dominant(mode, tuning) for mode in self.modes)
+
+
+def unsupported(scenario: Scenario) -> str | None:
+    """Return the reason why a scenario has no linear model of tractable size, or None."""
+    for board in scenario.boards:
+        if board.controller is not None:
+            return f"{board.joint} uses a custom controller"
+    for board in scenario.boards:
+        if board.estimators is not None:
+            return f"{board.joint} uses disturbance estimators, which are nonlinear"
+    states = ClosedLoop(with_upright_gains(scenario)).states
+    if states > STATES_MAX:
+        return f"the model has {states:,} states; the limit is {STATES_MAX:,}"
+    return None
 
 
 def _column(values: Sequence[float]) -> Floats:

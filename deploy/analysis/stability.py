@@ -16,15 +16,14 @@ from typing import NamedTuple
 import numpy as np
 from msgspec import structs
 
-from deploy.analysis.closed_loop import ClosedLoop, Dominant, Tuning
+from deploy.analysis.closed_loop import ClosedLoop, Dominant, Tuning, unsupported
 from deploy.analysis.frequency_response import stable
 from deploy.analysis.gains import load_stiffness_nm_rad, with_upright_gains
 from deploy.analysis.margins import JointEdges, joint_edges
+from deploy.analysis.switched import switched_stability
 from deploy.columns import Floats
 from protocol.robot.scenario import Scenario
 
-STATES_MAX = 1000
-"""A state of more numbers than this is not worth the time: eigenvalues take its cube."""
 TRIED_MAX = 8
 """Ranges of a factor that are tried, from where it is on up, and as many down."""
 FACTORS = np.geomspace(1.0, 0.01, 41)[1:]
@@ -64,10 +63,10 @@ class DerivedGains(NamedTuple):
 
 
 class Stability(NamedTuple):
-    """Result of the linear stability analysis of a scenario."""
+    """Result of the stability analysis. Check both `stable` and `stable_with_elections`."""
 
     stable: bool | None
-    """Whether all modes decay; None if the loop could not be analysed."""
+    """Whether all modes decay without switching; None if the loop could not be analysed."""
     hindrance: str | None = None
     """The reason why the loop could not be analysed."""
     dominant: Dominant | None = None
@@ -79,25 +78,31 @@ class Stability(NamedTuple):
     """If no single joint can stabilise the loop: a stabilising factor for every K_d."""
     derived: DerivedGains | None = None
     """If no such factor was found either: stabilising gains derived from the body."""
+    stable_with_elections: bool | None = None
+    """Whether small deviations decay while the boards take turns; None if undecided."""
+    elections_basis: str = ""
+    """The method behind `stable_with_elections`, or the reason why it is None."""
+    elections_growth_per_s: float | None = None
+    """Growth rate with elections: negative if deviations decay, 0.0 if they persist."""
 
 
 def stability(scenario: Scenario) -> Stability:
-    """Judge the loop of a scenario."""
-    for board in scenario.boards:
-        if board.controller is not None:
-            return Stability(None, f"{board.joint} uses a custom controller")
-    for board in scenario.boards:
-        if board.estimators is not None:
-            return Stability(
-                None, f"{board.joint} uses disturbance estimators, which are nonlinear"
-            )
-    loop = ClosedLoop(with_upright_gains(scenario))
+    """Analyse a scenario's loop, both with a fixed set of enabled boards and with elections."""
+    switched = switched_stability(scenario)
+    return _linear_stability(scenario)._replace(
+        stable_with_elections=switched.stable,
+        elections_basis=switched.basis,
+        elections_growth_per_s=switched.growth_per_s,
+    )
+
+
+def _linear_stability(scenario: Scenario) -> Stability:
+    reason = unsupported(scenario)
+    if reason is not None:
+        return Stability(None, reason)
     try:
         with np.errstate(all="ignore"):
-            if loop.states > STATES_MAX:
-                why = f"the model has {loop.states:,} states; the limit is {STATES_MAX:,}"
-                return Stability(None, why)
-            return _judged(loop)
+            return _judged(ClosedLoop(with_upright_gains(scenario)))
     except (ArithmeticError, ValueError):  # numpy's LinAlgError is a ValueError.
         return Stability(None, "the model is numerically ill-conditioned")
 
@@ -200,7 +205,7 @@ def _within(bounds: Bounds) -> float:
 
 
 def _shorter_delay_s(loop: ClosedLoop, board: int) -> float | None:
-    """The longest delay of whole ticks, shorter than it is, with which the loop is stable."""
+    """Return the longest stabilising delay that is still at least one tick per hop."""
     tuning = loop.tuning
 
     def stands(ticks: int) -> bool:
@@ -209,8 +214,9 @@ def _shorter_delay_s(loop: ClosedLoop, board: int) -> float | None:
         return stable(loop, tuning._replace(delay_ticks=delays))
 
     high, lumped = int(tuning.delay_ticks[board]), loop.scenario.boards[board].lumped_delay_ticks
-    low = held = high - lumped
-    if not lumped or not stands(held):
+    held = high - lumped
+    low = held + loop.scenario.structure.heights[board]
+    if low >= high or not stands(low):
         return None
     while high - low > 1:
         middle = (low + high) // 2

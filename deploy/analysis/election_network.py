@@ -1,0 +1,131 @@
+"""Which boards receive which candidates within the rounds of an epoch, given the link faults.
+
+A board wins max-consensus if no more urgent candidate reaches it. The outcome of an epoch therefore
+follows from the urgencies and a reachability matrix, which depends only on the links. The matrices
+are sampled with the firmware's own link model.
+
+In lockstep a frame without delay takes one round. In realtime a board sends two frames per round
+and reads them one period after their arrival at the latest.
+"""
+
+from collections.abc import Mapping
+from itertools import pairwise
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy.sparse import csr_array
+from scipy.sparse.csgraph import shortest_path
+
+from deploy.columns import Floats, Integers
+from module_agent.firmware.link_model import LinkModel
+from protocol.robot.events import PERFECT, LinkParameters
+from protocol.robot.scenario import Scenario
+from protocol.robot.structure import all_pairs
+
+Booleans = NDArray[np.bool_]
+Links = Mapping[tuple[int, int], LinkParameters]
+"""Parameters by (sender, receiver). Links that are not listed have no faults."""
+
+EPOCHS_MAX = 2000
+FRAMES_MAX = 60_000
+"""Delivery statuses drawn for one sample of epochs; each takes a few microseconds."""
+GAP_FRAMES_MAX = 20
+"""Frames drawn between two epochs, so that a burst can end."""
+
+
+class EpochTiming(NamedTuple):
+    """Timing of the elections, in plant ticks."""
+
+    frame_ticks: int
+    round_ticks: int
+    epoch_ticks: int
+
+    def rounds_for(self, late_ticks: float) -> int:
+        """Return the rounds that a hop takes if its frame is `late_ticks` late."""
+        return -(-(int(late_ticks) + self.frame_ticks) // self.round_ticks)
+
+
+class Deliveries(NamedTuple):
+    """The effect of the links on a sample of e epochs with n boards."""
+
+    reached: Booleans
+    """Whether board i (second axis) can receive the candidate of board j (third), (e, n, n)."""
+    decides: Booleans
+    """Whether a board latches a new value; `keep-last` skips incomplete epochs, (e, n)."""
+
+    def enabled(self, epochs: Integers, urgencies: Floats, before: Booleans) -> Booleans:
+        """Return y after k elections, (k, n), given their epochs (k,), urgencies and earlier y."""
+        ranks = urgencies.argsort(axis=1, kind="stable").argsort(axis=1)
+        wins = (self.reached[epochs] * ranks[:, None, :]).max(axis=2) == ranks
+        return np.where(self.decides[epochs], wins, before)
+
+
+def epoch_timing(scenario: Scenario) -> EpochTiming:
+    """Return the timing of a scenario's elections. An epoch is a whole number of rounds."""
+    round_ticks = 1 if scenario.realtime is None else scenario.realtime.ticks_per_round
+    frame_ticks = max(board.ticks_per_period or 1 for board in scenario.boards)
+    epoch_ticks = scenario.election.period_ticks // round_ticks * round_ticks
+    return EpochTiming(frame_ticks, round_ticks, epoch_ticks)
+
+
+def late_ticks_max(link: LinkParameters) -> float:
+    """Return the longest delay of a frame that is delivered."""
+    return link.delay_ticks + link.jitter_ticks + (link.reorder > 0.0)
+
+
+def loss_rate(link: LinkParameters) -> float:
+    """Return the long-run share of frames that are lost or corrupted, ignoring a cut."""
+    bad = link.burst_start / (link.burst_start + link.burst_end) if link.burst_start else 0.0
+    return 1.0 - (1.0 - link.loss) * (1.0 - link.corrupt) * (1.0 - bad * link.burst_loss)
+
+
+def rounds_needed(scenario: Scenario, links: Links) -> int:
+    """Return the rounds after which every candidate has reached every board, if none is lost."""
+    timing, pairs, n = epoch_timing(scenario), all_pairs(scenario.near), len(scenario.boards)
+    if not pairs:
+        return 1
+    rounds = [timing.rounds_for(late_ticks_max(links.get(pair, PERFECT))) for pair in pairs]
+    senders, receivers = np.array(pairs, dtype=np.int32).T.copy()
+    return int(shortest_path(csr_array((rounds, (senders, receivers)), shape=(n, n))).max())
+
+
+def deliveries(scenario: Scenario, links: Links) -> Deliveries:
+    """Sample epochs under constant link parameters; a single one if nothing is random."""
+    timing, pairs, n = epoch_timing(scenario), all_pairs(scenario.near), len(scenario.boards)
+    random = any(loss_rate(one) or late_ticks_max(one) > one.delay_ticks for one in links.values())
+    frames = scenario.election.rounds * timing.round_ticks // timing.frame_ticks * len(pairs)
+    rounds = min(scenario.election.rounds, FRAMES_MAX // max(len(pairs), 1))
+    bursts = sum(one.burst_start > 0.0 for one in links.values())
+    affordable = FRAMES_MAX // max(frames + bursts * GAP_FRAMES_MAX, 1)
+    epochs = min(EPOCHS_MAX, max(affordable, 1)) if random else 1
+    newest = {pair: _newest_rounds(scenario, pair, links, epochs, rounds) for pair in pairs}
+    known = np.zeros((rounds + 1, epochs, n, n), dtype=bool)
+    known[0] = np.eye(n, dtype=bool)
+    complete, each = np.ones((epochs, n), dtype=bool), np.arange(epochs)
+    for before, now in pairwise(range(rounds + 1)):
+        known[now] = known[before]
+        for (sender, receiver), sent in newest.items():
+            arrived = sent[:, now] >= 0
+            known[now, :, receiver] |= known[sent[:, now], each, sender] & arrived[:, None]
+            complete[:, receiver] &= arrived
+    return Deliveries(known[rounds], complete | (scenario.election.incomplete != "keep-last"))
+
+
+def _newest_rounds(
+    scenario: Scenario, pair: tuple[int, int], links: Links, epochs: int, rounds: int
+) -> Integers:
+    """Per epoch and round, the sending round of the newest frame that arrives; -1 if none does."""
+    timing, link = epoch_timing(scenario), links.get(pair, PERFECT)
+    model = LinkModel(seed=scenario.run.seed, sender=pair[0], receiver=pair[1], standing=link)
+    voting_ticks = rounds * timing.round_ticks
+    gap_ticks = GAP_FRAMES_MAX * timing.frame_ticks if link.burst_start else 0
+    drawn_ticks = min(voting_ticks + gap_ticks, timing.epoch_ticks)
+    newest = np.full((epochs, rounds + 1), -1)
+    for epoch in range(epochs):
+        for tick in range(0, drawn_ticks, timing.frame_ticks):
+            for late_ticks in model.fate(epoch * timing.epoch_ticks + tick).late_ticks:
+                arrival = timing.rounds_for(tick + late_ticks)
+                if arrival <= rounds:
+                    newest[epoch, arrival] = tick // timing.round_ticks
+    return newest
