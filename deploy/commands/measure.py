@@ -7,7 +7,14 @@ import typer
 
 from deploy.commands.measure_consensus import consensus
 from deploy.commands.measure_posture import posture
-from deploy.commands.studying import SchedulerOption, insist_on_end, studying
+from deploy.commands.strict import StrictOption
+from deploy.commands.studying import (
+    SchedulerOption,
+    close_study,
+    statuses_of,
+    studying,
+    warnings_of,
+)
 from deploy.commands.terminal import JsonOption, OutOption, SetOption, tell
 
 app = typer.Typer(
@@ -31,6 +38,7 @@ def te(
     settings: SetOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
+    strict: StrictOption = False,
 ) -> None:
     """Measure how the election period T_e affects the paper's Table II.
 
@@ -71,8 +79,9 @@ def te(
             return [*tables, *te_figure(running.rows, usual_s, running.folder / "te")]
 
         facts = {"complete": running.complete, "runs": te_runs(running.rows)}
-        tell(facts, [te_table(running.rows)], write, as_json=as_json)
-    insist_on_end(running)
+        warnings = warnings_of(statuses_of(running))
+        tell(facts, [te_table(running.rows), *warnings], write, as_json=as_json)
+    close_study(running, strict=strict)
 
 
 app.command()(posture)

@@ -6,7 +6,14 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from deploy.commands.studying import SchedulerOption, run_sweep, stop_with_hint
+from deploy.commands.strict import StrictOption
+from deploy.commands.studying import (
+    SchedulerOption,
+    close_runs,
+    run_sweep,
+    stop_with_hint,
+    warnings_of,
+)
 from deploy.commands.terminal import JsonOption, OutOption, SetOption, numbers, tell
 from deploy.failure import FailedError
 from protocol.process.exit_codes import ExitCode
@@ -14,6 +21,7 @@ from protocol.process.exit_codes import ExitCode
 if TYPE_CHECKING:
     from deploy.experiments.posture.humans import HumanLikeness
     from deploy.experiments.posture.run import PostureCase, PostureResult
+    from deploy.experiments.run_status import RunStatus
 
 ScenariosArgument = Annotated[
     list[str] | None,
@@ -61,6 +69,7 @@ def posture(
     scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
+    strict: StrictOption = False,
 ) -> None:
     """Measure the response to a moving support and compare it with humans.
 
@@ -74,9 +83,10 @@ def posture(
     if raised_cosine is None:
         frequencies_hz = numbers(sines, float, "--sines", "0.1,0.5") if sines else ()
         cases = _periodic(scenarios, (cycles, amplitude, tuple(frequencies_hz)), seeds, settings)
-        _responses(cases, _human_likeness(humans), out_folder, scheduler=scheduler, as_json=as_json)
+        likeness = _human_likeness(humans)
+        runs = _responses(cases, likeness, out_folder, scheduler=scheduler, as_json=as_json)
     elif sines is None:
-        _raised_cosine(
+        runs = _raised_cosine(
             scenarios,
             raised_cosine,
             amplitude,
@@ -87,6 +97,7 @@ def posture(
         )
     else:
         raise typer.BadParameter("--sines cannot be combined with --raised-cosine")
+    close_runs(runs, strict=strict)
 
 
 def _periodic(
@@ -108,7 +119,7 @@ def _responses(
     *,
     scheduler: str | None,
     as_json: bool,
-) -> None:
+) -> "list[RunStatus]":
     from deploy.experiments.posture.journal import FREQUENCY_RESPONSES  # noqa: PLC0415 - as above
 
     results, folder, complete = run_sweep(
@@ -118,6 +129,7 @@ def _responses(
         _tell(results, likeness, folder, complete=complete, as_json=as_json)
     if not complete:
         stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
+    return [result.status for result in results]
 
 
 def _raised_cosine(
@@ -129,7 +141,7 @@ def _raised_cosine(
     *,
     scheduler: str | None,
     as_json: bool,
-) -> None:
+) -> "list[RunStatus]":
     from deploy.experiments.posture import raised_cosine as measuring  # noqa: PLC0415 - as above
     from deploy.experiments.posture.journal import STEP_RESPONSES  # noqa: PLC0415 - as above
     from deploy.experiments.posture.raised_cosine_figure import raised_cosine_figures  # noqa: PLC0415 - as above
@@ -146,10 +158,15 @@ def _raised_cosine(
 
     if results:
         runs = [measuring.facts(result) for result in results]
-        shown = [*raised_cosine_tables(results), LEGEND]
+        shown = [
+            *raised_cosine_tables(results),
+            LEGEND,
+            *warnings_of([one.status for one in results]),
+        ]
         tell({"complete": complete, "runs": runs}, shown, write, as_json=as_json)
     if not complete:
         stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
+    return [result.status for result in results]
 
 
 def _tell(
@@ -171,7 +188,7 @@ def _tell(
         return [*write_csv(results, likeness, folder), *posture_figures(found, folder)]
 
     runs = [facts(result, likeness) for result in results]
-    shown = [*posture_tables(found), LEGEND]
+    shown = [*posture_tables(found), LEGEND, *warnings_of([one.status for one in results])]
     tell({"complete": complete, "runs": runs}, shown, write, as_json=as_json)
 
 

@@ -12,6 +12,7 @@ import typer
 
 from deploy.commands.run_page import run_page
 from deploy.commands.scenarios import ScenarioArgument
+from deploy.commands.strict import StrictOption, strict_code
 from deploy.commands.terminal import (
     JsonOption,
     OutOption,
@@ -119,6 +120,7 @@ def paper(
     settings: SetOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
+    strict: StrictOption = False,
 ) -> None:
     """Run the paper's experiment and compare the results with its Table II.
 
@@ -145,11 +147,14 @@ def paper(
     files = figures.of_experiment(first.trajectory, second.trajectory, folder)
     summaries = {"original": first.summary, "distributed": second.summary}
     if as_json:
+        _print_losses(first, second)
         print_json({**summaries, "files": files})
     else:
         out.print(results.paper_output(first.summary, second.summary))
         print_files(files)
-    raise typer.Exit(max(original.code, distributed.code))
+    warned = any(summary["verdicts"] for summary in summaries.values())
+    code = max(original.code, distributed.code)
+    raise typer.Exit(strict_code(code, strict=strict, warned=warned))
 
 
 def run(
@@ -159,6 +164,7 @@ def run(
     settings: SetOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
+    strict: StrictOption = False,
     patience: PatienceOption = None,
     realtime: RealtimeOption = False,
     pace: PaceOption = None,
@@ -202,16 +208,29 @@ def run(
             label=name,
             plant_options=options,
         )
-        if as_json:
-            print_json(ran.concluded.summary)
-        else:
-            from deploy.outcome import results  # noqa: PLC0415 - as above
-
-            out.print(results.run_output(ran.concluded.summary))
-            print_files(ran.files)
+        _print_result(ran, as_json=as_json)
         if keep_page_open is not None:
             keep_page_open()
-    raise typer.Exit(ran.code)
+    warned = bool(ran.concluded.summary["verdicts"])
+    raise typer.Exit(strict_code(ran.code, strict=strict, warned=warned))
+
+
+def _print_result(ran: "_Ran", *, as_json: bool) -> None:
+    if as_json:
+        _print_losses(ran.concluded)
+        print_json(ran.concluded.summary)
+        return
+    from deploy.outcome import results  # noqa: PLC0415 - as above
+
+    out.print(results.run_output(ran.concluded.summary))
+    print_files(ran.files)
+
+
+def _print_losses(*runs: "FinishedRun") -> None:
+    """Explain the exit code on standard error while standard output is reserved for JSON."""
+    for finished in runs:
+        for line in finished.trajectory.lost.lines(finished.trajectory.tick_s):
+            say(line)
 
 
 def _checked_zenoh(scenario: Scenario, file: Path) -> list[str]:
@@ -304,8 +323,6 @@ def _run(
     if died and not concluded.recording.complete:
         who, ticks = "in-process run" if twin else "plant", concluded.trajectory.ticks
         say(f"the {who} died; {ticks:,} ticks were recorded")
-    for line in concluded.trajectory.lost.lines(scenario.run.tick_s):
-        say(line)
     return _Ran(code, concluded, files)
 
 

@@ -8,12 +8,16 @@ from typer.core import TyperGroup
 
 from deploy.commands import live as live_cli
 from deploy.commands import study_scenario
+from deploy.commands.strict import StrictOption
 from deploy.commands.studying import (
     SchedulerOption,
-    insist_on_end,
+    close_runs,
+    close_study,
     run_sweep,
+    statuses_of,
     stop_with_hint,
     studying,
+    warnings_of,
 )
 from deploy.commands.terminal import JsonOption, OutOption, SetOption, numbers, tell
 from deploy.failure import FailedError
@@ -47,6 +51,7 @@ def loss(
     scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
+    strict: StrictOption = False,
 ) -> None:
     """Measure agreement and balance at 0 to 50 % frame loss.
 
@@ -82,8 +87,10 @@ def loss(
 
         means = list(loss_means(running.rows))
         facts = {"complete": running.complete, "groups": groups, "means": means}
-        tell(facts, [loss_table(groups)], write, as_json=as_json)
-    insist_on_end(running)
+        tell(
+            facts, [loss_table(groups), *warnings_of(statuses_of(running))], write, as_json=as_json
+        )
+    close_study(running, strict=strict)
 
 
 @app.command()
@@ -101,6 +108,7 @@ def readings(
     scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
+    strict: StrictOption = False,
 ) -> None:
     """Fit the parameters that the paper omits, per interpretation of its text.
 
@@ -124,6 +132,7 @@ def readings(
     results, folder, complete = run_sweep(
         studies.FITS, cases, out_folder, "study-readings", scheduler
     )
+    runs = [status for result in results for status in studies.statuses(result)]
     if results:
 
         def write() -> list[Path]:
@@ -133,10 +142,11 @@ def readings(
         best = studies.best(results)
         fits = [studies.facts(result) for result in results]
         facts = {"complete": complete, "best": best.name, "settings": best.settings, "fits": fits}
-        words = [tables.LEGEND, tables.in_words(best), ""]
+        words = [tables.LEGEND, tables.in_words(best), *warnings_of(runs), ""]
         tell(facts, [tables.readings_table(results), *words], write, as_json=as_json)
     if not complete:
         stop_with_hint(f"{len(results)} of {len(cases)} interpretations", folder)
+    close_runs(runs, strict=strict)
 
 
 @app.command()
@@ -158,6 +168,7 @@ def posture(
     scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
+    strict: StrictOption = False,
 ) -> None:
     """Compare control with and without elections on a moving support.
 
@@ -182,7 +193,7 @@ def posture(
     results, folder, complete = run_sweep(
         FREQUENCY_RESPONSES, cases, out_folder, "study-posture", scheduler
     )
-    rows = elections.summed_up(results)
+    rows, runs = elections.summed_up(results), [result.status for result in results]
     if rows:
 
         def write() -> list[Path]:
@@ -190,12 +201,20 @@ def posture(
             return [folder / elections.CSV, *elections_figure(rows, folder / "elections")]
 
         facts = {"complete": complete, "elections": rows}
-        tell(facts, [elections_table(rows), LEGEND], write, as_json=as_json)
+        tell(facts, [elections_table(rows), LEGEND, *warnings_of(runs)], write, as_json=as_json)
     elif complete:
-        raise FailedError(
-            ExitCode.FELL,
-            f"{scenario}: the body falls with the original controller, so there is no baseline;"
-            " reduce the stimulus or change the gains",
-        )
+        raise _no_baseline(scenario, results[0].failure)
     if not complete:
         stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
+    close_runs(runs, strict=strict)
+
+
+def _no_baseline(scenario: str, failure: str | None) -> FailedError:
+    if failure is not None:
+        line = f"{scenario}: the run without elections failed, so there is no baseline: {failure}"
+        return FailedError(ExitCode.FAULTED, line)
+    return FailedError(
+        ExitCode.FELL,
+        f"{scenario}: the body falls with the original controller, so there is no baseline;"
+        " reduce the stimulus or change the gains",
+    )

@@ -8,14 +8,21 @@ import typer
 from rich.table import Table
 
 from deploy.commands.scenarios import ScenarioArgument
-from deploy.commands.studying import SchedulerOption, insist_on_end, studying
+from deploy.commands.strict import StrictOption
+from deploy.commands.studying import (
+    SchedulerOption,
+    close_study,
+    statuses_of,
+    studying,
+    warnings_of,
+)
 from deploy.commands.terminal import JsonOption, OutOption, SetOption, tell
 from deploy.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
     from deploy.experiments.study.design import Point, ValueRange
-    from deploy.experiments.study.run import Study
+    from deploy.experiments.study.run import Row, Study
 
 MEASURED = "overshoot_deg,settling_band_s,energy_j,several_enabled"
 CANDIDATES = 200
@@ -80,6 +87,7 @@ def study(
     settings: SetOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
+    strict: StrictOption = False,
 ) -> None:
     """Run a parameter sweep of a scenario.
 
@@ -112,7 +120,7 @@ def study(
         else:
             best = least(optimise, asked.ranges, running.run, candidates=runs, seed=1)
     _tell(asked, running, best, as_json=as_json)
-    insist_on_end(running)
+    close_study(running, strict=strict)
 
 
 def _asked(
@@ -166,32 +174,52 @@ def _needs_further_runs(asked: AskedStudy) -> bool:
     return not set(asked.measured).isdisjoint(FurtherMeasures._fields)
 
 
+def _is_solution(point: "Point", rows: "Sequence[Row]", measure: str) -> bool:
+    """Whether the runs of all seeds at a point count for the optimisation."""
+    from deploy.experiments.study.optimise import NEVER, cost  # noqa: PLC0415 - as above
+    from deploy.scenario_file.settings import value_of  # noqa: PLC0415 - as above
+
+    values = {key: value_of(text) for key, text in point.items()}
+    own = [row for row in rows if all(row[key] == value for key, value in values.items())]
+    return all(cost(row, measure) < NEVER for row in own)
+
+
+def _best_line(measure: str, best: "tuple[Point, float] | None") -> str:
+    if best is None:
+        return (
+            f"No solution: every candidate failed, fell, was unstable or had no {measure}. Change"
+            " the --vary ranges or increase run.duration_s."
+        )
+    point, least = best
+    setting = " ".join(f"{key}={value}" for key, value in point.items())
+    return f"{measure} is {least:.4g} with {setting}"
+
+
 def _tell(
     asked: AskedStudy, study: "Study", best: "tuple[Point, float] | None", *, as_json: bool
 ) -> None:
     """Write all rows, and tell what they come to. Raises `FailedError` if there was no run."""
+    from deploy.experiments.run_status import FAILED  # noqa: PLC0415 - numpy, needed only now
     from deploy.experiments.study.figure import study_figure  # noqa: PLC0415 - matplotlib, needed only now
     from deploy.experiments.study.files import write_rows, write_scenario  # noqa: PLC0415 - as above
     from deploy.experiments.study.groups import grouped  # noqa: PLC0415 - as above
     from deploy.experiments.study.optimise import cost  # noqa: PLC0415 - as above
-    from deploy.experiments.study.run import FAILED  # noqa: PLC0415 - as above
     from deploy.experiments.study.table import study_table  # noqa: PLC0415 - as above
 
     rows, title, words = study.rows, f"{len(study.rows):,} runs", list[str]()
     if not rows:
         return
-    if all(row["ending"] == FAILED for row in rows):
+    if all(row["ending"] == FAILED and not row.get("verdicts") for row in rows):
         raise FailedError(
             ExitCode.BAD_INPUT, f"every run failed; first error: {rows[0]['failure']}"
         )
     facts: dict[str, Any] = {"complete": study.complete, "runs": len(rows)}
     if best is not None:
-        point, least = best
         rows = sorted(rows, key=lambda row: cost(row, asked.measured[0]))[:SHOWN]
         title = f"The best of {title}"
-        setting = " ".join(f"{key}={value}" for key, value in point.items())
-        words = [f"{asked.measured[0]} is {least:.4g} with {setting}", ""]
-        facts |= {"best": point, "least": least}
+        best = best if _is_solution(best[0], study.rows, asked.measured[0]) else None
+        words = [_best_line(asked.measured[0], best), ""]
+        facts |= dict(zip(("best", "least"), best or (None, None), strict=True))
     groups = grouped(rows, asked.keys, asked.measured)
 
     def write() -> list[Path]:
@@ -206,4 +234,5 @@ def _tell(
         return [*files, *drawn]
 
     shown: list[Table | str] = [study_table(title, asked.keys, asked.measured, groups), *words]
+    shown += warnings_of(statuses_of(study))
     tell({**facts, "groups": groups}, shown, write, as_json=as_json)

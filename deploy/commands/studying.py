@@ -7,15 +7,18 @@ from typing import TYPE_CHECKING, Annotated, Generic, NamedTuple, NoReturn
 
 import typer
 
+from deploy.commands.strict import strict_code
 from deploy.commands.terminal import say
 from deploy.experiments.study.journal import Journal, study_folder
 from deploy.experiments.sweep import Experiment, Sweep
 from deploy.launch.cluster import ClusterCrew
 from deploy.launch.workers import LocalCrew, Result, Work
 from deploy.progress import progress
+from protocol.process.exit_codes import ExitCode
 from protocol.process.stopping import StoppedError
 
 if TYPE_CHECKING:
+    from deploy.experiments.run_status import RunStatus
     from deploy.experiments.study.run import Study
 
 SchedulerOption = Annotated[
@@ -70,6 +73,40 @@ def insist_on_end(study: "Study") -> None:
     """Raise `StoppedError` if the study was interrupted, after printing how to resume it."""
     if not study.complete:
         stop_with_hint(f"{len(study.rows)} runs", study.folder)
+
+
+def statuses_of(study: "Study") -> "list[RunStatus]":
+    """Return the status of each row."""
+    from deploy.experiments.run_status import status_in  # noqa: PLC0415 - numpy, needed only now
+
+    return [status_in(row) for row in study.rows]
+
+
+def warnings_of(runs: "Sequence[RunStatus]") -> list[str]:
+    """Return the lines that follow the table of a study."""
+    from deploy.experiments.run_status import verdict_counts  # noqa: PLC0415 - as above
+
+    return list(verdict_counts(runs))
+
+
+def close_study(study: "Study", *, strict: bool) -> None:
+    """End the command of a study with rows; see `insist_on_end` and `close_runs`."""
+    insist_on_end(study)
+    close_runs(statuses_of(study), strict=strict)
+
+
+def close_runs(runs: "Sequence[RunStatus]", *, strict: bool) -> None:
+    """Print the errors of a study's runs. Raises `typer.Exit` unless the study succeeded."""
+    from deploy.experiments.run_status import FAILED, error_lines  # noqa: PLC0415 - as above
+
+    errors = list(error_lines(runs))
+    for line in errors:
+        say(line)
+    code = ExitCode.OK
+    if runs and all(run.ending == FAILED for run in runs):
+        code = ExitCode.FAULTED if any(run.verdicts for run in runs) else ExitCode.BAD_INPUT
+    if final := strict_code(code, strict=strict, warned=bool(errors or warnings_of(runs))):
+        raise typer.Exit(final)
 
 
 def stop_with_hint(done: str, folder: Path) -> NoReturn:

@@ -13,7 +13,8 @@ from statistics import fmean
 from deploy.atomic_file import atomic_text
 from deploy.experiments.election_period.run import PERIOD, variables
 from deploy.experiments.loss import LOSS, ROUNDS, SETTLING
-from deploy.experiments.study.run import FAILED, SEED, SUMMARY, Row
+from deploy.experiments.run_status import FAILED
+from deploy.experiments.study.run import SEED, SUMMARY, Row
 from deploy.outcome.indices import Indices
 from plant_server.session.record import FELL
 

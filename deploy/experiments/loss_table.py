@@ -67,4 +67,5 @@ def _cells(group: StudyGroup, *, first: bool) -> Iterator[str]:
     yield "never" if settled is None or settled.never else f"{settled.most:.2f} s"
     for name in ("holding", "extrapolating", "reckoning"):
         yield shown(name, ".1%")
-    yield f"{group.runs - group.complete}/{group.runs}"
+    fell = f"{group.runs - group.complete - group.failed}/{group.runs}"
+    yield f"{fell}, {group.failed} failed" if group.failed else fell

@@ -19,7 +19,7 @@ from deploy.generated.exit_codes import exit_codes, run_ends
 from deploy.generated.scenario_keys import command_places, scenario_keys
 from deploy.generated.scenarios import scenarios
 from deploy.generated.study_measures import study_measures
-from deploy.generated.summary_keys import summary_keys
+from deploy.generated.summary_keys import summary_keys, verdict_kinds
 from deploy.generated.wire import board_file, message_tables
 
 ROOT = Path(__file__).parents[2]
@@ -39,6 +39,7 @@ TABLES: dict[str, Callable[[], str]] = {
     "scenarios": scenarios,
     "study-measures": study_measures,
     "summary-keys": summary_keys,
+    "verdict-kinds": verdict_kinds,
     **message_tables(),
 }
 REGION = re.compile(

@@ -7,16 +7,20 @@ from deploy.outcome.com_path import ComPath
 from deploy.outcome.foot_margin import FootMargin
 from deploy.outcome.indices import Elections, Energy, Indices
 from deploy.outcome.realtime_summary import BoardKeys, RealtimeKeys
+from deploy.outcome.sole_needed import SoleNeeded
 from deploy.outcome.summary import SummaryKeys
+from deploy.outcome.verdicts import RunVerdict, VerdictKind
 
 PARTS: dict[str, type] = {
     "": SummaryKeys,
+    "verdicts.0": RunVerdict,
     "indices.TS": Indices,
     "energy_j": Energy,
     "com_path": ComPath,
     "consensus": Elections,
     "chatter.0": Chatter,
     "foot": FootMargin,
+    "sole_needed": SoleNeeded,
     "realtime": RealtimeKeys,
     "realtime.boards.knee": BoardKeys,
 }
@@ -26,6 +30,12 @@ PARTS: dict[str, type] = {
 def summary_keys() -> str:
     """Give a heading and a table for each object of the file."""
     return "\n\n".join(_section(path, kind) for path, kind in PARTS.items())
+
+
+def verdict_kinds() -> str:
+    """Return the table of the warnings that a run can have."""
+    docs = attribute_docs(VerdictKind)
+    return table(("kind", "meaning"), [(f"`{kind}`", docs[kind.name]) for kind in VerdictKind])
 
 
 def _section(path: str, kind: type) -> str:

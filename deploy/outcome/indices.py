@@ -24,6 +24,7 @@ from deploy.recording.changing_body import Measure, as_it_was
 from deploy.recording.epochs import NOT_KNOWN, Epochs, epochs
 from deploy.recording.posture import com_m
 from deploy.recording.trajectory import Trajectory
+from plant_server.session.record import DIVERGED, FELL
 from protocol.robot.scenario import BoardSettings, Scenario, structure_of
 from protocol.robot.structure import GROUND
 
@@ -67,15 +68,16 @@ class Indices(NamedTuple):
     """Time of the first sample at or past the reference."""
     rise_90_s: float | None
     """Time of the first sample that covers 90 % of the step."""
-    settling_paper_s: float
-    """Time from which the variable stays within 2 % of its final value.
+    settling_paper_s: float | None
+    """Time from which the variable stays within 2 % of its final value; None after a fall.
 
     This follows the code published by the paper's first author. If the final
     value is near 0, it returns the last sample for any motion: 9.99 s in a 10 s
     run.
     """
     settling_band_s: float | None
-    """Last time the error exceeds 2 % of its peak; None if it still does when the run ends."""
+    """Last time the error exceeds 2 % of its peak; None if it still does when the run ends, and
+    after a fall."""
 
 
 class Energy(NamedTuple):
@@ -174,10 +176,14 @@ def indices(times_s: Floats, variable: Variable) -> Indices:
 
 
 def all_indices(trajectory: Trajectory) -> dict[str, Indices]:
-    """Judge every controlled variable, by name."""
+    """Return the indices by variable. A body that fell or diverged has no settling times."""
     times_s = samples(trajectory).times_s
+    found = {one.name: indices(times_s, one) for one in controlled_variables(trajectory)}
+    if trajectory.ending not in (FELL, DIVERGED):
+        return found
     return {
-        variable.name: indices(times_s, variable) for variable in controlled_variables(trajectory)
+        name: one._replace(settling_paper_s=None, settling_band_s=None)
+        for name, one in found.items()
     }
 
 
@@ -208,7 +214,7 @@ def elections(trajectory: Trajectory) -> Elections | None:
 
 def counted(found: Epochs) -> Elections:
     """The same of epochs that are known already."""
-    taken = Counter(found.agreed_after.tolist())
+    taken = Counter(found.rounds_to_agreement.tolist())
     enabled = Counter(found.enabled_boards.tolist())
     return Elections(
         epochs=len(found.number),

@@ -8,12 +8,11 @@ from typing import Any
 from rich.table import Table
 from rich.text import Text
 
-from deploy.outcome.chatter import chatter_line
 from deploy.outcome.indices import NEVER
 from deploy.outcome.summary import Summary
+from deploy.outcome.verdicts import warning_lines
 
 MODES = {"twin": "in-process", "processes": "separate processes"}
-DEATHS = {"died": "died", "silent": "timed out"}
 
 
 def overview(run: Summary, title: str = "Result") -> Table:
@@ -23,28 +22,13 @@ def overview(run: Summary, title: str = "Result") -> Table:
     grid.add_column()
     ending = f"{run['ending']} after {run['ticks']:,} ticks ({run['simulated_s']:g} s simulated)"
     grid.add_row(title, Text(ending))
-    for warning in _warnings(run):
+    for warning in warning_lines(run["verdicts"]):
         grid.add_row("Warning", Text(warning), style="yellow")
     for label, line in _consensus_rows(run):
         grid.add_row(label, line)
     if run["ticks_per_s"] is not None:
         grid.add_row("Speed", f"{run['ticks_per_s']:,.0f} ticks/s, {MODES[run['mode']]}")
     return grid
-
-
-def _warnings(run: Summary) -> Iterator[str]:
-    for death in run["deaths"]:
-        why = DEATHS.get(death["why"], death["why"])
-        yield f"board {death['joint']} {why} at tick {death['tick']:,}"
-    for fault in run["faults"]:
-        yield f"board {fault['joint']} reported fault {fault['code']} at tick {fault['tick']:,}"
-    for board in run["degraded"]:
-        ticks = _counted(board["ticks"], "tick")
-        yield f"board {board['joint']} commanded a non-finite torque in {ticks}"
-    if run["chatter"]:
-        yield chatter_line(run["chatter"], run["simulated_s"])
-    if run["foot"] and run["foot"]["tipping_ticks"]:
-        yield f"the foot was tipping for {_counted(run['foot']['tipping_ticks'], 'tick')}"
 
 
 def _consensus_rows(run: Summary) -> Iterator[tuple[str, str]]:

@@ -5,22 +5,18 @@ happened, or is no number, is null.
 """
 
 import json
-from collections.abc import Iterator
 from math import isfinite
 from pathlib import Path
 from typing import Any, Literal, TypedDict
 
-import numpy as np
-
 from deploy.atomic_file import atomic_file
-from deploy.column_statistics import matching_rows, parts
-from deploy.outcome.chatter import chatter
 from deploy.outcome.com_path import com_path
-from deploy.outcome.foot_margin import foot_margin
-from deploy.outcome.indices import all_indices, counted, elections, energy
+from deploy.outcome.indices import all_indices, counted, energy
 from deploy.outcome.papers import is_papers
 from deploy.outcome.realtime_summary import RealtimeKeys, realtime_summary
+from deploy.outcome.verdicts import RunEvidence, verdicts
 from deploy.recording.epochs import Epochs
+from deploy.recording.epochs import epochs as find_epochs
 from deploy.recording.realtime_times import RealtimeTimes
 from deploy.recording.trajectory import Trajectory
 from plant_server.spool.facts import versions
@@ -44,6 +40,8 @@ class SummaryKeys(TypedDict):
     """`original`: all joints move at once; `distributed`: the boards elect one joint to move."""
     ending: str
     """Termination reason, e.g. `complete`, `fell`, `diverged`, `stopped`; `cut off` if unknown."""
+    verdicts: list[dict[str, Any]]
+    """All warnings about the run; empty if it is healthy."""
     ticks: int
     """Ticks after the release of the body."""
     simulated_s: float
@@ -77,6 +75,8 @@ class SummaryKeys(TypedDict):
     """Boards that commanded a non-finite torque: joint, first tick, number of ticks."""
     foot: dict[str, Any] | None
     """Tipping margin of the foot; null if the body has no foot."""
+    sole_needed: dict[str, Any]
+    """The smallest sole on which the foot would have stayed flat."""
     versions: dict[str, str | None]
     """Versions of Python, decmesh and the libraries that affect the trajectory."""
 
@@ -94,8 +94,8 @@ def summary(
     Epochs are found in the trajectory, unless the recording has named them already.
     """
     scenario, wall_s = trajectory.scenario, trajectory.wall_s
-    agreed = elections(trajectory) if epochs is None else counted(epochs)
-    foot, lost = foot_margin(trajectory), trajectory.lost
+    epochs = epochs or find_epochs(trajectory)
+    evidence, lost = RunEvidence(trajectory, epochs, realtime), trajectory.lost
     values: SummaryKeys = {
         "scenario": scenario.name,
         "papers": is_papers(trajectory),
@@ -103,6 +103,7 @@ def summary(
         "mode": mode,
         "controller": "distributed" if scenario.election.enabled else "original",
         "ending": trajectory.ending,
+        "verdicts": [verdict._asdict() for verdict in verdicts(evidence)],
         "ticks": trajectory.ticks,
         "simulated_s": trajectory.ticks * trajectory.tick_s,
         "wall_s": wall_s,
@@ -112,25 +113,18 @@ def summary(
         "indices": {name: found._asdict() for name, found in all_indices(trajectory).items()},
         "energy_j": energy(trajectory)._asdict(),
         "com_path": com_path(trajectory)._asdict(),
-        "consensus": agreed and agreed._asdict(),
+        "consensus": None if epochs is None else counted(epochs)._asdict(),
         "realtime": None if realtime is None else realtime_summary(realtime, trajectory.joints),
         "deaths": [death._asdict() for death in lost.deaths],
         "faults": [fault._asdict() for fault in lost.faults],
-        "chatter": [found._asdict() for found in chatter(trajectory)],
-        "degraded": list(_degraded(trajectory)),
-        "foot": foot and foot._asdict(),
+        "chatter": [found._asdict() for found in evidence.chatter],
+        "degraded": evidence.degraded,
+        "foot": evidence.foot and evidence.foot._asdict(),
+        "sole_needed": evidence.sole_needed._asdict(),
         "versions": versions(),
     }
     finite: Summary = _finite(values)
     return finite
-
-
-def _degraded(trajectory: Trajectory) -> Iterator[dict[str, Any]]:
-    """Yield the boards that commanded a non-finite torque."""
-    for joint, asked_nm in zip(trajectory.joints, trajectory.asked_nm.T, strict=True):
-        if rows := matching_rows(asked_nm, lambda part: ~np.isfinite(part)):
-            ticks = sum(int((~np.isfinite(part)).sum()) for part in parts(asked_nm))
-            yield {"joint": joint, "tick": trajectory.start_tick + rows[0], "ticks": ticks}
 
 
 def write_summary(path: Path, values: Summary) -> None:

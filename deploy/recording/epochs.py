@@ -17,7 +17,10 @@ from numpy.typing import NDArray
 from deploy.columns import BLOCK_ROWS, ColumnBuffer, Floats, Integers, blocks
 from deploy.recording.trajectory import Trajectory
 from protocol.robot.cadence import cadence_of
+from protocol.robot.events import Admission, BoardFault
+from protocol.robot.states import FaultCode
 
+ELECTION_FAULTS = (FaultCode.ELECTION_RAISED, FaultCode.ELECTION_NO_VOTE)
 NOT_KNOWN = -1
 """In place of a number of rounds: not within the epoch's rounds."""
 
@@ -39,9 +42,16 @@ class Epochs:
     known_after: Integers
     """Rounds until each member knew the maximum; -1 if it never did, (E, N)."""
     agreed_after: Integers
-    """Rounds until all members knew the maximum; -1 if they never did, (E,)."""
+    """Rounds until all members knew the maximum, even if only by forwarding; -1: never, (E,)."""
     enabled: NDArray[np.bool_]
     """Which members were enabled after the last round, (E, N)."""
+    crashed: NDArray[np.bool_]
+    """Whether the election rule of a member had failed, so that it only forwarded votes, (E,)."""
+
+    @property
+    def rounds_to_agreement(self) -> Integers:
+        """`agreed_after`, but -1 where an election rule had crashed, (E,)."""
+        return np.where(self.crashed, NOT_KNOWN, self.agreed_after)
 
     @property
     def enabled_boards(self) -> Integers:
@@ -92,7 +102,21 @@ def _in_lockstep(trajectory: Trajectory, number: Integers) -> Epochs:
         known_after=np.where(members, _first(known), NOT_KNOWN),
         agreed_after=_first((known | ~members[:, None]).all(axis=2)),
         enabled=members & (trajectory.enabled[first + rounds] > 0),
+        crashed=_crashed(trajectory, start + first + rounds, members),
     )
+
+
+def _crashed(
+    trajectory: Trajectory, latch_tick: Integers, members: NDArray[np.bool_]
+) -> NDArray[np.bool_]:
+    """Mark the epochs with a member whose rule failed and that has not been replaced, (E,)."""
+    failed = np.zeros_like(members)
+    for tick, event in trajectory.events:
+        if isinstance(event, Admission):
+            failed[latch_tick >= tick, event.board] = False
+        elif isinstance(event, BoardFault) and event.code in ELECTION_FAULTS:
+            failed[latch_tick >= tick, event.board] = True
+    return np.asarray((failed & members).any(axis=1))
 
 
 def _known(
@@ -139,6 +163,7 @@ def _without_barrier(trajectory: Trajectory, number: Integers) -> Epochs:
         known_after=known_after,
         agreed_after=np.where(everybody.all(axis=1), known_after.max(axis=1), NOT_KNOWN),
         enabled=members & (trajectory.enabled[latch] > 0),
+        crashed=_crashed(trajectory, start + latch, members),
     )
 
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from deploy.atomic_file import atomic_file
-from deploy.outcome.chatter import chatter_line
+from deploy.outcome.verdicts import warning_lines
 from deploy.report.page import Page, Section
 from deploy.report.pictures import Pictures
 from deploy.report.runs import ReportedRun
@@ -37,7 +37,7 @@ def compose(runs: Sequence[ReportedRun], epoch: int | None = None) -> tuple[Page
         warnings=[
             *(_excerpt(run) for run in runs if run.is_excerpt),
             *(_incomplete(run) for run in runs if not run.recording.complete),
-            *(_chatters(run) for run in runs if run.summary["chatter"]),
+            *(line for run in runs for line in _verdicts(run)),
         ],
         sections=[
             *([differing(runs)] if len(runs) > 1 else ()),
@@ -110,6 +110,5 @@ def _incomplete(run: ReportedRun) -> str:
     )
 
 
-def _chatters(run: ReportedRun) -> str:
-    found = chatter_line(run.summary["chatter"], run.end_s)
-    return f"Unstable control loop in {run.label}: {found}. The performance indices are unreliable."
+def _verdicts(run: ReportedRun) -> Iterator[str]:
+    return (f"{run.label}: {line}" for line in warning_lines(run.summary["verdicts"]))

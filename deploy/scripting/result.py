@@ -14,6 +14,7 @@ from deploy.launch.run import SUMMARY
 from deploy.outcome.indices import Indices, all_indices
 from deploy.outcome.results import FinishedRun, summed_up, write
 from deploy.outcome.summary import Summary, write_summary
+from deploy.outcome.verdicts import RunVerdict
 from deploy.progress import ticks_shown
 from deploy.recording.arrays import Recording
 from deploy.recording.epochs import Epochs
@@ -52,8 +53,9 @@ class Result:
 
     Returned by `decmesh.run`, `decmesh.load` and `Robot.result`.
 
+        result.verdicts   warnings, e.g. a fall or growing sway; empty for a healthy run
         result.ticks      arrays per tick: `angles_rad`, `torques_nm`, `enabled`, …
-        result.epochs     arrays per election: `w_rad`, `agreed_after`, `enabled`, …
+        result.epochs     arrays per election: `w_rad`, `rounds_to_agreement`, `enabled`, …
         result.events     recorded events
         result.indices    overshoot, rise time and settling time of each controlled variable
         result.summary    the contents of `summary.json`
@@ -85,6 +87,11 @@ class Result:
     def ending(self) -> str:
         """The termination reason, e.g. `complete`, `fell`, `diverged` or `stopped`."""
         return self.ticks.ending
+
+    @property
+    def verdicts(self) -> list[RunVerdict]:
+        """All warnings, each with `kind`, `message` and `joint`; empty for a healthy run."""
+        return [RunVerdict(**entry) for entry in self.summary["verdicts"]]
 
     @property
     def ticks(self) -> Trajectory:
@@ -159,7 +166,9 @@ class Result:
     def __repr__(self) -> str:
         run = self.ticks
         after = f"{run.ending} after {run.ticks * run.tick_s:g} s"
-        return f"<Result of {self.scenario.name}: {after}, {run.ticks:,} ticks>"
+        kinds = ", ".join(dict.fromkeys(verdict.kind for verdict in self.verdicts))
+        warnings = f"; warnings: {kinds}" if kinds else ""
+        return f"<Result of {self.scenario.name}: {after}, {run.ticks:,} ticks{warnings}>"
 
     def _repr_html_(self) -> str:
         """What a notebook shows of it."""

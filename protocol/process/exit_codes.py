@@ -41,6 +41,10 @@ class ExitCode(IntEnum):
     `summary.json` lists the board in `faults`."""
     PARTLY_PROVED = 22
     """For `decmesh replay`: no difference was found, but part of the run could not be replayed."""
+    WARNED = 23
+    """With `--strict`: no other code applies, but a run has a warning or a run of a study failed.
+
+    `summary.json` lists the warnings in `verdicts`."""
     STOPPED = 130
     """Interrupted by Ctrl-C, SIGTERM, a closed terminal or the exit of the parent process."""
 

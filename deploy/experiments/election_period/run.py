@@ -60,7 +60,8 @@ def points(values_s: Sequence[float], settings: Sequence[str]) -> list[Point]:
 def variables(rows: Sequence[Row]) -> list[str]:
     """Names of the controlled variables that runs were measured by."""
     ending = "_overshoot_deg"
-    return [name.removesuffix(ending) for name in rows[0] if name.endswith(ending)]
+    names = dict.fromkeys(name for row in rows for name in row if name.endswith(ending))
+    return [name.removesuffix(ending) for name in names]
 
 
 def _seconds(word: str) -> float:

@@ -47,6 +47,8 @@ class ElectionSway(NamedTuple):
     """Rms over the bands of H less H of the original, over the rms of the latter."""
     coherence_share: "Spread | None"
     """Mean coherence of the bands over that of the original controller."""
+    failed: int = 0
+    """Runs with a controller fault."""
 
 
 class Spread(NamedTuple):
@@ -115,26 +117,26 @@ def write_csv(rows: Sequence[ElectionSway], path: Path) -> None:
     """Write a line for each T_e, loss and angle. Raises OSError."""
     with atomic_text(path) as file:
         writer = csv.writer(file, lineterminator="\n")
-        spreads = [f"{name}_{part}" for name in ElectionSway._fields[5:] for part in Spread._fields]
-        writer.writerow([*ElectionSway._fields[:5], *spreads])
+        names = ElectionSway._fields
+        spreads = [f"{name}_{part}" for name in names[5:8] for part in Spread._fields]
+        writer.writerow([*names[:5], *spreads, "failed"])
         for row in rows:
-            writer.writerow(
-                [*row[:5], *(value for part in row[5:] for value in part or [None] * 3)]
-            )
+            values = [value for part in row[5:8] for value in part or [None] * 3]
+            writer.writerow([*row[:5], *values, row.failed])
 
 
 def _summed_up(runs: Sequence[PostureResult], original: PostureResult, angle: str) -> ElectionSway:
     stood = [run.angles[angle] for run in runs if run.angles]
     usual, usual_sway = original.angles[angle]
     size = np.linalg.norm(usual.response)
-    case = runs[0].case
+    case, failed = runs[0].case, sum(run.failure is not None for run in runs)
     assert case.period_s is not None, "it is of a run with elections"
     return ElectionSway(
         case.period_s,
         case.loss,
         angle,
         len(runs),
-        len(runs) - len(stood),
+        len(runs) - len(stood) - failed,
         _spread([answer.sway.rms_deg / usual_sway.rms_deg for answer in stood]),
         _spread(
             [
@@ -145,6 +147,7 @@ def _summed_up(runs: Sequence[PostureResult], original: PostureResult, angle: st
         _spread(
             [float(answer.response.coherence.mean() / usual.coherence.mean()) for answer in stood]
         ),
+        failed,
     )
 
 

@@ -32,7 +32,7 @@ def elections_table(rows: Sequence[ElectionSway]) -> Table:
             f"{row.period_s:g}",
             *_cells(row),
             *_cells(trunks[row.loss, row.period_s]),
-            f"{row.fell}/{row.runs}",
+            f"{row.fell}/{row.runs}" + (f"\n{row.failed} failed" if row.failed else ""),
             end_section=ends,
         )
     return table

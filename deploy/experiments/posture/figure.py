@@ -137,6 +137,8 @@ def _key(figure: Figure, bodies: Sequence[PostureMean]) -> None:
 
 def _without(body: PostureMean) -> str:
     """Say why a line is not there, or is of fewer runs."""
+    if body.failed:
+        return f" (failed in {body.failed} of {body.runs} runs)"
     if body.fell:
         return f" (fell in {body.fell} of {body.runs} runs)"
     answers = any((answer.gain_most >= GAIN_MIN).any() for answer in body.angles.values())

@@ -15,6 +15,7 @@ from deploy.experiments.posture.raised_cosine import StepResult
 from deploy.experiments.posture.run import Answer, PostureCase, PostureResult, measure
 from deploy.experiments.posture.step_response import StepResponse
 from deploy.experiments.posture.sway import Sway
+from deploy.experiments.run_status import stored_status
 from deploy.experiments.study.journal import Entry
 from deploy.experiments.sweep import Experiment, journal_key
 
@@ -23,12 +24,14 @@ PERIODIC_FIELDS = ("cycles", "ending", "ended_s", "path_mm_s", "state_sha256")
 
 def _encode_periodic(result: PostureResult) -> Entry:
     angles = {name: _encode_answer(answer) for name, answer in result.angles.items()}
-    return {"angles": angles, **{name: getattr(result, name) for name in PERIODIC_FIELDS}}
+    fields = {name: getattr(result, name) for name in PERIODIC_FIELDS}
+    return {"angles": angles, **fields, **result.status._asdict()}
 
 
 def _decode_periodic(case: PostureCase, entry: Entry) -> PostureResult:
     angles = {name: _decode_answer(answer) for name, answer in dict(entry["angles"]).items()}
     fields = {name: entry[name] for name in PERIODIC_FIELDS}
+    fields |= stored_status(case.resolved, entry)._asdict()
     return PostureResult(case, excitation(case.resolved), angles=angles, **fields)
 
 
@@ -46,7 +49,7 @@ def _decode_answer(entry: Entry) -> Answer:
 
 def _encode_step(result: StepResult) -> Entry:
     return {
-        "ending": result.ending,
+        **result.status._asdict(),
         "curves": [curve.tolist() for curve in (result.times_s, result.support, result.answer)],
         "response": result.response,
         "state_sha256": result.state_sha256,
@@ -58,8 +61,18 @@ def _decode_step(case: PostureCase, entry: Entry) -> StepResult:
     assert motion is not None, "checked by raised_cosine.grid"
     times_s, support, answer = (np.array(curve, np.float64) for curve in entry["curves"])
     response = convert(entry["response"], StepResponse | None)
+    ending, verdicts, failure = stored_status(case.resolved, entry)
     return StepResult(
-        case, motion, entry["ending"], times_s, support, answer, response, entry["state_sha256"]
+        case,
+        motion,
+        ending,
+        times_s,
+        support,
+        answer,
+        response,
+        entry["state_sha256"],
+        verdicts,
+        failure,
     )
 
 

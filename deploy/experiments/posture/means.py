@@ -34,12 +34,14 @@ class PostureMean(NamedTuple):
     """Those that count, of each run."""
     runs: int
     fell: int
-    """Runs that have no response."""
+    """Runs that did not fail but have no response."""
     angles: "dict[str, MeanAnswer]"
     """By name; none if all fell."""
     path_mm_s: float | None
     score: float | None
     """Mean human-likeness of the runs; None: humans were not measured on such a support."""
+    failed: int = 0
+    """Runs with a controller fault."""
 
 
 class MeanAnswer(NamedTuple):
@@ -63,16 +65,18 @@ def means(results: Iterable[PostureResult], likeness: HumanLikeness) -> Iterator
         paths = [run.path_mm_s for run in stood if run.path_mm_s is not None]
         scores = [score for run in stood if (score := run.score(likeness)) is not None]
         names = stood[0].angles if stood else ()
+        failed = sum(run.failure is not None for run in runs)
         yield PostureMean(
             scenario,
             body,
             runs[0].excitation,
             runs[0].cycles,
             len(runs),
-            len(runs) - len(stood),
+            len(runs) - len(stood) - failed,
             {name: _mean([run.angles[name] for run in stood]) for name in names},
             _average(paths),
             _average(scores),
+            failed,
         )
 
 

@@ -28,6 +28,7 @@ from deploy.experiments.posture.excitation import (
 )
 from deploy.experiments.posture.run import PostureCase, bodies_on, of_all
 from deploy.experiments.posture.step_response import StepResponse, step_response
+from deploy.experiments.run_status import RunStatus, status_of
 from deploy.launch.twin import run_twin
 from deploy.outcome.indices import SAMPLES_PER_S
 from deploy.recording.posture import com_m
@@ -58,6 +59,13 @@ class StepResult(NamedTuple):
     response: StepResponse | None
     """None: the body fell, or goes with its support, so that nothing is left."""
     state_sha256: str
+    verdicts: str | None = None
+    failure: str | None = None
+
+    @property
+    def status(self) -> RunStatus:
+        """The ending, the kinds of verdicts and the error."""
+        return RunStatus(self.ending, self.verdicts, self.failure)
 
 
 def grid(
@@ -103,10 +111,20 @@ def judged(case: PostureCase, run: Trajectory) -> StepResult:
     if motion.size < 0.0:
         support, answer = -support, -answer
     times_s = np.arange(len(answer), dtype=np.float64) * (apart * run.tick_s)
-    stood = run.ending == COMPLETE and answer[-1] > NOTHING * abs(motion.size)
+    status = status_of(run)
+    stood = status.ending == COMPLETE and answer[-1] > NOTHING * abs(motion.size)
     response = step_response(times_s, answer) if stood else None
     return StepResult(
-        case, motion, run.ending, times_s, support, answer, response, run.state_sha256
+        case,
+        motion,
+        status.ending,
+        times_s,
+        support,
+        answer,
+        response,
+        run.state_sha256,
+        status.verdicts,
+        status.failure,
     )
 
 
@@ -133,4 +151,5 @@ def facts(result: StepResult) -> dict[str, Any]:
         **dict(zip(StepResponse._fields, values, strict=True)),
         "overshoot_percent": found and found.overshoot_percent,
         "state_sha256": result.state_sha256,
+        **result.status._asdict(),
     }

@@ -55,4 +55,4 @@ def _without(run: StepResult) -> str:
     """Say why a body has no indicators."""
     if run.response:
         return ""
-    return " (follows the support)" if run.ending == COMPLETE else " (fell)"
+    return " (follows the support)" if run.ending == COMPLETE else f" ({run.ending})"

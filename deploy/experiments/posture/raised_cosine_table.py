@@ -14,7 +14,7 @@ LEGEND = """\
 The response is tilt minus body sway (tilt) or the position of the centre of
 mass in space (translation). Settling (2 % band), 90 %, 50 % and overshoot
 refer to the final value. max: peak value. min: lowest value after the peak.
--: the body fell or follows the support.
+-: the body fell or follows the support, or the run failed.
 """
 HEADINGS = (
     "settling\ns", "90 %\ns", "50 %\ns", "peak\ns", "over-\nshoot", "max", "min", "final",

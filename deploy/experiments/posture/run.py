@@ -6,7 +6,7 @@ its joints and no motors, for scale.
 
 Rule 1: a case is a scenario, so every run can be had again with `decmesh run`, to the bit.
 Rule 2: the first cycle of the stimulus does not count, neither for responses nor for sway.
-Rule 3: a body that fell has no response.
+Rule 3: a body that fell, or whose controller failed, has no response.
 """
 
 import csv
@@ -31,6 +31,7 @@ from deploy.experiments.posture.frequency_response import (
 from deploy.experiments.posture.humans import HumanLikeness
 from deploy.experiments.posture.passive_body import passive_settings
 from deploy.experiments.posture.sway import Sway, path_m, sway
+from deploy.experiments.run_status import RunStatus, status_of
 from deploy.launch.twin import run_twin
 from deploy.outcome.indices import SAMPLES_PER_S
 from deploy.recording.changing_body import as_it_was
@@ -77,6 +78,13 @@ class PostureResult(NamedTuple):
     path_mm_s: float | None
     """Way of the centre of mass in a second, relative to the lowest joint."""
     state_sha256: str
+    verdicts: str | None = None
+    failure: str | None = None
+
+    @property
+    def status(self) -> RunStatus:
+        """The ending, the kinds of verdicts and the error."""
+        return RunStatus(self.ending, self.verdicts, self.failure)
 
     def score(self, likeness: HumanLikeness) -> float | None:
         """How far from human its body sway is: of tilts at COMTEST's frequencies."""
@@ -145,17 +153,20 @@ def judged(case: PostureCase, run: Trajectory) -> PostureResult:
     """Judge a run by the whole cycles that it has, but for the first."""
     found = excitation(run.scenario)
     cycles = min(found.cycle.repeats, (run.ticks - found.first_tick) // found.ticks_per_cycle)
-    stood = run.ending == COMPLETE and cycles >= CYCLES_MIN
+    status = status_of(run)
+    stood = status.ending == COMPLETE and cycles >= CYCLES_MIN
     answers, path = _answers(run, found, cycles) if stood else ({}, None)
     return PostureResult(
         case,
         found,
         max(0, cycles - 1),
-        run.ending,
+        status.ending,
         run.ticks * run.tick_s,
         answers,
         path,
         run.state_sha256,
+        status.verdicts,
+        status.failure,
     )
 
 
@@ -243,7 +254,7 @@ def _sway_row(result: PostureResult, likeness: HumanLikeness) -> dict[str, Any]:
         names = (f"{angle.replace(' ', '_')}_{name}" for name in Sway._fields)
         row |= dict(zip(names, values, strict=True))
     row |= {"path_mm_s": result.path_mm_s, "human_likeness": result.score(likeness)}
-    return {**row, "state_sha256": result.state_sha256}
+    return {**row, "state_sha256": result.state_sha256, **result.status._asdict()}
 
 
 def _which(result: PostureResult) -> dict[str, Any]:

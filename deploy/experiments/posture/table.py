@@ -109,7 +109,7 @@ def _sway_cells(mean: PostureMean) -> Iterator[str]:
     yield _number(body and body.sway.power)
     yield _number(mean.path_mm_s)
     yield _number(mean.score)
-    yield f"{mean.fell}/{mean.runs}"
+    yield f"{mean.fell}/{mean.runs}" + (f"\n{mean.failed} failed" if mean.failed else "")
 
 
 def _number(value: float | None) -> str:

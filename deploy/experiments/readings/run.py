@@ -24,6 +24,7 @@ from deploy.experiments.readings.named import (
 )
 from deploy.experiments.readings.score import Score, score
 from deploy.experiments.readings.search import SearchEffort, search
+from deploy.experiments.run_status import RunStatus, joined_kinds
 from deploy.experiments.sweep import Experiment, journal_key
 from deploy.launch.twin import run_twin
 from deploy.outcome.summary import Summary, summary
@@ -96,6 +97,17 @@ def measure(case: ReadingCase) -> ReadingResult:
     )
     found = score(original, distributed)
     return ReadingResult(case.name, values, settings, found, original, distributed)
+
+
+def statuses(result: ReadingResult) -> list[RunStatus]:
+    """Return the status of both runs with the fitted values."""
+    return [
+        RunStatus(
+            run["ending"],
+            joined_kinds(one["kind"] for one in run["verdicts"]) if "verdicts" in run else None,
+        )
+        for run in (result.original, result.distributed)
+    ]
 
 
 def best(results: Sequence[ReadingResult]) -> ReadingResult:

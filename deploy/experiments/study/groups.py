@@ -3,9 +3,11 @@
 Rule: means are of runs that came to their end; of the others it is said how many there are.
 """
 
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
+from deploy.experiments.run_status import FAILED, status_in
 from plant_server.session.record import COMPLETE
 
 
@@ -29,6 +31,10 @@ class StudyGroup(NamedTuple):
     """How many came to their end."""
     spreads: dict[str, MeasureSpread | None]
     """By measure; None where it never happened."""
+    failed: int
+    """Runs that were invalid, crashed or had a controller fault."""
+    verdicts: dict[str, int]
+    """Number of runs with each kind of verdict."""
 
 
 def grouped(
@@ -42,9 +48,10 @@ def grouped(
     for values, runs in together.items():
         complete = [run for run in runs if run["ending"] == COMPLETE]
         spreads = {name: _spread([run[name] for run in complete]) for name in measured}
-        found.append(
-            StudyGroup(dict(zip(keys, values, strict=True)), len(runs), len(complete), spreads)
-        )
+        failed = sum(run["ending"] == FAILED for run in runs)
+        kinds = dict(Counter(kind for run in runs for kind in status_in(run).kinds))
+        varied = dict(zip(keys, values, strict=True))
+        found.append(StudyGroup(varied, len(runs), len(complete), spreads, failed, kinds))
     return found
 
 

@@ -3,8 +3,8 @@
 Storn and Price 1997. It needs no derivatives, a whole generation runs at once, and a fall here or
 there does not stop it.
 
-Rule 1: what does not stand cannot win: whatever falls, chatters or never gets there is worse than
-        all that does, and a late fall is better than an early one.
+Rule 1: a run that fails, falls, chatters, has growing sway or lacks the measure costs more than any
+        other. A late fall costs less than an early one, and a failed run costs most.
 Rule 2: the same seed asks for the same runs, so whoever is stopped goes on by the journal.
 """
 
@@ -14,8 +14,10 @@ from typing import Any
 
 import scipy  # Its parts are loaded when they are used: most studies optimise nothing.
 
+from deploy.experiments.run_status import status_in
 from deploy.experiments.study.design import Point, ValueRange
 from deploy.experiments.study.run import Row
+from deploy.outcome.verdicts import VerdictKind
 from plant_server.session.record import COMPLETE
 
 GENERATION = 5
@@ -66,8 +68,10 @@ def least(
 
 
 def cost(row: Row, measure: str) -> float:
-    """What a run counts for."""
-    if row["ending"] == COMPLETE:
+    """Return the measure of a run, or at least `NEVER` if the run is not a solution."""
+    status = status_in(row)
+    if status.ending == COMPLETE:
         value: float | None = row[measure]
-        return NEVER if value is None or row["chatter_nm"] else value
-    return FELL - row["ended_s"] if "ended_s" in row else FAILED
+        unstable = row["chatter_nm"] or VerdictKind.GROWING_SWAY in status.kinds
+        return NEVER if value is None or unstable else value
+    return FELL - row["ended_s"] if status.failure is None else FAILED

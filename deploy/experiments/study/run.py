@@ -14,6 +14,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from deploy.experiments.run_status import FAILED, status_of, stored_status
 from deploy.experiments.study.design import Point
 from deploy.experiments.study.journal import DIGEST, Entry
 from deploy.experiments.study.measures import (
@@ -29,14 +30,14 @@ from deploy.recording.trajectory import trajectory
 from deploy.scenario_file.load import load
 from deploy.scenario_file.settings import value_of
 from module_agent.firmware.config import Source
+from plant_server.session.record import DIVERGED, FELL
 from protocol.process.stopping import StoppedError
 from protocol.robot.scenario import Scenario, ScenarioError
 
 SEED = "run.seed"
-FAILED = "failed"
-"""The ending of a run that was none; `failure` says why."""
 SUMMARY = "summary"
 """Key of the optional run summary in a row. It is nested, so tables omit it."""
+SETTLING_TIMES = ("settling_paper_s", "settling_band_s")
 FURTHER = FurtherMeasures._fields
 Row = dict[str, Any]
 """A run: what was set for it, by key, and then what came of it, by the names in `measures`."""
@@ -140,6 +141,7 @@ def play(piece: StudyPiece) -> Row:
     """Run a scenario in the twin, and measure it."""
     try:
         run = trajectory(piece.scenario, *run_twin(piece.scenario))
+        status = status_of(run)
         result = measures(run)._asdict() | of_variables(run)
         if piece.further:
             result |= further_measures(run)._asdict()
@@ -151,8 +153,9 @@ def play(piece: StudyPiece) -> Row:
         name: None if isinstance(value, float) and not isfinite(value) else value
         for name, value in result.items()
     }
-    ended = {"ending": run.ending, "ended_s": run.ticks * run.tick_s}
-    return {**ended, **numbers, "state_sha256": run.state_sha256}
+    ended = {"ending": status.ending, "ended_s": run.ticks * run.tick_s}
+    row = {**ended, **numbers, "state_sha256": run.state_sha256, "verdicts": status.verdicts}
+    return row if status.failure is None else row | failure(status.failure)
 
 
 def failure(why: str) -> Row:
@@ -163,7 +166,10 @@ def failure(why: str) -> Row:
 def _decode(piece: StudyPiece, entry: Entry) -> Row:
     if missing := {"ending", *(FURTHER if piece.further else ())} - entry.keys():
         raise KeyError(missing)
-    return entry
+    status = stored_status(piece.scenario, entry)
+    if status.ending in (FELL, DIVERGED):  # Earlier releases stored settling times for these.
+        entry = entry | {name: None for name in entry if name.endswith(SETTLING_TIMES)}
+    return entry | {"verdicts": status.verdicts}
 
 
 SCENARIO_RUNS = Experiment[StudyPiece, Row](

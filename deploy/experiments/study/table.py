@@ -20,13 +20,27 @@ def study_table(
     headings += [name.replace("_", "_\n", 1) for name in measured]
     for heading in (*headings, "complete"):
         table.add_column(heading, justify="right", overflow="fold")
-    for group in groups[:LINES_MAX]:
+    shown = groups[:LINES_MAX]
+    warned = any(group.failed or group.verdicts for group in shown)
+    if warned:
+        table.add_column("warnings")
+    for group in shown:
         table.add_row(
             *map(str, group.values.values()),
             *(_shown(group.spreads[name]) for name in measured),
             f"{group.complete}/{group.runs}",
+            *([_warnings(group)] if warned else []),
         )
     return table
+
+
+def _warnings(group: StudyGroup) -> str:
+    counts = {"failed": group.failed} | group.verdicts
+    return ", ".join(
+        kind if count == group.runs else f"{kind} ({count})"
+        for kind, count in counts.items()
+        if count
+    )
 
 
 def _shown(spread: MeasureSpread | None) -> str:

@@ -99,7 +99,7 @@ def telling_epoch(recording: Recording, epochs: Epochs) -> int:
 def outcome(scene: Scene) -> str:
     """What came of the epoch, in words."""
     epochs, row = scene.epochs, scene.row
-    rounds = int(epochs.agreed_after[row])
+    rounds = int(epochs.rounds_to_agreement[row])
     agreed = (
         "no agreement"
         if rounds == NOT_KNOWN

@@ -228,8 +228,8 @@ def _draw_w(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> None:
 
 def _draw_rounds(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> None:
     """After how many rounds all knew the maximum, a dot for each epoch."""
-    marked = distinct_markers(epochs.agreed_after)
-    times_s, agreed = epochs.first_tick[marked] * _tick_s(run), epochs.agreed_after[marked]
+    marked = distinct_markers(epochs.rounds_to_agreement)
+    times_s, agreed = epochs.first_tick[marked] * _tick_s(run), epochs.rounds_to_agreement[marked]
     never, top = agreed == NOT_KNOWN, 1.3 * shared.rounds
     size = 2.0 if len(times_s) <= MARKS_MANY else 1.2
     axes.plot(times_s[~never], agreed[~never], "o", color=INK, markersize=size, clip_on=False)

@@ -100,7 +100,7 @@ def _ticks_table(runs: Sequence[ReportedRun], electing: Sequence[ReportedRun]) -
             (joint, run.epochs.known_after[run.epochs.members[:, board], board])
             for board, joint in enumerate(run.joints)
         ]
-        for name, after in [*after_each, ("all boards", run.epochs.agreed_after)]:
+        for name, after in [*after_each, ("all boards", run.epochs.rounds_to_agreement)]:
             known = after[after != NOT_KNOWN].astype(np.float64)
             cells = [name, *spread_cells(known, "g"), str(len(after) - len(known))]
             rows.append((run, cells))

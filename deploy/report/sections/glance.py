@@ -101,13 +101,13 @@ def _enabled(run: ReportedRun, least: int, most: int) -> int:
 
 def _never(run: ReportedRun) -> int:
     assert run.epochs is not None
-    return int((run.epochs.agreed_after == NOT_KNOWN).sum())
+    return int((run.epochs.rounds_to_agreement == NOT_KNOWN).sum())
 
 
 def _rounds(run: ReportedRun) -> str:
     if run.epochs is None:
         return NONE
-    agreed = run.epochs.agreed_after
+    agreed = run.epochs.rounds_to_agreement
     found = spread(agreed[agreed != NOT_KNOWN].astype(np.float64))
     return NONE if found is None else f"{found.p50:g} (p50), {found.most:g} (max)"
 

@@ -61,15 +61,9 @@ def test_no_latency_is_shown_without_agreement(run, elections):
     assert not {"Rounds", "Latency"} & found.keys()
 
 
-def test_warnings_precede_the_consensus(run):
-    chatter = {"from_s": 0.1, "until_s": 0.499, "frequency_hz": 23.5, "amplitude_nm": 950.0}
-    found = rows(
-        run,
-        deaths=[{"joint": "knee", "tick": 12, "why": "silent"}],
-        faults=[{"joint": "hip", "tick": 13, "code": 2, "text": ""}],
-        degraded=[{"joint": "hip", "tick": 3, "ticks": 14}],
-        chatter=[{"joint": "hip", **chatter}],
-        foot={"tipping_ticks": 15},
-    )[1:6]
-    assert [label for label, _ in found] == ["Warning"] * 5
-    assert [numbers(line) for _, line in found] == [[12], [2, 13], [14], [0.1, 23.5, 950], [15]]
+def test_warnings_precede_the_consensus_and_are_limited_per_kind(run):
+    deaths = [{"kind": "board-death", "message": f"board {i}"} for i in range(20)]
+    found = rows(run, verdicts=[*deaths, {"kind": "chatter", "message": "[bold]99"}])
+    assert [label for label, _ in found[1:12]] == ["Warning"] * 10 + ["Consensus"]
+    assert [numbers(line) for _, line in found[8:11]] == [[7], [12], [99]]
+    assert found[10][1] == "[bold]99"

@@ -14,7 +14,7 @@ import pytest
 
 from deploy.experiments.study.design import points, read
 from deploy.experiments.study.journal import JOURNAL, Journal, study_folder
-from deploy.experiments.study.run import SCENARIO_RUNS, Row, Study
+from deploy.experiments.study.run import SCENARIO_RUNS, Row, Study, StudyPiece
 from deploy.experiments.sweep import Sweep
 from deploy.launch import machine
 from deploy.launch.cluster import ClusterCrew
@@ -161,3 +161,11 @@ def test_a_study_that_is_killed_goes_on_where_it_was(tmp_path: Path) -> None:
     assert len({json.loads(line)["digest"] for line in written}) == len(written) == 400
     with (folder / "runs.csv").open(encoding="utf-8", newline="") as file:
         assert [row["run.seed"] for row in csv.DictReader(file)] == [str(i) for i in range(1, 401)]
+
+
+def test_an_entry_without_verdicts_is_reused_unless_it_may_hide_a_fault() -> None:
+    entry = {"ending": "fell", "TS_settling_paper_s": 8.99}
+    row = SCENARIO_RUNS.decode(StudyPiece(0, load("paper"), further=False), entry)
+    assert row == {"ending": "fell", "TS_settling_paper_s": None, "verdicts": None}
+    with pytest.raises(KeyError):
+        SCENARIO_RUNS.decode(StudyPiece(0, load("hysteresis"), further=False), entry)

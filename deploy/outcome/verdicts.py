@@ -1,0 +1,206 @@
+"""The warnings of a run. Terminal, summary, report, `Result` and studies all take them from here.
+
+To add one, add a `VerdictKind`, and append a function that yields it to `CHECKS`. If the function
+needs more than the trajectory, add a field to `RunEvidence`.
+"""
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from enum import StrEnum
+from functools import cached_property
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from deploy.anthropometry.sole import plausible_sole
+from deploy.column_statistics import matching_rows, parts
+from deploy.outcome.chatter import Chatter, chatter, chatter_line
+from deploy.outcome.foot_margin import FootMargin, foot_margin
+from deploy.outcome.growing_sway import growing_sway
+from deploy.outcome.sole_needed import SoleNeeded, sole_needed
+from deploy.recording.epochs import NOT_KNOWN, Epochs
+from deploy.recording.realtime_times import RealtimeTimes
+from deploy.recording.trajectory import Trajectory
+from plant_server.session.endings import DIED
+from plant_server.session.record import DIVERGED, FELL
+from protocol.robot.states import FaultCode
+
+SHOWN_PER_KIND = 8
+
+
+class VerdictKind(StrEnum):
+    """The stable names of the warnings."""
+
+    FALL = "fall"
+    """The body fell."""
+    DIVERGENCE = "divergence"
+    """The integration diverged."""
+    BOARD_DEATH = "board-death"
+    """A board exited or timed out without being unplugged."""
+    CONTROLLER_FAULT = "controller-fault"
+    """A controller or election rule raised an exception or returned an invalid value."""
+    GROWING_SWAY = "growing-sway"
+    """The control error grew while the inputs were constant or periodic."""
+    CHATTER = "chatter"
+    """A joint's torque oscillated regularly without decaying."""
+    SOLE_EXCEEDED = "sole-exceeded"
+    """The run needed more than the scenario's sole or, without one, a plausible sole."""
+    FAILED_ELECTIONS = "failed-elections"
+    """At least one election ended without agreement, or without exactly one winner."""
+
+
+class RunVerdict(NamedTuple):
+    """One warning about a run."""
+
+    kind: str
+    """Stable name of the warning, e.g. `fall`."""
+    message: str
+    """One line for the user; the wording may change between releases."""
+    joint: str | None = None
+    """The affected joint; None if the warning concerns the whole robot."""
+
+
+@dataclass(frozen=True)
+class RunEvidence:
+    """The inputs of the checks. Each analysis runs once and is shared with the summary."""
+
+    run: Trajectory
+    epochs: Epochs | None
+    realtime: RealtimeTimes | None = None
+
+    @cached_property
+    def chatter(self) -> list[Chatter]:
+        """The joints that chatter."""
+        return chatter(self.run)
+
+    @cached_property
+    def sole_needed(self) -> SoleNeeded:
+        """The range of the centre of pressure."""
+        return sole_needed(self.run)
+
+    @cached_property
+    def foot(self) -> FootMargin | None:
+        """The margin on the scenario's sole; None without one."""
+        return foot_margin(self.run)
+
+    @cached_property
+    def degraded(self) -> list[dict[str, Any]]:
+        """The boards that commanded a non-finite torque: joint, first tick, number of ticks."""
+        found = []
+        for joint, asked_nm in zip(self.run.joints, self.run.asked_nm.T, strict=True):
+            if rows := matching_rows(asked_nm, lambda part: ~np.isfinite(part)):
+                ticks = sum(int((~np.isfinite(part)).sum()) for part in parts(asked_nm))
+                found.append(
+                    {"joint": joint, "tick": self.run.start_tick + rows[0], "ticks": ticks}
+                )
+        return found
+
+
+def verdicts(evidence: RunEvidence) -> list[RunVerdict]:
+    """Return all warnings of a run in the order of `CHECKS`; none for a healthy run."""
+    return [verdict for check in CHECKS for verdict in check(evidence)]
+
+
+def warning_lines(entries: Iterable[dict[str, Any]]) -> Iterator[str]:
+    """Yield the messages of a summary's `verdicts`, at most `SHOWN_PER_KIND` of each kind."""
+    messages: dict[str, list[str]] = {}
+    for entry in entries:
+        messages.setdefault(entry["kind"], []).append(entry["message"])
+    for kind, lines in messages.items():
+        yield from lines[:SHOWN_PER_KIND]
+        if len(lines) > SHOWN_PER_KIND:
+            yield f"{len(lines) - SHOWN_PER_KIND} more of the kind {kind}; see summary.json"
+
+
+def _ending(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    run = evidence.run
+    when = _at(run, run.end_tick)
+    if run.ending == FELL:
+        yield RunVerdict(VerdictKind.FALL.value, f"the body fell {when}")
+    if run.ending == DIVERGED:
+        message = f"the integration diverged {when}; increase run.substeps"
+        yield RunVerdict(VerdictKind.DIVERGENCE.value, message)
+
+
+def _deaths(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    for joint, tick, why in evidence.run.lost.deaths:
+        message = f"{joint} {'died' if why == DIED else 'timed out'} {_at(evidence.run, tick)}"
+        yield RunVerdict(VerdictKind.BOARD_DEATH.value, message, joint)
+
+
+def _faults(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    run = evidence.run
+    for joint, tick, code, text in run.lost.faults:
+        fault, error = f"fault {code} ({FaultCode(code).title})", "".join(text.splitlines()[:1])
+        message = f"{joint} failed {_at(run, tick)}: {fault}, {error}"
+        yield RunVerdict(VerdictKind.CONTROLLER_FAULT.value, message, joint)
+    for board in evidence.degraded:
+        message = f"{board['joint']} commanded a non-finite torque in {_ticks(board['ticks'])}"
+        yield RunVerdict(VerdictKind.CONTROLLER_FAULT.value, message, board["joint"])
+
+
+def _sway(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    if evidence.run.ending not in (FELL, DIVERGED) and (growth := growing_sway(evidence.run)):
+        message = (
+            f"the sway grew from {growth.from_deg:.3g}° to {growth.until_deg:.3g}° between "
+            f"{growth.from_s:g} s and {growth.until_s:g} s"
+        )
+        yield RunVerdict(VerdictKind.GROWING_SWAY.value, message)
+
+
+def _chatter(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    if found := [joint._asdict() for joint in evidence.chatter]:
+        line = chatter_line(found, evidence.run.end_tick * evidence.run.tick_s)
+        yield RunVerdict(VerdictKind.CHATTER.value, line)
+
+
+def _sole(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    boards, needed = evidence.run.scenario.boards, evidence.sole_needed
+    sole = boards[0].foot or plausible_sole(boards)
+    findings = []
+    if needed.ahead_m > sole.ahead_m or needed.behind_m > sole.behind_m:
+        findings.append(
+            f"the foot needed {100 * needed.ahead_m:,.1f} cm ahead of and"
+            f" {100 * needed.behind_m:,.1f} cm behind the ankle, but"
+            f" {'the' if boards[0].foot else 'a plausible'} sole has {100 * sole.ahead_m:.1f} cm"
+            f" and {100 * sole.behind_m:.1f} cm"
+        )
+    if evidence.foot and evidence.foot.tipping_ticks:
+        findings.append(f"the foot was tipping for {_ticks(evidence.foot.tipping_ticks)}")
+    if needed.unloaded_ticks:
+        findings.append(f"the foot carried almost no weight for {_ticks(needed.unloaded_ticks)}")
+    if findings:
+        yield RunVerdict(VerdictKind.SOLE_EXCEEDED.value, "; ".join(findings))
+
+
+def _elections(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    if (epochs := evidence.epochs) is None:
+        return
+    causes = {
+        "without agreement": epochs.rounds_to_agreement == NOT_KNOWN,
+        "with several winners": epochs.enabled_boards > 1,
+        "with no winner": epochs.enabled_boards == 0,
+    }
+    if failed := np.any(list(causes.values()), axis=0).sum():
+        counts = ", ".join(f"{rows.sum():,} {why}" for why, rows in causes.items() if rows.any())
+        message = f"{failed:,} of {len(epochs.number):,} elections failed: {counts}"
+        yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, message)
+
+
+def _at(run: Trajectory, tick: int) -> str:
+    return f"at {tick * run.tick_s:.3f} s, in tick {tick}"
+
+
+def _ticks(number: int) -> str:
+    return f"{number:,} tick{'' if number == 1 else 's'}"
+
+
+CHECKS: tuple[Callable[[RunEvidence], Iterable[RunVerdict]], ...] = (
+    _ending,
+    _deaths,
+    _faults,
+    _sway,
+    _chatter,
+    _sole,
+    _elections,
+)
