@@ -25,6 +25,7 @@ from deploy.commands import run as run_cli
 from deploy.commands import scenarios as scenario_cli
 from deploy.commands import study as study_cli
 from deploy.commands import top as top_cli
+from deploy.commands import tune as tune_cli
 from deploy.commands.terminal import JsonOption, out, print_json
 from deploy.failure import FailedError
 from protocol.process.exit_codes import ExitCode
@@ -162,7 +163,7 @@ for watching in (live_page_cli.live, top_cli.top):
     app.command(rich_help_panel=LIVE)(watching)
 for panel, commands in (
     (RUN, run_cli.ALL),
-    (SCENARIOS, (*scenario_cli.ALL, new_cli.new, keys_cli.keys, deploy_cli.deploy)),
+    (SCENARIOS, (*scenario_cli.ALL, new_cli.new, tune_cli.tune, keys_cli.keys, deploy_cli.deploy)),
     ("Recordings", (*recording_cli.ALL, report_cli.report)),
 ):
     for command in commands:

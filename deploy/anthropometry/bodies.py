@@ -8,6 +8,9 @@ from itertools import pairwise
 from typing import Literal, NamedTuple, get_args
 
 from deploy.anthropometry.segments import TABLES, Segment, Source, lumped
+from deploy.anthropometry.sole import sole_for_height
+from deploy.scenario_file.writing import toml
+from protocol.robot.hardware import GRAVITY_M_S2, FootSheet
 
 Joint = Literal["ankle", "knee", "hip", "neck"]
 JOINTS: tuple[Joint, ...] = get_args(Joint)
@@ -15,6 +18,8 @@ LINKS: dict[Joint, str] = {"ankle": "shank", "knee": "thigh", "hip": "trunk", "n
 """The link above a joint; with a joint left out it is longer, and has another name."""
 BENT: dict[Joint, float] = {"ankle": -4.0, "knee": -8.0, "hip": 33.0, "neck": 20.0}
 """The bow of the paper's experiment: orientations of links at first, in degrees."""
+LEANING: dict[Joint, float] = {"ankle": 2.0, "knee": 3.0, "neck": 20.0}
+"""Initial orientations without a hip, where the bow's legs would put the mass behind the heel."""
 CONTROLS: dict[Joint, str] = {
     "ankle": "body-sway",
     "knee": "joint-angle",
@@ -23,6 +28,8 @@ CONTROLS: dict[Joint, str] = {
 }
 DAMPING_S: dict[str, float] = {"knee": 0.06}
 """K_d/K_p of joints that would oscillate with that of the others, as in the paper's table I."""
+TORQUE_LIMIT_NM = 1000.0
+"""Default of `servo.torque_limit_nm`. A body whose sole can bear more gets a higher limit."""
 
 
 class BodyError(ValueError):
@@ -92,6 +99,15 @@ def _joined(segments: Sequence[Segment]) -> Segment:
     return lumped(parts, height) if len(parts) > 1 else segments[0]
 
 
+def com_height_m(links: Sequence[BodyLink]) -> float:
+    """Return the height of the centre of mass above the ankle with all segments upright."""
+    base_m = moment_kg_m = 0.0
+    for link in links:
+        moment_kg_m += link.mass_kg * (base_m + link.com_m)
+        base_m += link.length_m
+    return moment_kg_m / sum(link.mass_kg for link in links)
+
+
 def scenario(
     links: Sequence[BodyLink],
     *,
@@ -99,17 +115,20 @@ def scenario(
     stature_m: float,
     source: Source,
     damping_s: Mapping[str, float] = DAMPING_S,
+    gains: Mapping[str, Mapping[str, float]] | None = None,
+    delay_ms: int | None = None,
 ) -> str:
-    """A scenario file of that body, which rises from a bow; its boards are given no K_p.
+    """Return a scenario in which the body straightens up on its sole; it sets no K_p.
 
-    `damping_s` has K_d/K_p of joints for which the default will not do.
+    `damping_s` holds K_d/K_p by joint. `gains` holds servo keys by joint and takes precedence.
+    `delay_ms` replaces the default lumped delay of all boards.
     """
     head = f"""\
 format = 2
-description = "A body of {mass_kg:g} kg and {stature_m:g} m, by segment tables, rises from a bow."
+description = "A body of {mass_kg:g} kg and {stature_m:g} m, by segment tables, straightens up."
 
-# Segments are from the table "{source}" (see decmesh new --help); the feet are fixed. K_p is not
-# set: each board uses m g h of the mass above its joint, as reported by its neighbours.
+# Segments are from the table "{source}" (see decmesh new --help). K_p is not set: each board
+# uses m g h of the mass above its joint, as reported by its neighbours.
 
 [run]
 duration_s = 10.0
@@ -118,25 +137,40 @@ arithmetic = "portable"
 [election]
 rounds = {max(1, len(links) - 1)}
 """
-    return head + "".join(
-        _board(link, damping_s.get(link.joint), top=link is links[-1]) for link in links
-    )
+    sole = sole_for_height(com_height_m(links))
+    sole_nm = GRAVITY_M_S2 * mass_kg * sole.ahead_m
+    shared = {"ki_per_s": 0.2, "gravity_weight": 0.8}
+    if 2.0 * sole_nm > TORQUE_LIMIT_NM:
+        shared["torque_limit_nm"] = float(f"{2.0 * sole_nm:.3g}")
+    posture = BENT if any(link.joint == "hip" for link in links) else LEANING
+    boards = []
+    for link in links:
+        damping = {"kd_s": damping_s[link.joint]} if link.joint in damping_s else {}
+        servo = {**damping, **shared, **(gains or {}).get(link.joint, {})}
+        keys: dict[str, float | bool] = {"initial_deg": posture[link.joint]}
+        if delay_ms is not None:
+            keys["lumped_delay_ms"] = delay_ms
+        if link is links[-1]:
+            keys["imu"] = True
+        boards.append(_board(link, keys, servo, sole))
+    return head + "".join(boards)
 
 
-def _board(link: BodyLink, kd_s: float | None, *, top: bool) -> str:
-    equipment = "imu = true\n" if top else ""
+def _board(
+    link: BodyLink, keys: Mapping[str, float | bool], servo: Mapping[str, float], sole: FootSheet
+) -> str:
+    foot = ""
     if link.joint == "ankle":
-        equipment += "force_plate = true\n"
-    damping = "" if kd_s is None else f"kd_s = {kd_s:g}\n"
+        foot = (
+            "force_plate = true\n[board.foot]\n"
+            f"ahead_m = {sole.ahead_m}\nbehind_m = {sole.behind_m}\n"
+        )
     return f"""
 [[board]]
 joint = "{link.joint}"
 controls = "{CONTROLS[link.joint]}"
-initial_deg = {BENT[link.joint]}
-{equipment}[board.servo]
-{damping}ki_per_s = 0.2
-gravity_weight = 0.8
-[board.link]
+{toml(keys)}{foot}[board.servo]
+{toml(servo)}[board.link]
 name = "{link.name}"
 mass_kg = {link.mass_kg:.6g}
 length_m = {link.length_m:.6g}

@@ -7,8 +7,7 @@ import typer
 from rich import box
 from rich.table import Table
 
-from deploy.atomic_file import atomic_new
-from deploy.commands.terminal import JsonOption, out, print_json, print_table, writing
+from deploy.commands.terminal import JsonOption, out, print_json, print_table
 from deploy.extras import missing_extra
 from deploy.failure import FailedError
 from protocol.process.exit_codes import ExitCode
@@ -36,11 +35,14 @@ def import_robot(
     """Create a scenario from a URDF or MuJoCo file.
 
     Imports the joints that rotate in the sagittal plane, merges both legs into
-    one and fixes the feet to the ground. Omitted parts are listed by name.
-    Meshes and included files are not read.
+    one and takes the sole from the feet's collision shapes. A simulation checks
+    that the robot stands. Omitted parts are listed by name. Meshes and included
+    files are not read.
 
     Example: decmesh import my_robot.urdf --out my_robot.toml
     """
+    from deploy.commands import tuning  # noqa: PLC0415 - scipy is slow to import
+
     try:
         from deploy.robot_import import choice, model, scenario  # noqa: PLC0415 - an extra, and slow
     except ImportError as error:
@@ -58,18 +60,20 @@ def import_robot(
     except model.RobotError as error:
         raise FailedError(ExitCode.BAD_INPUT, f"{robot}: {error}") from error
     remarks = [*misfits, *choice.remarks(read, chain), *scenario.simplifications(chain)]
+    remarks += [] if found.sole is None else [found.sole.remark]
     text = scenario.scenario(found, robot.name, remarks)
-    with writing(file), atomic_new(file) as unfinished:
-        unfinished.write_text(text, encoding="utf-8")
+    tuning.require_new(file)
+    verdict = tuning.verify(text, file)
+    tuning.write_new(file, text)
     if as_json:
         links = [link._asdict() for link in chain.links]
-        print_json({"scenario": file, "joints": found.joints, "remarks": remarks, "links": links})
+        facts = {"scenario": file, "joints": found.joints, "remarks": remarks, "links": links}
+        print_json(facts | verdict._asdict())
         return
     print_table(_table(found))
     for remark in remarks:
         out.print(remark, markup=False, highlight=False, soft_wrap=True)
-    line = f"Wrote {file}. Next: decmesh run {file}"
-    out.print(line, markup=False, highlight=False, soft_wrap=True)
+    tuning.print_written(file, verdict, was_tuned=False)
 
 
 def _table(robot: "StandingRobot") -> Table:

@@ -1,26 +1,16 @@
 """The command `decmesh new`: a scenario of a body by segment tables."""
 
-from collections.abc import Sequence
-from functools import partial
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Annotated
 
 import typer
 
-from deploy.anthropometry.bodies import BodyError, body, scenario, source_for
 from deploy.anthropometry.segments import Source
-from deploy.atomic_file import atomic_new
-from deploy.commands.studying import studying
-from deploy.commands.terminal import JsonOption, out, print_json, writing
+from deploy.commands.terminal import JsonOption, print_json
 from deploy.failure import FailedError
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stopping import StoppedError
 
 MASS_KG_MAX, STATURE_M_MAX = 1000.0, 10.0
-TUNED_BY, TUNING_RUNS = "settling_band_s", 150
-DAMPING = "board.{joint}.servo.kd_s=0.01:0.5:x1.05"
-"""Where damping is looked for."""
 
 
 def new(
@@ -43,7 +33,7 @@ def new(
         ),
     ] = None,
     tune: Annotated[
-        bool, typer.Option("--tune", help="Search for the damping with the shortest settling time.")
+        bool, typer.Option("--tune", help="Tune the servo gains, as decmesh tune does.")
     ] = False,
     file: Annotated[Path, typer.Option("--out", help="Scenario file to create.")] = Path(
         "body.toml"
@@ -53,7 +43,8 @@ def new(
     """Create a scenario for a human body of a given mass and height.
 
     The scenario sets no K_p: each board derives its gains from the mass above
-    its joint, as reported by its neighbours.
+    its joint, as reported by its neighbours. The sole is scaled to the body,
+    and a simulation checks that the body stands on it.
 
     Tables: winter is Winter (2009), table 4.1; de-leva is de Leva (1996), table
     4, males.
@@ -61,46 +52,44 @@ def new(
     Example: decmesh new --mass 80 --height 1.80 --joints ankle,knee,hip,neck
     """
     names = [name.strip() for name in joints.split(",")]
-    source = table or source_for(names)
+    _create(file, mass_kg, stature_m, names, table, tune=tune, as_json=as_json)
+
+
+def _create(
+    file: Path,
+    mass_kg: float,
+    stature_m: float,
+    joints: list[str],
+    table: Source | None,
+    *,
+    tune: bool,
+    as_json: bool,
+) -> None:
+    from deploy.anthropometry import bodies  # noqa: PLC0415 - pydantic and scipy are slow to import
+    from deploy.anthropometry.scaling import scaled_scenario  # noqa: PLC0415 - as above
+    from deploy.commands import tuning  # noqa: PLC0415 - as above
+
+    source = table or bodies.source_for(joints)
     try:
-        links = body(mass_kg, stature_m, names, source)
-    except BodyError as error:
+        links = bodies.body(mass_kg, stature_m, joints, source)
+    except bodies.BodyError as error:
         raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
-    described = partial(scenario, links, mass_kg=mass_kg, stature_m=stature_m, source=source)
-    text = described()
-    if tune:
-        text = described(damping_s=_damping_s(text, names))
-    with writing(file), atomic_new(file) as unfinished:
-        unfinished.write_text(text, encoding="utf-8")
+    tuning.require_new(file)
+    text_with = scaled_scenario(links, mass_kg=mass_kg, stature_m=stature_m, source=source)
+    text = text_with()
+    result = tuning.tune_with_progress(tuning.generated(text, file)) if tune else None
+    if result is not None:
+        gains = {board["joint"]: board["servo"] for board in result.tree["board"]}
+        text = f"{tuning.tuning_comment(result)}\n{text_with(gains=gains)}"
+    verdict = tuning.verify(text, file) if result is None else result.standing
+    tuning.write_new(file, text)
     if as_json:
-        print_json({"scenario": file, "table": source, "links": [link._asdict() for link in links]})
+        facts = {"scenario": file, "table": source, "links": [link._asdict() for link in links]}
+        searched = None if result is None else tuning.tuning_facts(result)
+        print_json({**facts, "tuning": searched, **verdict._asdict()})
     else:
-        out.print(f"Wrote {file}. Next: decmesh run {file}", highlight=False)
-
-
-def _damping_s(text: str, joints: Sequence[str]) -> dict[str, float]:
-    """K_d/K_p of each joint with which a scenario comes to rest soonest, by a study of it.
-
-    Raises `StoppedError`, and `FailedError` if it never does.
-    """
-    from deploy.experiments.study import design  # noqa: PLC0415 - scipy, needed only now
-    from deploy.experiments.study.optimise import NEVER, least  # noqa: PLC0415 - as above
-
-    ranges = design.searched([design.read(DAMPING.format(joint=joint)) for joint in joints])
-    best: dict[str, str] = {}
-    rest_s = NEVER
-    with TemporaryDirectory(prefix="decmesh-") as place:
-        source = Path(place) / "body.toml"
-        source.write_text(text, encoding="utf-8")
-        study = Path(place) / "study"
-        with studying(str(source), [], study, "tuning", runs=TUNING_RUNS) as running:
-            best, rest_s = least(TUNED_BY, ranges, running.run, candidates=TUNING_RUNS, seed=1)
-    if not running.complete:
-        raise StoppedError
-    if rest_s >= NEVER:
-        raise FailedError(
-            ExitCode.FELL,
-            "tuning failed: none of the damping values tried made the body settle, so no file was"
-            " written; try fewer --joints or omit --tune",
-        )
-    return {joint: float(value) for joint, value in zip(joints, best.values(), strict=True)}
+        if result is not None:
+            tuning.print_tuning(result)
+        tuning.print_written(file, verdict, was_tuned=tune)
+    if tune and not verdict.stands:
+        raise typer.Exit(ExitCode.FELL)

@@ -16,6 +16,7 @@ import mujoco
 import numpy as np
 
 from deploy.columns import Floats
+from deploy.robot_import.contacts import contact_points
 
 Forward = Literal["x", "-x", "y", "-y"]
 """Which way a robot looks, in the space of its file."""
@@ -71,6 +72,8 @@ class ModelBody(NamedTuple):
     com: Place
     inertia_kg_m2: float
     """About the centre of mass, for a turn in the sagittal plane."""
+    contacts: tuple[Place, ...] = ()
+    """Points with which its collision shapes can touch level ground."""
 
 
 class ModelJoint(NamedTuple):
@@ -167,6 +170,7 @@ def _bodies(model: Any, data: Any, ahead: Floats, across: Floats) -> Iterator[Mo
             mass_kg if mass_kg > NOTHING_KG else 0.0,
             _place(data.xipos[body], ahead),
             inertia_kg_m2 if mass_kg > NOTHING_KG else 0.0,
+            tuple(_place(point, ahead) for point in contact_points(model, data, body, ahead)),
         )
 
 

@@ -6,18 +6,17 @@ Rule: boards are given no K_p. Each takes m g h of what it hears that its joint 
 
 import re
 from collections.abc import Iterable, Iterator
-from math import degrees, inf
+from math import degrees
 from pathlib import Path
 from textwrap import fill
 from typing import Any, NamedTuple
 
-import numpy as np
-
 from deploy.analysis.closed_loop import ClosedLoop
+from deploy.analysis.damping import damping_factors
 from deploy.analysis.gains import with_upright_gains
-from deploy.columns import Floats
 from deploy.robot_import.chain import ChainLink, SagittalChain
 from deploy.robot_import.model import RobotError
+from deploy.robot_import.sole import Sole, sole_of
 from deploy.scenario_file.load import resolved
 from deploy.scenario_file.reading import WrittenScenario
 from deploy.scenario_file.writing import toml
@@ -28,10 +27,8 @@ LEAN_DEG = 2.0
 """So much the whole body leans forward at first."""
 STRAIGHT_DEG = 3.0
 """So far a joint can be bent either way, whatever its stops: a body stands with straight joints."""
-DAMPING_S, DAMPING_LEAST_S = 0.25, 0.002
-"""K_d/K_p at first, and where there is no use in a smaller one."""
-MARGIN = 1.25
-"""The loop has to be stable with all gains so many times as large, and as small, as they are."""
+DAMPING_S = 0.25
+"""K_d/K_p before any reduction."""
 DIGITS, COLUMNS = 6, 100
 NAME_MAX = 16
 SIDES = frozenset({"left", "right", "l", "r"})
@@ -46,17 +43,24 @@ class StandingRobot(NamedTuple):
     links: tuple[str, ...]
     damping_s: tuple[float, ...]
     """K_d/K_p of each joint."""
+    sole: Sole | None = None
 
 
 def standing(chain: SagittalChain) -> StandingRobot:
-    """Name the joints of a chain, and find damping for them. Raises `RobotError`."""
+    """Name the joints of a chain, and choose damping and a sole. Raises `RobotError`."""
     joints = _names(link.joints[0].name for link in chain.links)
     links = _names(max(link.bodies, key=lambda one: one.mass_kg).name for link in chain.links)
     robot = StandingRobot(chain, joints, links, (DAMPING_S,) * len(joints))
     tree = _tables(robot)
-    loop = ClosedLoop(with_upright_gains(resolved(WrittenScenario(Path("robot"), tree, [Path()]))))
-    factors = _stable_factors(loop)
-    return robot._replace(damping_s=tuple((DAMPING_S * factors).tolist()))
+    upright = with_upright_gains(resolved(WrittenScenario(Path("robot"), tree, [Path()])))
+    factors = damping_factors(ClosedLoop(upright))
+    if factors is None:
+        raise RobotError(
+            f"no K_d was found that stabilises joints {', '.join(joints)}; select fewer with"
+            " --joints"
+        )
+    damping_s = tuple((DAMPING_S * factors).tolist())
+    return robot._replace(damping_s=damping_s, sole=sole_of(chain, upright))
 
 
 def scenario(robot: StandingRobot, source: str, remarks: Iterable[str]) -> str:
@@ -127,6 +131,9 @@ def _board(robot: StandingRobot, order: int) -> dict[str, Any]:
     }
     if order == 0:
         board["controls"] = "body-sway"
+        if robot.sole is not None:
+            sole = robot.sole.extent
+            board["foot"] = {"ahead_m": sole.ahead_m, "behind_m": sole.behind_m}
     stops_deg = _stops_deg(link)
     if stops_deg is not None:
         board["stops"] = dict(zip(("low_deg", "high_deg"), stops_deg, strict=True))
@@ -144,34 +151,6 @@ def _stops_deg(link: ChainLink) -> tuple[float, float] | None:
     """The stops of a joint, but so far apart that the body can stand."""
     own_deg = _own_stops_deg(link)
     return own_deg and (min(own_deg[0], -STRAIGHT_DEG), max(own_deg[1], STRAIGHT_DEG))
-
-
-def _stable_factors(loop: ClosedLoop) -> Floats:
-    """What to take of K_d of each joint for a stable loop, (n,). Raises `RobotError`.
-
-    One is halved after the other, each time that which helps most.
-    """
-    factors = np.ones(len(loop.scenario.boards))
-    growth_per_s = _growth_per_s(loop, factors)
-    while growth_per_s >= 0.0:
-        halved = factors * (1.0 - 0.5 * np.eye(len(factors)))
-        useful = [one for one in halved if DAMPING_S * one.min() >= DAMPING_LEAST_S]
-        tried = [(_growth_per_s(loop, one), one) for one in useful]
-        least_per_s, best = min(tried, key=lambda one: one[0], default=(inf, factors))
-        if least_per_s >= growth_per_s:
-            joints = ", ".join(loop.scenario.joints)
-            raise RobotError(
-                f"no K_d was found that stabilises joints {joints}; select fewer with --joints"
-            )
-        growth_per_s, factors = least_per_s, best
-    return factors
-
-
-def _growth_per_s(loop: ClosedLoop, factors: Floats) -> float:
-    """Of the deviation that grows fastest, or dies out last, at the worst end of the margin."""
-    tuning = loop.tuning._replace(dampings=factors)
-    ends = [tuning._replace(gains=gain * tuning.gains) for gain in (1.0 / MARGIN, 1.0, MARGIN)]
-    return max(loop.worst(end).growth_per_s for end in ends)
 
 
 def _names(names: Iterable[str]) -> tuple[str, ...]:
