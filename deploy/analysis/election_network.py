@@ -30,8 +30,6 @@ Links = Mapping[tuple[int, int], LinkParameters]
 EPOCHS_MAX = 2000
 FRAMES_MAX = 60_000
 """Delivery statuses drawn for one sample of epochs; each takes a few microseconds."""
-GAP_FRAMES_MAX = 20
-"""Frames drawn between two epochs, so that a burst can end."""
 
 
 class EpochTiming(NamedTuple):
@@ -76,8 +74,12 @@ def late_ticks_max(link: LinkParameters) -> float:
 
 def loss_rate(link: LinkParameters) -> float:
     """Return the long-run share of frames that are lost or corrupted, ignoring a cut."""
-    bad = link.burst_start / (link.burst_start + link.burst_end) if link.burst_start else 0.0
-    return 1.0 - (1.0 - link.loss) * (1.0 - link.corrupt) * (1.0 - bad * link.burst_loss)
+    in_bursts = _burst_share(link) * link.burst_loss
+    return 1.0 - (1.0 - link.loss) * (1.0 - link.corrupt) * (1.0 - in_bursts)
+
+
+def _burst_share(link: LinkParameters) -> float:
+    return link.burst_start / (link.burst_start + link.burst_end) if link.burst_start else 0.0
 
 
 def rounds_needed(scenario: Scenario, links: Links) -> int:
@@ -96,8 +98,7 @@ def deliveries(scenario: Scenario, links: Links) -> Deliveries:
     random = any(loss_rate(one) or late_ticks_max(one) > one.delay_ticks for one in links.values())
     frames = scenario.election.rounds * timing.round_ticks // timing.frame_ticks * len(pairs)
     rounds = min(scenario.election.rounds, FRAMES_MAX // max(len(pairs), 1))
-    bursts = sum(one.burst_start > 0.0 for one in links.values())
-    affordable = FRAMES_MAX // max(frames + bursts * GAP_FRAMES_MAX, 1)
+    affordable = FRAMES_MAX // max(frames, 1)
     epochs = min(EPOCHS_MAX, max(affordable, 1)) if random else 1
     newest = {pair: _newest_rounds(scenario, pair, links, epochs, rounds) for pair in pairs}
     known = np.zeros((rounds + 1, epochs, n, n), dtype=bool)
@@ -118,13 +119,15 @@ def _newest_rounds(
     """Per epoch and round, the sending round of the newest frame that arrives; -1 if none does."""
     timing, link = epoch_timing(scenario), links.get(pair, PERFECT)
     model = LinkModel(seed=scenario.run.seed, sender=pair[0], receiver=pair[1], standing=link)
-    voting_ticks = rounds * timing.round_ticks
-    gap_ticks = GAP_FRAMES_MAX * timing.frame_ticks if link.burst_start else 0
-    drawn_ticks = min(voting_ticks + gap_ticks, timing.epoch_ticks)
     newest = np.full((epochs, rounds + 1), -1)
     for epoch in range(epochs):
-        for tick in range(0, drawn_ticks, timing.frame_ticks):
-            for late_ticks in model.fate(epoch * timing.epoch_ticks + tick).late_ticks:
+        opening_tick = (epoch + 1) * timing.epoch_ticks
+        if link.burst_start:  # Start in a burst with its long-run probability: independent epochs.
+            model.change(link._replace(burst_start=_burst_share(link)))
+            model.fate(opening_tick - 1)
+            model.parameters = link
+        for tick in range(0, rounds * timing.round_ticks, timing.frame_ticks):
+            for late_ticks in model.fate(opening_tick + tick).late_ticks:
                 arrival = timing.rounds_for(tick + late_ticks)
                 if arrival <= rounds:
                     newest[epoch, arrival] = tick // timing.round_ticks

@@ -16,6 +16,7 @@ from typing import NamedTuple
 import numpy as np
 from msgspec import structs
 
+from deploy.analysis.agreement import Agreement, agreement
 from deploy.analysis.closed_loop import ClosedLoop, Dominant, Tuning, unsupported
 from deploy.analysis.frequency_response import stable
 from deploy.analysis.gains import load_stiffness_nm_rad, with_upright_gains
@@ -84,6 +85,10 @@ class Stability(NamedTuple):
     """The method behind `stable_with_elections`, or the reason why it is None."""
     elections_growth_per_s: float | None = None
     """Growth rate with elections: negative if deviations decay, 0.0 if they persist."""
+    agreement: Agreement | None = None
+    """Whether the links let the elections end with one winner; None without elections."""
+    advice: tuple[str, ...] = ()
+    """If unstable: overrides, as for `--set`, that were verified to be valid and stable."""
 
 
 def stability(scenario: Scenario) -> Stability:
@@ -93,6 +98,7 @@ def stability(scenario: Scenario) -> Stability:
         stable_with_elections=switched.stable,
         elections_basis=switched.basis,
         elections_growth_per_s=switched.growth_per_s,
+        agreement=agreement(scenario),
     )
 
 

@@ -60,7 +60,7 @@ def switched_stability(scenario: Scenario) -> SwitchedStability:
     If elections are disabled, the result is that of the linear loop. The scenario's initial
     posture, events and duration have no effect.
     """
-    reason = unsupported(scenario) or _unsupported_elections(scenario)
+    reason = not_modelled(scenario)
     if reason is not None:
         return SwitchedStability(None, reason)
     loop = ClosedLoop(with_upright_gains(scenario))
@@ -75,9 +75,11 @@ def switched_stability(scenario: Scenario) -> SwitchedStability:
         return SwitchedStability(None, "the model is numerically ill-conditioned")
 
 
-def _unsupported_elections(scenario: Scenario) -> str | None:
-    if not scenario.election.enabled:
-        return None
+def not_modelled(scenario: Scenario) -> str | None:
+    """Return the reason why the switched model does not describe a scenario, or None."""
+    reason = unsupported(scenario)
+    if reason is not None or not scenario.election.enabled:
+        return reason
     if scenario.election.rule is not None:
         return "the election uses a custom rule"
     if len(scenario.boards) > BOARDS_MAX:
@@ -110,7 +112,7 @@ def _simulated(system: SwitchedLoop) -> SwitchedStability:
         return SwitchedStability(None, reason)
     epoch_s = system.timing.epoch_ticks * scenario.run.tick_s
     starts = STARTS if system.size <= LARGE_STATES else LARGE_STARTS
-    states = system.at_rest(_postures_rad(starts, len(scenario.boards)))
+    states = system.at_rest(postures_rad(starts, len(scenario.boards)))
     epochs = system.epochs(states, deliveries(scenario, scenario.standing_links))
     due = min(max(ceil(FIRST_S / epoch_s), FIRST_EPOCHS), EPOCHS_MAX)
     sizes = [np.zeros(starts)]
@@ -129,7 +131,7 @@ def _simulated(system: SwitchedLoop) -> SwitchedStability:
     return SwitchedStability(stable, basis, per_epoch / epoch_s)
 
 
-def _postures_rad(starts: int, joints: int) -> Floats:
+def postures_rad(starts: int, joints: int) -> Floats:
     """Return joint deviations with random signs and sizes, so that each joint leads in some."""
     random = np.random.default_rng(0)
     shape = (starts, joints)

@@ -1,6 +1,7 @@
-"""What is said of a loop: one line with a verdict, and a table of margins."""
+"""Text for the stability analysis: verdicts, advice, election warnings and the margins table."""
 
-from collections.abc import Iterator, Sequence
+import shlex
+from collections.abc import Iterator
 from math import inf, log
 
 from rich import box
@@ -28,10 +29,81 @@ def verdict(scenario: Scenario, found: Stability) -> str:
     if not found.stable:
         return f"loop not stable: {_growth(found)}; {_remedy(scenario, found)}"
     joint = min(found.joints, key=_distance)
+    condition = " without switching" if scenario.election.enabled else ""
     return (
-        f"loop stable; {joint.joint} has the smallest margin: gain factor {_range(joint.gain)},"
-        f" maximum delay {_time(joint.delay_s_max)}"
+        f"loop stable{condition}; {joint.joint} has the smallest margin:"
+        f" gain factor {_range(joint.gain)}, maximum delay {_time(joint.delay_s_max)}"
     )
+
+
+def elections_verdict(scenario: Scenario, found: Stability) -> str:
+    """Return the verdict on the loop with its elections, and its basis."""
+    if not scenario.election.enabled:
+        return "with elections: not applicable, because they are disabled"
+    growth_per_s, basis = found.elections_growth_per_s, found.elections_basis
+    if growth_per_s is None:
+        return f"with elections: not analysed: {basis}"
+    if found.stable_with_elections is None:
+        result = "undecided: small deviations neither clearly decay nor clearly grow"
+    elif found.stable_with_elections:
+        result = f"stable: small deviations halve every {_time(-DOUBLED / growth_per_s)}"
+    elif growth_per_s:
+        result = f"not stable: small deviations double every {_time(DOUBLED / growth_per_s)}"
+    else:
+        result = "not stable: small deviations persist"
+    return f"with elections: {result} ({basis})"
+
+
+def failures(scenario: Scenario, found: Stability) -> list[str]:
+    """Return each negative verdict in a few words, for the first line of a report."""
+    failed = []
+    if found.stable is False:
+        failed.append("not stable")
+    elif found.stable_with_elections is False and scenario.election.enabled:
+        failed.append("not stable with elections")
+    if found.agreement is not None and found.agreement.fails:
+        failed.append("elections fail")
+    return failed
+
+
+def advice_lines(found: Stability) -> list[str]:
+    """Return the advice for an unstable scenario."""
+    if found.advice:
+        return [f"verified to be valid and stable: {_options(found.advice)}"]
+    if found.stable is False or found.stable_with_elections is False:
+        return ["no stabilising change was found"]
+    return []
+
+
+def election_warnings(scenario: Scenario, found: Stability) -> list[str]:
+    """Return a warning if elections fail even when no frame is lost."""
+    agreement, rounds = found.agreement, scenario.election.rounds
+    if agreement is None or not agreement.fails:
+        return []
+    if agreement.rounds_needed is None:
+        return [f"election.rounds: {rounds} rounds leave several winners, and so do many more"]
+    problems = []
+    if agreement.never_complete:
+        problems.append("election.incomplete: 'keep-last' discards epochs with a delayed vote")
+    if agreement.rounds_needed > rounds:
+        problems.append(
+            f"election.rounds: {rounds} rounds are too few for these links, so several boards can"
+            f" win; {agreement.rounds_needed} rounds are needed"
+        )
+    return [f"{'; '.join(problems)}; use {_options(agreement.fix)}"]
+
+
+def agreement_lines(found: Stability) -> list[str]:
+    """Return the expected share of epochs with several winners, unless it is zero."""
+    agreement = found.agreement
+    if agreement is None or not agreement.several_winners:
+        return []
+    percent = float(f"{100 * agreement.several_winners:.2g}")
+    return [f"several winners are expected in about {percent:g} % of epochs ({agreement.basis})"]
+
+
+def _options(overrides: tuple[str, ...]) -> str:
+    return " ".join(f"--set {shlex.quote(override)}" for override in overrides)
 
 
 def margins_table(scenario: Scenario, found: Stability) -> Table:
@@ -67,40 +139,20 @@ def _growth(found: Stability) -> str:
 
 
 def _remedy(scenario: Scenario, found: Stability) -> str:
-    """What would make it stable, with the keys to set."""
+    """Name the ranges of a single joint that stabilise the loop, or state that there are none."""
     gains = upright_gains(scenario.boards)
     for i, (joint, board) in enumerate(zip(found.joints, scenario.boards, strict=True)):
         if joint.joint == found.culprit or (found.culprit is None and joint.bounded):
             ways = [*_changes(i, board, gains[i], joint)]
-            return f"stable with {', or '.join(ways)}"
+            return f"without switching it is stable with {', or '.join(ways)}"
     if found.kd_factor is not None:
-        values = [found.kd_factor * own.kd_nm_s_rad for own in gains]
-        return (
-            f"changing one joint is not enough; stable with kd_nm_s_rad = {_list(scenario, values)}"
-        )
+        return "changing one joint is not enough"
     if found.derived is not None:
-        kp, kd = (_list(scenario, values) for values in found.derived)
-        known = any(board.servo.heard == "nothing" for board in scenario.boards)
-        load = f", load_stiffness_nm_rad = {kp}" if known else ""
-        return (
-            f"changing K_d is not enough; stable with kp_nm_rad = {kp}{load} and kd_nm_s_rad = {kd}"
-        )
-    return f"no stabilising K_d was found, even with K_p = m g h; {_delay_advice(scenario)}"
-
-
-def _delay_advice(scenario: Scenario) -> str:
-    """Suggest shorter delays, unless all are already at their minimum of one tick per hop."""
-    hops, tick_s = scenario.structure.heights, scenario.run.tick_s
-    minima = [
-        f"{board.joint} {_time(least * tick_s)}"
-        for board, least in zip(scenario.boards, hops, strict=True)
-        if board.lumped_delay_ticks > least
-    ]
-    if minima:
-        return f"try a shorter lumped_delay_ms (minimum: {', '.join(minima)})"
+        return "changing K_d is not enough"
+    hops = scenario.structure.heights[0]
     return (
-        f"the delay of {scenario.joints[0]} cannot go below {hops[0]} ticks (one per hop);"
-        " try fewer joints, or reduce run.tick_ms together with the delays"
+        "no stabilising K_d was found, even with K_p = m g h; the delay of"
+        f" {scenario.joints[0]} cannot go below {hops} ticks (one per hop)"
     )
 
 
@@ -117,11 +169,6 @@ def _changes(
         yield f"all gains of {joint.joint} scaled by a factor {_bounds(joint.gain)}"
     if joint.delay_s_max is not None:
         yield f"board.{i}.lumped_delay_ms of at most {1e3 * joint.delay_s_max:g}"
-
-
-def _list(scenario: Scenario, values: Sequence[float]) -> str:
-    pairs = zip(scenario.joints, values, strict=True)
-    return ", ".join(f"{_number(value)} ({joint})" for joint, value in pairs)
 
 
 def _distance(joint: JointStability) -> float:

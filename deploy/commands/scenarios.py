@@ -16,6 +16,7 @@ from protocol.robot.scenario import Scenario, ScenarioError, canonical
 from protocol.wire.wiring import rig_of
 
 if TYPE_CHECKING:
+    from deploy.analysis.stability import Stability
     from module_agent.backend import BackendChoice
     from module_agent.firmware.config import Source
 
@@ -75,7 +76,8 @@ def check(
     """Validate a scenario and analyse its closed-loop stability.
 
     Reports every error with its key, then the gain and delay margins of each
-    joint. A host address that is not local to this machine is a warning.
+    joint and the stability with elections. Link delays that make elections fail
+    and host addresses that are not local to this machine are warnings.
 
     Custom controllers are imported, which executes their files. Use --no-import
     for a scenario that you do not trust.
@@ -104,15 +106,20 @@ def check(
     if resolved:
         print(printable_json(canonical(found).decode()))
         return
-    _tell_loop(scenario, found, imported, as_json=as_json)
+    from deploy.analysis.advice import stability_with_advice  # noqa: PLC0415 - imports scipy
+
+    loop = stability_with_advice(
+        found, lambda more: load(scenario, [*(settings or []), *more], lambda _source: False)
+    )
+    _print_report(scenario, found, loop, imported, as_json=as_json)
 
 
-def _tell_loop(name: str, found: Scenario, imported: list[str], *, as_json: bool) -> None:
+def _print_report(
+    name: str, found: Scenario, loop: "Stability", imported: list[str], *, as_json: bool
+) -> None:
     """Print the warnings, board backends and stability of a valid scenario."""
     from deploy.analysis import words  # noqa: PLC0415 - scipy, needed only now
-    from deploy.analysis.stability import stability  # noqa: PLC0415 - as above
 
-    loop = stability(found)
     trouble = address_trouble(rig_of(found).address(0).listens_on)
     warnings = [] if trouble is None else [f"rig.host is not usable on this machine: {trouble}"]
     for joint, host in boards_elsewhere(found):
@@ -120,20 +127,33 @@ def _tell_loop(name: str, found: Scenario, imported: list[str], *, as_json: bool
         warnings.append(f"{joint} has host {host}: {trouble}")
     backends, size = _backends(found), expected_size(found)
     warnings += space_warnings(size, RUNS)
+    warnings += words.election_warnings(found, loop)
     if as_json:
         about: dict[str, Any] = {"boards": found.joints, "digest": found.digest.hex()}
         about |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}
         about |= {"backends": backends, "recording": size}
         print_json({"scenario": name, "fine": True, **about})
         return
-    fine = "valid, with warnings" if loop.stable is False or warnings else "valid"
+    status = "valid, with warnings" if warnings else "valid"
+    if failures := words.failures(found, loop):
+        status = ", ".join(failures)
+    elif loop.stable_with_elections is None:
+        status += ", stability unknown"
     joints = ", ".join(found.joints)
-    out.print(f"{name}: {fine}; boards {joints}; digest {found.digest.hex()[:12]}", markup=False)
-    for line in (*warnings, *size_notes(size), *_backend_lines(backends)):
+    headline = f"{name}: {status}; boards {joints}; digest {found.digest.hex()[:12]}"
+    for line in (
+        headline,
+        *warnings,
+        *words.agreement_lines(loop),
+        *size_notes(size),
+        *_backend_lines(backends),
+    ):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
     if loop.joints:
         print_table(words.margins_table(found, loop))
-    out.print(words.verdict(found, loop), markup=False, highlight=False, soft_wrap=True)
+    verdicts = words.verdict(found, loop), words.elections_verdict(found, loop)
+    for line in (*verdicts, *words.advice_lines(loop)):
+        out.print(line, markup=False, highlight=False, soft_wrap=True)
 
 
 def _backends(scenario: Scenario) -> "dict[str, BackendChoice]":

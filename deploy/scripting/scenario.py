@@ -1,6 +1,6 @@
 """Scenarios that a program builds, changes, checks and saves: `decmesh.Scenario`."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from copy import copy, deepcopy
 from os import PathLike, fspath
 from pathlib import Path
@@ -95,15 +95,20 @@ class EditableScenario:
         """Validate the scenario and analyse its closed loop, as `decmesh check` does.
 
         Returns:
-            The stability verdict and the margins of each joint.
+            The verdicts without switching (`stable`) and with elections (`stable_with_elections`),
+            the margins of each joint, the elections' `agreement`, and verified `advice`.
 
         Raises:
             ScenarioError: The scenario is invalid. An unstable loop is not an error.
 
         """
-        from deploy.analysis.stability import stability  # noqa: PLC0415 - scipy, needed only now
+        from deploy.analysis.advice import stability_with_advice  # noqa: PLC0415 - imports scipy
 
-        return stability(self.resolved())
+        return stability_with_advice(self.resolved(), self._overridden)
+
+    def _overridden(self, overrides: Sequence[str]) -> Scenario:
+        source = WrittenScenario(self._file or UNNAMED, deepcopy(self.tables), self._folders)
+        return resolved(source, overrides, lambda _source: False)
 
     def save(self, path: str | PathLike[str]) -> Path:
         """Write the scenario as TOML to `path`, and return that path.

@@ -38,3 +38,22 @@ def four_joints(folder: Path) -> str:
 def nearly_upright() -> list[str]:
     """Settings for the paper's body, so that it moves as its linearisation does."""
     return [f"board.{i}.initial_deg={deg}" for i, deg in enumerate((0.1, -0.2, 0.3))]
+
+
+def chain(folder: Path, joints: int = 12) -> str:
+    """Write the scenario of a chain of equal segments with automatic gains; returns its path."""
+    lines = ["[election]", f"rounds = {joints - 1}"]
+    for i in range(joints):
+        lines += [
+            "[[board]]",
+            f'joint = "j{i}"',
+            f'controls = "{"link-orientation" if i else "body-sway"}"',
+            "initial_deg = 0.1",
+            f"lumped_delay_ms = {joints - 1 - i}",
+            f"imu = {'true' if i == joints - 1 else 'false'}",
+            "servo = { gravity_weight = 0.8 }",
+            f'link = {{ name = "s{i}", mass_kg = 4.0, length_m = 0.15, com_m = 0.075 }}',
+        ]
+    path = folder / "chain.toml"
+    path.write_text("\n".join(lines), encoding="utf-8")
+    return str(path)

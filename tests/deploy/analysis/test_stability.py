@@ -80,7 +80,6 @@ def test_where_no_one_joint_is_to_blame_all_are_lowered(tmp_path: Path) -> None:
     assert not any(joint.bounded for joint in found.joints)
     assert found.kd_factor is not None
     assert stability(load(source, kd(*(found.kd_factor * value for value in values)))).stable
-    assert "stable with kd_nm_s_rad = " in verdict(scenario, found)
 
 
 @pytest.mark.slow
@@ -100,11 +99,10 @@ def test_where_no_damping_will_do_gains_come_from_the_body() -> None:
 
 
 @pytest.mark.slow
-def test_delays_that_no_gain_stands_are_said_to_be_too_long() -> None:
-    scenario = load("paper", [f"board.{i}.lumped_delay_ms=300" for i in range(3)])
-    line = verdict(scenario, stability(scenario))
-    assert "lumped_delay_ms" in line
-    assert "ankle 2 ms" in line
+def test_a_suggested_delay_is_at_least_one_tick_per_hop() -> None:
+    """This K_d needs a delay of 1 ms, but data from the hip takes 2 ms to reach the ankle."""
+    settings = ["board.0.servo.kd_nm_s_rad=12000"]
+    assert stability(load("paper", settings)).joints[0].delay_s_max is None
 
 
 def test_delays_at_their_minimum_are_not_reported_as_too_long() -> None:
@@ -114,14 +112,13 @@ def test_delays_at_their_minimum_are_not_reported_as_too_long() -> None:
     )
     line = verdict(scenario, stability(scenario))
     assert "2 ticks" in line
-    assert "run.tick_ms" in line
 
 
 @pytest.mark.slow
 def test_a_delay_alone_can_be_to_blame() -> None:
     scenario = load("paper", ["board.0.lumped_delay_ms=300"])
     line = verdict(scenario, stability(scenario))
-    assert line.endswith("; stable with board.0.lumped_delay_ms of at most 123")
+    assert line.endswith(" stable with board.0.lumped_delay_ms of at most 123")
 
 
 def test_a_state_that_is_too_large_is_not_judged() -> None:

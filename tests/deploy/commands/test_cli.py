@@ -208,8 +208,8 @@ def test_a_scenario_that_would_chatter_can_be_run_but_is_not_fine() -> None:
     wrong = ("check", "paper", "--set", "board.2.servo.kd_nm_s_rad=150")
     checked = decmesh(*wrong)
     assert checked.returncode == 0
-    assert checked.stdout.startswith("paper: valid, with warnings; boards ankle, knee, hip; ")
-    assert "loop not stable: hip oscillates at 28 Hz" in checked.stdout.splitlines()[-1]
+    assert checked.stdout.startswith("paper: not stable; boards ankle, knee, hip; ")
+    assert "loop not stable: hip oscillates at 28 Hz" in checked.stdout
     told = json.loads(decmesh(*wrong, "--json").stdout)
     assert (told["fine"], told["loop"]["stable"], told["loop"]["culprit"]) == (True, False, "hip")
 

@@ -1,0 +1,180 @@
+"""Whether a scenario's links let the elections end with one winner (S13).
+
+Delay and jitter have a cure: enough rounds for the slowest path. Loss leaves a share of epochs with
+several winners. That share depends on which boards are the most urgent, so it is counted in
+simulations of the linearised body from the scenario's initial posture where a model exists.
+
+Link parameters can change during a run. The slowest and the lossiest phase are analysed. Cuts made
+by events are deliberate and are ignored.
+"""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import groupby, islice
+from typing import NamedTuple
+
+import numpy as np
+
+from deploy.analysis import wireless_elections
+from deploy.analysis.closed_loop import ClosedLoop
+from deploy.analysis.election_network import (
+    Deliveries,
+    Links,
+    deliveries,
+    epoch_timing,
+    late_ticks_max,
+    loss_rate,
+    rounds_needed,
+)
+from deploy.analysis.gains import with_upright_gains
+from deploy.analysis.linear_plant import standing_posture_rad
+from deploy.analysis.switched import BOARDS_MAX, LARGE_STATES, not_modelled, postures_rad
+from deploy.analysis.switched_loop import SwitchedLoop
+from protocol.robot.events import PERFECT, LinkChange, LinkRepair, changed
+from protocol.robot.scenario import Scenario
+from protocol.robot.structure import all_pairs
+
+TRAJECTORIES = 64
+EPOCHS_MAX = 300
+FLOPS_MAX = 1e10
+RANDOM_ELECTIONS = 4000
+WIRELESS_ROUNDS_MAX = 400
+
+
+class Agreement(NamedTuple):
+    """The effect of a scenario's links on its elections."""
+
+    rounds_needed: int | None
+    """Rounds for one winner when no frame is lost; None if no such number was found."""
+    fix: tuple[str, ...] = ()
+    """Overrides, as for `--set`, without which elections fail even if no frame is lost."""
+    never_complete: bool = False
+    """Whether delay makes `keep-last` discard epochs, regardless of the number of rounds."""
+    several_winners: float | None = None
+    """Expected share of epochs with several boards enabled; None if not estimated."""
+    basis: str = ""
+    """The method behind `several_winners`."""
+
+    @property
+    def fails(self) -> bool:
+        """Whether elections fail even if no frame is lost."""
+        return self.rounds_needed is None or bool(self.fix)
+
+
+class Phase(NamedTuple):
+    """Link parameters that apply from a tick on."""
+
+    tick: int
+    links: Links
+
+
+def agreement(scenario: Scenario) -> Agreement | None:
+    """Analyse the elections of a scenario; None if they are disabled. Executes no custom code."""
+    election = scenario.election
+    if not election.enabled:
+        return None
+    phases = list(_phases(scenario))
+    slowest = _slowest(phases)
+    needed = _rounds_needed(scenario, slowest)
+    timing = epoch_timing(scenario)
+    late = any(timing.rounds_for(late_ticks_max(link)) > 1 for link in slowest.values())
+    never_complete = late and election.incomplete == "keep-last"
+    fix = ["election.incomplete=each-side"] if never_complete else []
+    if needed is not None and needed > election.rounds:
+        fix.append(f"election.rounds={needed}")
+        period_ticks = (needed + 1) * timing.round_ticks
+        if period_ticks > election.period_ticks:
+            fix.append(f"election.period_s={period_ticks * scenario.run.tick_s:.12g}")
+    found = Agreement(needed, tuple(fix), never_complete)
+    worst = max(phases, key=lambda phase: _severity(phase.links))
+    if election.rule is not None or len(scenario.boards) > BOARDS_MAX:
+        return found
+    if not found.fails and not _severity(worst.links)[0]:
+        return found._replace(several_winners=0.0, basis="every vote arrives in time")
+    share, basis = _share(scenario, worst.links)
+    since = f", with the links as from {worst.tick * scenario.run.tick_s:g} s" if worst.tick else ""
+    return found._replace(several_winners=share, basis=basis + since)
+
+
+def _phases(scenario: Scenario) -> Iterator[Phase]:
+    links = dict(scenario.standing_links)
+    yield Phase(0, dict(links))
+    for tick, events in groupby(scenario.events, key=lambda event: event.tick):
+        commands = [one.command for one in events]
+        for command in commands:
+            if isinstance(command, LinkChange | LinkRepair):
+                for pair in command.pairs or all_pairs(scenario.near):
+                    before = links.pop(pair, PERFECT)
+                    if isinstance(command, LinkChange):
+                        links[pair] = changed(before, command.changes)._replace(cut=before.cut)
+        if any(isinstance(command, LinkChange) for command in commands):
+            yield Phase(tick, dict(links))
+
+
+def _slowest(phases: list[Phase]) -> Links:
+    """Return each link's longest delay over all phases, without its loss."""
+    late: dict[tuple[int, int], float] = {}
+    for phase in phases:
+        for pair, link in phase.links.items():
+            late[pair] = max(late.get(pair, 0.0), late_ticks_max(link))
+    return {pair: PERFECT._replace(delay_ticks=ticks) for pair, ticks in late.items()}
+
+
+def _severity(links: Links) -> tuple[float, float]:
+    lost = sum(link.cut or loss_rate(link) for link in links.values())
+    return lost, sum(map(late_ticks_max, links.values()))
+
+
+def _rounds_needed(scenario: Scenario, links: Links) -> int | None:
+    """Wireless elections need the rounds that cross the network, and more to silence losers."""
+    crossing, n = rounds_needed(scenario, links), len(scenario.boards)
+    if scenario.election.air is None or n > BOARDS_MAX:
+        return crossing
+    watched = min((n + 2) * crossing + 4, WIRELESS_ROUNDS_MAX)
+    failed = (wireless_elections.winners(scenario, links, watched) != 1).any(axis=0)
+    return None if failed[-1] else max(crossing, int(failed.sum()) + 1)
+
+
+def _share(scenario: Scenario, links: Links) -> tuple[float, str]:
+    if scenario.election.air is not None:
+        rounds = min(scenario.election.rounds, WIRELESS_ROUNDS_MAX)
+        counts = wireless_elections.winners(scenario, links, rounds)[:, -1]
+        return float((counts > 1).mean()), "simulated with random urgencies"
+    network = deliveries(scenario, links)
+    if not_modelled(scenario) is None:
+        with suppress(ArithmeticError, ValueError), np.errstate(all="ignore"):
+            system = SwitchedLoop(ClosedLoop(with_upright_gains(scenario)))
+            if system.size <= LARGE_STATES:
+                return _share_with_body(system, network), "simulated with the linearised body"
+    return _share_at_random(network, len(scenario.boards)), "simulated with random urgencies"
+
+
+def _share_with_body(system: SwitchedLoop, network: Deliveries) -> float:
+    scenario = system.loop.scenario
+    initial_rad = np.array([board.initial_rad for board in scenario.boards])
+    bent_rad = scenario.structure.between(
+        (initial_rad - standing_posture_rad(scenario.boards)).tolist()
+    )
+    starts_rad = (
+        np.tile(bent_rad, (TRAJECTORIES, 1))
+        if any(bent_rad)
+        else postures_rad(TRAJECTORIES, len(bent_rad))
+    )
+    count = min(max(scenario.run.ticks // system.timing.epoch_ticks, 1), EPOCHS_MAX)
+    shares = []
+    for _growth, enabled in islice(system.epochs(system.at_rest(starts_rad), network), count):
+        shares.append((enabled.sum(axis=1) > 1).mean())
+        if system.flops > FLOPS_MAX:
+            break
+    return float(np.mean(shares))
+
+
+def _share_at_random(network: Deliveries, boards: int) -> float:
+    """Run trajectories of several epochs, because `keep-last` carries y from one to the next."""
+    random, shares = np.random.default_rng(0), []
+    enabled = np.ones((TRAJECTORIES, boards), dtype=bool)
+    for _ in range(RANDOM_ELECTIONS // TRAJECTORIES):
+        drawn = random.integers(len(network.reached), size=TRAJECTORIES)
+        enabled = network.enabled(drawn, random.random(enabled.shape), enabled)
+        shares.append((enabled.sum(axis=1) > 1).mean())
+    return float(np.mean(shares))
