@@ -5,11 +5,13 @@ project's name; installing the library works after any kind of installation.
 """
 
 from deploy.failure import FailedError
+from plant_server.session.engines import MUJOCO_REQUIREMENT
 from protocol.process.exit_codes import ExitCode
 
 REQUIREMENTS = {
     "foxglove": "foxglove-sdk>=0.30",
     "import": "mujoco>=4.0",
+    "mujoco": MUJOCO_REQUIREMENT,
     "parquet": "pyarrow>=17",
     "sweep": "distributed>=2025.1",
 }

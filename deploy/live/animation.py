@@ -107,10 +107,14 @@ class Film:
         axes.set_aspect("equal")
         axes.set_axis_off()
         slope = np.tan(np.radians(robot.tilt_deg))
-        ankle_m = robot.segments[0].start_m[0]
+        foot = robot.foot
+        pivot_m = robot.segments[0].start_m[0] if foot is None else foot.pivot_m[0]
         ground_m = np.array([-0.5 * reach_m, 0.5 * reach_m])
-        axes.plot(ground_m, -slope * (ground_m - ankle_m), color=PALE, linewidth=1.0)
-        axes.plot([ankle_m + x for x in FOOT_M], [0.0, 0.0], color=INK, linewidth=4.0)
+        axes.plot(ground_m, -slope * (ground_m - pivot_m), color=PALE, linewidth=1.0)
+        sole_m = (
+            [(pivot_m + x, 0.0) for x in FOOT_M] if foot is None else [foot.heel_m, foot.toes_m]
+        )
+        axes.plot(*zip(*sole_m, strict=True), color=INK, linewidth=4.0)
         for segment, board in zip(robot.segments, robot.boards, strict=True):
             axes.plot(*zip(segment.start_m, segment.end_m, strict=True), color="0.6", linewidth=7.0)
             _draw_board(axes, segment.start_m, board, size=13.0)

@@ -81,13 +81,16 @@ class FoxgloveServer:
             [board["joint"] for board in boards], status["segments"], status["parents"]
         )
         support = status.get("support", {"tilt_rad": 0.0, "translation_m": 0.0})
+        base = support["tilt_rad"], support["translation_m"], 0.0
+        if foot := status.get("foot"):
+            base = foot["tilt_rad"], foot["forward_m"], foot["up_m"]
         now = viewers.Stance(
             log_time_ns(status["tick"], status["tick_s"]),
             status["angles_rad"],
             status["rates_rad_s"],
             status["torques_nm"],
             status["lengths_m"],
-            **support,
+            *base,
         )
         looks = [(STATES.get(board["state"], 0), int(board["enabled"])) for board in boards]
         if now.can_be_drawn:

@@ -23,6 +23,7 @@ from deploy.live.view import (
     RobotView,
     RoundView,
     SegmentView,
+    foot_view,
 )
 from deploy.outcome.decimation import (
     bin_rows,
@@ -34,6 +35,7 @@ from deploy.recording.posture import com_m, joint_positions_m
 from deploy.recording.trajectory import Trajectory
 from deploy.recording.words import election_in_words, faults_in_words
 from deploy.report.sections.happenings import happenings, link_faults, timeline
+from plant_server.body.foot_state import FootState
 from protocol.robot.events import ReferenceChange
 from protocol.robot.states import State
 from protocol.robot.structure import all_pairs
@@ -120,8 +122,13 @@ class RecordedRun:
         row = tick - run.start_tick
         boards, orientations_rad = run.scenario.boards, run.rows(slice(row, row)).orientations_rad
         tilt_rad, forward_m = (0.0, 0.0) if run.support is None else run.support[row, [0, 2]]
-        joints_m = (joint_positions_m(boards, orientations_rad)[0] + [forward_m, 0.0]).tolist()
-        x_m, y_m = com_m(boards, orientations_rad)[0]
+        ankle_m, foot = [forward_m, 0.0], None
+        if run.foot is not None and boards[0].foot is not None:
+            state = FootState._make(run.foot[row].tolist())
+            ankle_m = [state.forward_m, state.up_m]
+            foot = foot_view(boards[0].foot, state, float(forward_m))
+        joints_m = (joint_positions_m(boards, orientations_rad)[0] + ankle_m).tolist()
+        x_m, y_m = com_m(boards, orientations_rad)[0] + ankle_m
         names = run.scenario.link_names
         return RobotView(
             tick=tick,
@@ -132,11 +139,12 @@ class RecordedRun:
                     names, run.scenario.structure.parents, joints_m[1:], strict=True
                 )
             ],
-            com_m=(float(x_m + forward_m), float(y_m)),
+            com_m=(float(x_m), float(y_m)),
             tilt_deg=degrees(tilt_rad),
             boards=[self._board(board, min(row, run.ticks - 1)) for board in range(len(boards))],
             links=[self._link(pair, tick) for pair in self.pairs],
             notes=[run.ending] if row == run.ticks and run.ending != "complete" else [],
+            foot=foot,
         )
 
     def _board(self, board: int, row: int) -> BoardView:

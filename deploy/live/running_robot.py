@@ -21,13 +21,17 @@ from deploy.live.view import (
     BoardView,
     Curves,
     EventView,
+    FootView,
     LinkView,
     RobotView,
     RoundView,
     SegmentView,
+    foot_view,
 )
 from deploy.recording.words import Trouble, Wording, faults_in_words
+from plant_server.body.foot_state import FootState
 from protocol.robot.events import Admission, event_of
+from protocol.robot.hardware import FootSheet
 
 ASK_EVERY_S, ASK_UNWATCHED_EVERY_S = 1 / 30, 0.5
 WATCHED_FOR_S = 3.0
@@ -223,6 +227,18 @@ def view_of(status: dict[str, Any], tick_s: float) -> RobotView:
         notes=notes,
         held=status["held"],
         pace=status["pace"],
+        foot=_foot(status),
+    )
+
+
+def _foot(status: dict[str, Any]) -> FootView | None:
+    foot = status.get("foot")
+    if foot is None:
+        return None
+    return foot_view(
+        FootSheet(foot["ahead_m"], foot["behind_m"]),
+        FootState._make(foot[name] for name in FootState._fields),
+        status.get("support", {}).get("translation_m", 0.0),
     )
 
 

@@ -5,8 +5,12 @@ Rule 2: positions are in metres, forward and up from where the ankle was at firs
         degrees, for people read them.
 """
 
+import numpy as np
 from msgspec import Struct
 
+from deploy.recording.posture import sole_ends_m
+from plant_server.body.foot_state import FootState
+from protocol.robot.hardware import FootSheet
 from protocol.robot.states import State
 
 PointM = tuple[float, float]
@@ -23,6 +27,22 @@ class SegmentView(Struct, frozen=True):
     start_m: PointM
     """Its joint."""
     end_m: PointM
+
+
+class FootView(Struct, frozen=True):
+    """A free foot."""
+
+    heel_m: PointM
+    toes_m: PointM
+    pivot_m: PointM
+    """The point about which the support tilts."""
+
+
+def foot_view(sole: FootSheet, foot: FootState, translation_m: float) -> FootView:
+    """Place a sole in space, above a support that has moved forward by `translation_m`."""
+    ends_m = sole_ends_m(sole, np.array([foot.tilt_rad]))[0] + [foot.forward_m, foot.up_m]
+    heel_m, toes_m = map(tuple, ends_m.tolist())
+    return FootView(heel_m, toes_m, (translation_m, 0.0))
 
 
 class RoundView(Struct, frozen=True):
@@ -78,6 +98,8 @@ class RobotView(Struct, frozen=True):
     """What somebody is to know at once, such as who is waited for."""
     held: bool = False
     pace: float | None = None
+    foot: FootView | None = None
+    """None if the foot is fixed to the support."""
 
 
 class Curves(Struct, frozen=True):

@@ -73,6 +73,8 @@ class Motion(NamedTuple):
     """(S, 2), forward and up from the ankle."""
     joints_m: Floats
     """(S, N + 1, 2): the ankle, then the upper end of each link."""
+    soles_m: Floats | None = None
+    """Heel and toes of a free foot, (S, 2, 2). With them, `joints_m` are positions in space."""
 
 
 class Window(NamedTuple):
@@ -245,9 +247,12 @@ def draw_centre_of_mass(axes: Axes, motion: Motion, frame: Frame) -> None:
 def draw_poses(axes: Axes, motion: Motion, frame: Frame) -> None:
     """Draw the body at even distances along its way (C)."""
     axes.axhline(0.0, color=PALE, linewidth=0.6, zorder=0)
-    axes.plot(FOOT_M, (0.0, 0.0), color=INK, linewidth=2.2, solid_capstyle="round", zorder=1)
+    if motion.soles_m is None:
+        axes.plot(FOOT_M, (0.0, 0.0), color=INK, linewidth=2.2, solid_capstyle="round", zorder=1)
     for order, sample in enumerate(evenly_apart(motion.joints_m)):
         colour = TIME_COLOURS(frame.time_norm(motion.times_s[sample] - frame.start_s))
+        if motion.soles_m is not None:
+            axes.plot(*motion.soles_m[sample].T, color=colour, linewidth=1.6, zorder=2 + order)
         for line in motion.trajectory.scenario.structure.lines():
             x_m, y_m = motion.joints_m[sample, [link + 1 for link in line]].T
             axes.plot(

@@ -36,8 +36,9 @@ from deploy.outcome.drawing import FOOT_M, TIME_TICKS_S, Frame, LegendPlace, Mot
 from deploy.outcome.indices import finite_orientations, samples
 from deploy.outcome.lettering import legend_columns, names_in, rows_of, shortened
 from deploy.recording.changing_body import as_it_was
-from deploy.recording.posture import com_m, joint_positions_m
+from deploy.recording.posture import com_m, joint_positions_m, sole_ends_m
 from deploy.recording.trajectory import Trajectory
+from plant_server.body.foot_state import FootState
 
 WIDTH_IN = 7.16
 """Text width of a two-column page."""
@@ -158,14 +159,22 @@ def _motion(run: Trajectory) -> Motion:
     orientations_rad = column.finish()
     rows, curves_rad = min_max(len(orientations_rad), lambda block: orientations_rad[block])
     states = _dotted_states(run, orientations_rad)
+    if run.foot is not None:  # A foot can overturn between two samples.
+        states = np.union1d(states, [len(orientations_rad) - 1])
     known = run, states, take(orientations_rad, states)
+    joints_m, soles_m = as_it_was(*known, joint_positions_m), None
+    if run.foot is not None and (sole := run.scenario.boards[0].foot) is not None:
+        foot = dict(zip(FootState._fields, take(run.foot, states).T, strict=True))
+        ankles_m = np.stack([foot["forward_m"], foot["up_m"]], axis=-1)[:, None]
+        joints_m, soles_m = joints_m + ankles_m, sole_ends_m(sole, foot["tilt_rad"]) + ankles_m
     return Motion(
         run,
         (run.start_tick + states).astype(np.float64) * run.tick_s,
         (run.start_tick + rows).astype(np.float64) * run.tick_s,
         np.degrees(curves_rad),
         as_it_was(*known, com_m),
-        as_it_was(*known, joint_positions_m),
+        joints_m,
+        soles_m,
     )
 
 
@@ -193,6 +202,7 @@ def _frame(motions: Sequence[Motion]) -> Frame:
     margin_deg = 0.05 * max(float(np.ptp(degrees)), 1.0)
     ground_m = np.array([[x_m, y_m] for x_m in FOOT_M for y_m in (-0.04, 0.0)])
     bodies_m = [ground_m, *(motion.joints_m.reshape(-1, 2) for motion in motions)]
+    bodies_m += [one.soles_m.reshape(-1, 2) for one in motions if one.soles_m is not None]
     return Frame(
         start_s,
         end_s,

@@ -21,6 +21,7 @@ from deploy.recording.mcap.channels import EVENT
 from deploy.recording.posture import com_m
 from deploy.recording.support_motion import SupportState
 from deploy.recording.table_files import Column, Table, sparse
+from plant_server.body.foot_state import FootState
 from protocol.robot.events import LinkParameters, tag_of, values_of
 from protocol.robot.named_events import PAIRS, SIDE, SIDES, STIMULUS, named
 from protocol.robot.states import State
@@ -84,6 +85,9 @@ def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
     if run.support is not None:
         for name, values in zip(SupportState._fields, run.support[:-1].T, strict=True):
             yield f"support_{name}", values
+    if run.foot is not None:
+        for name, values in zip(FootState._fields, run.foot[:-1].T, strict=True):
+            yield f"foot_{name}", values
     com_x_m, com_y_m = as_it_was(run, np.arange(run.ticks), orientations_rad[:-1], com_m).T
     yield "com_x_m", com_x_m
     yield "com_y_m", com_y_m

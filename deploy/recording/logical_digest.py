@@ -5,6 +5,7 @@ What is digested, in order, each as one msgpack array:
     scenario   the resolved scenario without its rig, as canonical JSON
     ticks      of each, warm-up included: tick, angles, rates, applied torques, torque frames as
                lists of their fields (nil: none), events
+    foot       after each tick and within the outcome, only if the foot is free
     outcome    ticks, last angles, last rates, ending, 0.0, undriven joints; nil if cut off
 
 Rule 1: no wall time, no fact of a machine, and no count of refused frames, which is what a network
@@ -37,11 +38,13 @@ class LogicalDigest:
         """Include the next chunk."""
         for record, frames in zip(chunk.records.ticks, chunk.answers, strict=True):
             self._hash.update(_pack([*record[:4], [*map(_frame, frames)], record.events]))
+            if record.foot is not None:
+                self._hash.update(_pack(record.foot))
         self._outcome = chunk.records.outcome or self._outcome
 
     def finish(self) -> str:
         """Return the digest in hex."""
-        self._hash.update(_pack(self._outcome and self._outcome._replace(wall_s=0.0)))
+        self._hash.update(_pack(self._outcome and self._outcome._replace(wall_s=0.0).stored))
         return self._hash.hexdigest()
 
 

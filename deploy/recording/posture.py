@@ -5,6 +5,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from deploy.columns import Floats
+from protocol.robot.hardware import FootSheet
 from protocol.robot.scenario import BoardSettings, structure_of
 
 
@@ -36,6 +37,12 @@ def com_m(boards: Sequence[BoardSettings], orientations_rad: Floats, joint: int 
         centres_m = centres_m + ahead_m[:, None] * across
     centre: Floats = (masses_kg[:, None] * centres_m).sum(axis=1) / masses_kg.sum()
     return centre
+
+
+def sole_ends_m(sole: FootSheet, tilt_rad: Floats) -> Floats:
+    """Return heel and toes relative to the ankle for each tilt of the foot, (S, 2, 2)."""
+    forward = np.stack([np.cos(tilt_rad), -np.sin(tilt_rad)], axis=-1)
+    return np.stack([-sole.behind_m * forward, sole.ahead_m * forward], axis=1)
 
 
 def _directions(orientations_rad: Floats) -> Floats:

@@ -13,6 +13,7 @@ from deploy.columns import ColumnBuffer, Floats, Integers, blocks
 from deploy.recording.chunk import NO_FRAME, RecordChunk, chunked
 from deploy.recording.support_motion import SupportState, support_motion
 from deploy.recording.time_range import ALL_TICKS, EXCERPT
+from plant_server.body.foot_state import FootState
 from plant_server.session.endings import BoardLosses, losses
 from plant_server.session.record import CUT_OFF, Outcome, TickRecord
 from plant_server.spool.spool import Spool
@@ -67,6 +68,8 @@ class Trajectory:
     """Index of the board whose urgency that is, (T, N)."""
     support: Floats | None = None
     """Tilt, tilt rate, translation and velocity of the support, (T + 1, 4); None if at rest."""
+    foot: Floats | None = None
+    """The fields of `FootState`, (T + 1, 8); None unless the foot is free."""
     start_tick: int = 0
     """The tick of row 0. It is positive only for a time range; events keep absolute ticks."""
 
@@ -79,6 +82,7 @@ class Trajectory:
             angles_rad=self.angles_rad[states],
             rates_rad_s=self.rates_rad_s[states],
             support=None if self.support is None else self.support[states],
+            foot=None if self.foot is None else self.foot[states],
             start_tick=self.start_tick + block.start,
         )
 
@@ -114,14 +118,24 @@ class Trajectory:
     @property
     def orientations_rad(self) -> Floats:
         """Segment angles from the vertical, forward positive, (T + 1, N)."""
-        from_support_rad = self._in_space(self.angles_rad)
-        return from_support_rad if self.support is None else from_support_rad + self.support[:, :1]
+        from_foot_rad, base = self._in_space(self.angles_rad), self._base
+        return from_foot_rad if base is None else from_foot_rad + base[:, :1]
 
     @property
     def orientation_rates_rad_s(self) -> Floats:
         """Angular rates of the segments, (T + 1, N)."""
-        from_support = self._in_space(self.rates_rad_s)
-        return from_support if self.support is None else from_support + self.support[:, 1:2]
+        from_foot, base = self._in_space(self.rates_rad_s), self._base
+        return from_foot if base is None else from_foot + base[:, 1:2]
+
+    @property
+    def _base(self) -> Floats | None:
+        """States that begin with the foot's tilt and tilt rate; None if it stays level."""
+        return self.support if self.foot is None else self.foot
+
+    def foot_column(self, name: str) -> Floats:
+        """Return one field of `FootState` of a run with a free foot, (T + 1,)."""
+        assert self.foot is not None
+        return self.foot[:, FootState._fields.index(name)]
 
     def _in_space(self, joints: Floats) -> Floats:
         """Of each link, the sum over the joints below it, (T + 1, N)."""
@@ -155,6 +169,9 @@ class TrajectoryBuilder:
             for name, field in FRAME_FIELDS.items()
         }
         self._support = ColumnBuffer(float, len(SupportState._fields))
+        if scenario.run.free_foot:
+            self._motion["foot"] = ColumnBuffer(float, len(FootState._fields))
+        self._states = [name for name in self._motion if name not in PER_TICK]
         self._events: list[tuple[int, Event]] = []
         self._opened_ns = 0
         self.end: Outcome | None = None
@@ -165,6 +182,8 @@ class TrajectoryBuilder:
         records, first, stop = chunk.records, self._ticks.start, self._ticks.stop
         self._events += [entry for entry in chunk.events if entry[0] < stop]
         self._support.append([state for at, state in chunk.support.items() if first <= at <= stop])
+        if self._scenario.run.free_foot:
+            _check_foot(records)
         rows = chunk.rows(first, stop + 1)
         if ticks := records.ticks[rows]:
             self._append(ticks, chunk.answers[rows])
@@ -173,7 +192,8 @@ class TrajectoryBuilder:
             self._opened_ns = self._opened_ns or opened_ns[0]
             last, wall_s = known[-1], max(0, opened_ns[-1] - self._opened_ns) / 1e9
             ending = EXCERPT if last.tick == stop else CUT_OFF
-            self.end = Outcome(last.tick, last.angles_rad, last.rates_rad_s, ending, wall_s)
+            state = last.angles_rad, last.rates_rad_s
+            self.end = Outcome(last.tick, *state, ending, wall_s, foot=last.foot)
         if (outcome := records.outcome) and outcome.tick <= stop:
             self.end = outcome._replace(wall_s=self.end.wall_s) if first and self.end else outcome
 
@@ -191,7 +211,7 @@ class TrajectoryBuilder:
         end, first, run = self.end, self._ticks.start, self._scenario.run
         assert end is not None, "a chunk had a tick or the outcome"
         ticks = max(0, end.tick - first)
-        for name in STATES:
+        for name in self._states:
             self._motion[name].put(np.array([ticks]), slice(None), getattr(end, name))
         if self._support.rows not in (0, ticks + 1):
             raise ValueError("the state of the support is missing in some ticks")
@@ -210,8 +230,17 @@ class TrajectoryBuilder:
             wall_s=end.wall_s,
             support=support,
             start_tick=first,
-            **{name: column.finish(ticks + (name in STATES)) for name, column in columns.items()},
+            **{
+                name: column.finish(ticks + (name in self._states))
+                for name, column in columns.items()
+            },
         )
+
+
+def _check_foot(records: Spool) -> None:
+    missing_at_end = records.outcome is not None and records.outcome.foot is None
+    if missing_at_end or any(record.foot is None for record in records.ticks):
+        raise ValueError("the state of the foot is missing in some ticks")
 
 
 def trajectory(scenario: Scenario, records: Sequence[TickRecord], outcome: Outcome) -> Trajectory:

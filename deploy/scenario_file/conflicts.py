@@ -38,6 +38,8 @@ from protocol.robot.hardware import Link
 from protocol.wire.access import PLANT
 
 AnyTable = TypeVar("AnyTable", bound=StrictTable)
+MUJOCO_BOARDS_MAX = 100
+"""MuJoCo's cost grows with the cube of a chain's length."""
 
 
 def misfits(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
@@ -55,6 +57,7 @@ def misfits(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
         yield from _rig_misfits(rig, everybody)
     if run is not None:
         yield from _run_misfits(run, election)
+        yield from _engine_misfits(run, len(boards))
         for i, board in enumerate(boards):
             if board is not None:
                 yield from hardware_misfits(i, board, body_of(run, [], folders))
@@ -264,6 +267,26 @@ def _run_misfits(run: RunTable, election: ElectionTable | None) -> Iterator[str]
         yield (
             f"election.rounds: {election.rounds} rounds of one tick each must be shorter than the"
             f" period of {period_ticks} ticks; use fewer rounds or increase election.period_s"
+        )
+
+
+def _engine_misfits(run: RunTable, boards: int) -> Iterator[str]:
+    if run.engine != "mujoco":
+        if run.ground_friction != RunTable().ground_friction:
+            yield (
+                f"run.ground_friction: {run.ground_friction:g} has no effect, because the foot of"
+                " the built-in engine cannot slip; set run.engine=mujoco or remove the key"
+            )
+        return
+    if run.arithmetic == "portable":
+        yield (
+            'run.arithmetic: "portable" cannot be combined with run.engine = "mujoco", whose'
+            " results depend on the machine; set run.arithmetic=libm"
+        )
+    if boards > MUJOCO_BOARDS_MAX:
+        yield (
+            f'run.engine: "mujoco" supports up to {MUJOCO_BOARDS_MAX} boards, not {boards}; set'
+            " run.engine=built-in"
         )
 
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, Literal, get_args
 
 from msgspec import to_builtins
+from msgspec.structs import replace
 from pydantic import BaseModel, ValidationError
 
 from deploy.scenario_file import controllers
@@ -50,6 +51,7 @@ from deploy.scenario_file.tables import (
 from deploy.scenario_file.ticks import whole_ticks
 from module_agent.firmware.config import Source
 from module_agent.firmware.superposition import FULL
+from plant_server.session.engines import check_engine
 from plant_server.session.step_check import check_steps, with_enough_steps
 from protocol.process import resolving
 from protocol.robot.hardware import BOARDS_MAX, ServoGains, UnattendedJoint
@@ -68,6 +70,7 @@ from protocol.robot.scenario import (
     Security,
     check,
 )
+from protocol.robot.sole import plausible_sole
 
 COMPLAINTS_MAX = 100
 """More of them, of a file that is none, help nobody."""
@@ -133,6 +136,7 @@ def resolved(
         raise ScenarioError(line) from error
     try:
         check(found)
+        check_engine(found.run)
     except ScenarioError as error:
         raise ScenarioError(f"{path}: {error}") from error
     return _in_steps(path, scenario, found)
@@ -197,6 +201,14 @@ def _resolve(
     link_faults = merged_links(table.link, body)
     events = [entry for event in table.event for entry in commands(event, link_faults, body)]
     realtime, periods = _realtime(table)
+    boards = [
+        _board(board, table, period, sources, None if parent == i - 1 else parent)
+        for i, (board, period, parent) in enumerate(
+            zip(table.board, periods, structure_from(table.board).parents, strict=True)
+        )
+    ]
+    if table.run.engine == "mujoco" and boards[0].foot is None:
+        boards[0] = replace(boards[0], foot=plausible_sole(boards))
     return Scenario(
         name=name,
         description=table.description,
@@ -215,12 +227,7 @@ def _resolve(
         election=_election(table, sources),
         link_faults=tuple(link_faults),
         events=tuple(ScenarioEvent(*entry) for entry in sorted(events, key=lambda one: one[0])),
-        boards=tuple(
-            _board(board, table, period, sources, None if parent == i - 1 else parent)
-            for i, (board, period, parent) in enumerate(
-                zip(table.board, periods, structure_from(table.board).parents, strict=True)
-            )
-        ),
+        boards=tuple(boards),
         link_names=tuple(board.link.name for board in table.board),
         realtime=realtime,
     )
@@ -250,6 +257,8 @@ def _run(run: RunTable) -> RunSettings:
         fallen_below=run.fallen_below,
         pace=run.pace,
         arithmetic=run.arithmetic,
+        engine=run.engine,
+        ground_friction=run.ground_friction,
     )
 
 

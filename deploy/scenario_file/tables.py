@@ -33,7 +33,7 @@ from deploy.scenario_file.programs import checked
 from deploy.scenario_file.realtime_tables import Rate, RealtimeTable
 from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot.hardware import BOARDS_MAX
-from protocol.robot.scenario import SUBSTEPS_MAX
+from protocol.robot.scenario import FRICTION_MAX, FRICTION_MIN, SUBSTEPS_MAX, EngineName
 
 NAME_PATTERN = r"^[a-z][a-z0-9_]{0,15}$"
 Name = Annotated[str, StringConstraints(pattern=NAME_PATTERN)]
@@ -95,6 +95,10 @@ class RunTable(StrictTable):
     """The body has fallen when its centre of mass is below this fraction of its upright height."""
     arithmetic: ArithmeticName = "libm"
     """Source of sin, exp and the like. "portable" gives bit-identical results on any machine."""
+    engine: EngineName = "built-in"
+    """Physics engine. With "mujoco" (optional extra) the foot can tip, lift and slip."""
+    ground_friction: Annotated[float, Field(ge=FRICTION_MIN, le=FRICTION_MAX)] = 1.0
+    """Coefficient of friction between sole and support. Requires the "mujoco" engine."""
     mode: Literal["lockstep", "realtime"] = "lockstep"
     """In lockstep, plant and boards wait for each other; in realtime they follow the wall clock."""
     pace: Positive | None = None

@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from plant_server.body.disturbances import ExternalLoads
 from plant_server.body.energy import EnergyBalance
+from plant_server.body.foot_state import FootState
 from plant_server.body.linkage import Linkage
 from plant_server.body.support import LEVEL, Support
 from protocol.arithmetic.functions import ordered_sum
@@ -71,6 +72,9 @@ class Body:
     foot_force_n: float
     """Mean force under the foot over the last tick, at right angles to the sole, with the impact
     of a brake in it."""
+    foot: FootState | None = None
+    tipping = False
+    """The foot is fixed to the support."""
 
     def __init__(
         self,
@@ -273,6 +277,11 @@ class Body:
         if self.support is not LEVEL:
             accelerations[0] += self.support.tilt_rad_s2
         return q, v, accelerations
+
+    def specific_force_m_s2(self, link: int, at_m: float) -> tuple[float, float]:
+        """Return acceleration minus gravity at a point of a segment: across it and along it."""
+        q, v, a = self.motion_in_space()
+        return self.chain.specific_force_m_s2(q, v, a, self.support.translation_m_s2, link, at_m)
 
     def _angles_in_space_rad(self) -> list[float]:
         """Joint angles, the ankle's from the vertical."""

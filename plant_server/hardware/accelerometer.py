@@ -9,16 +9,15 @@ Rule: it is that of the moment in which the other sensors are read, with all tha
 
 from math import nan
 
-from plant_server.body.body import Body
+from plant_server.body.interface import SimulatedBody
 
 
-def specific_force_m_s2(body: Body, link: int, at_m: float) -> tuple[float, float]:
+def specific_force_m_s2(body: SimulatedBody, link: int, at_m: float) -> tuple[float, float]:
     """Across the link, forward, and along it, upward, at a place so far from its joint.
 
     Of a body that is flying apart it may be no number.
     """
     try:
-        q, v, a = body.motion_in_space()
-        return body.chain.specific_force_m_s2(q, v, a, body.support.translation_m_s2, link, at_m)
+        return body.specific_force_m_s2(link, at_m)
     except (ValueError, ArithmeticError):
         return nan, nan

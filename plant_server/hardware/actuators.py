@@ -11,7 +11,7 @@ Rule 3: a motor that nobody drives is off, at once: its torque is 0 and it start
 from collections.abc import Collection, Sequence
 from math import copysign, fabs, floor, isfinite
 
-from plant_server.body.body import Body
+from plant_server.body.interface import SimulatedBody
 from plant_server.hardware.foot import Foot
 from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import IDEAL, FootSheet, MotorSheet
@@ -114,7 +114,7 @@ class Actuators:
         self._asked_nm[joint] = 0.0
         self._invalid_ticks[joint] = 0
 
-    def torques_nm(self, body: Body, undriven: Collection[int]) -> list[float]:
+    def torques_nm(self, body: SimulatedBody, undriven: Collection[int]) -> list[float]:
         """The torques of a tick, in which nobody drives some joints."""
         asked = self._asked_nm.copy()
         for joint in undriven:

@@ -11,7 +11,7 @@ the ankle gets what the ground takes: the motor loses the rest, and the plant re
 when the foot was *tipping*. F is the mean of the tick before, as the force plate shows it.
 """
 
-from plant_server.body.body import Body
+from plant_server.body.interface import SimulatedBody
 from protocol.robot.hardware import FootSheet
 
 
@@ -22,7 +22,7 @@ class Foot:
         self._sheet = sheet
         self.tipping = False
 
-    def pass_on(self, motor_nm: float, body: Body) -> float:
+    def pass_on(self, motor_nm: float, body: SimulatedBody) -> float:
         """The part of the motor's torque that reaches the ground beside a passive element's."""
         passive_nm = body.passive_nm(0)
         weight_n = max(body.foot_force_n, 0.0)  # A foot in the air passes nothing on.

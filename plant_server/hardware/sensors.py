@@ -14,7 +14,7 @@ from collections.abc import Collection, Sequence
 from math import floor, isfinite, sqrt
 from typing import Final
 
-from plant_server.body.body import Body
+from plant_server.body.interface import SimulatedBody
 from plant_server.hardware.accelerometer import specific_force_m_s2
 from plant_server.hardware.sensor_faults import SensorFaults
 from protocol.arithmetic.functions import LIBM, Arithmetic
@@ -38,7 +38,7 @@ FOOT: Final[SensorName] = "foot"
 
 
 def truth(
-    body: Body, board: int, has: frozenset[SensorName], imu_height_m: float
+    body: SimulatedBody, board: int, has: frozenset[SensorName], imu_height_m: float
 ) -> tuple[float, ...]:
     """Read the joint of a board, and IMU and force plate if it has them; 0 if it has not.
 
@@ -192,7 +192,7 @@ class Sensors:
         self._special = set(self._instruments)
         """Boards that do not simply get the truth."""
 
-    def read(self, body: Body, board: int, tick: int) -> tuple[float, ...]:
+    def read(self, body: SimulatedBody, board: int, tick: int) -> tuple[float, ...]:
         """What a board senses in a tick: the fields of `Readings`."""
         exact = truth(body, board, self._has[board], self._imu_heights_m[board])
         if board not in self._special:

@@ -1,6 +1,6 @@
 """Attendance: which joints are driven by a board, and what the others do meanwhile (S17)."""
 
-from plant_server.body.body import Body
+from plant_server.body.interface import SimulatedBody
 from plant_server.session.config import PlantConfig
 from plant_server.session.record import UndrivenJoint
 from plant_server.session.roster import Roster
@@ -16,7 +16,7 @@ NOT_YET = (State.SYNCING, State.FAULT)
 class Attendance:
     """The joints of one body."""
 
-    def __init__(self, config: PlantConfig, body: Body) -> None:
+    def __init__(self, config: PlantConfig, body: SimulatedBody) -> None:
         self.config = config
         self.body = body
         self.undriven_since: dict[int, int] = {}

@@ -17,14 +17,11 @@ Rule 3: nothing that a torque frame can hold may hurt whoever reads it later, so
 
 from collections import Counter, deque
 from collections.abc import Sequence
-from functools import partial
 from typing import assert_never
 
 from plant_server.body.articulated import chain_of
-from plant_server.body.body import Body
 from plant_server.body.disturbances import Disturbances
 from plant_server.body.platform import Platform
-from plant_server.body.stops import StoppedBody
 from plant_server.hardware.actuators import Actuators
 from plant_server.hardware.sensors import Sensors
 from plant_server.session.agenda import Agenda, StartUp
@@ -32,6 +29,7 @@ from plant_server.session.attendance import Attendance
 from plant_server.session.board_frames import checked_frame
 from plant_server.session.config import PlantConfig
 from plant_server.session.endings import BoardLosses, is_loss, losses
+from plant_server.session.engines import simulated_body
 from plant_server.session.record import COMPLETE, DIVERGED, FELL, Outcome, TickRecord
 from plant_server.session.roster import Roster
 from plant_server.session.telemetry import Failure, Telemetry
@@ -79,15 +77,7 @@ class Plant:
         self.config = config
         self.run_id = run_id
         self.size = len(config.joints)
-        kind = partial(StoppedBody, stops=config.stops) if any(config.stops) else Body
-        self.body: Body = kind(
-            chain_of(config.links, structure=config.structure, arithmetic=config.run.math),
-            initial_angles_rad=config.initial_angles_rad,
-            tick_s=config.run.tick_s,
-            substeps=config.run.substeps,
-            fallen_below=config.run.fallen_below,
-            passive=config.passive,
-        )
+        self.body = simulated_body(config)
         cadence = config.cadence
         self.sensors = Sensors(
             config.sensors,
@@ -101,7 +91,7 @@ class Plant:
         self.actuators = Actuators(
             config.torque_limits_nm,
             config.motor_sheets,
-            config.foot,
+            None if config.run.free_foot else config.foot,  # A free foot tips instead.
             tick_s=config.run.tick_s,
             arithmetic=config.run.math,
         )
@@ -128,6 +118,7 @@ class Plant:
         self._disturbances = Disturbances(self.size, config.run.tick_s, config.run.math)
         self._platform = Platform(config.run.tick_s, config.run.math)
         self._sides = [list(range(self.size))]
+        self._tipping = False
         self._keep_final_state()
 
     @property
@@ -277,17 +268,17 @@ class Plant:
         `answers` are the torque frames that the record shows; empty where there was none.
         """
         body, actuators, tick = self.body, self.actuators, self.tick
-        angles, rates = tuple(body.angles_rad), tuple(body.rates_rad_s)
+        angles, rates, foot = tuple(body.angles_rad), tuple(body.rates_rad_s), body.foot
         undriven = self._attendance.undriven_since
         if undriven or self._left:
             self._hand_over()
         if tick < 0:
             applied = [0.0] * self.size
         else:
-            was_tipping = actuators.tipping
             applied = actuators.torques_nm(body, undriven)
-            if actuators.tipping != was_tipping:
-                self.events.append(Tipping(not was_tipping))
+            if (actuators.tipping or body.tipping) != self._tipping:
+                self._tipping = not self._tipping
+                self.events.append(Tipping(self._tipping))
             body.loads = self._disturbances.next_loads()
         events = self._take_events() if self.events else ()
         self.roster.complete(tick, answers)
@@ -302,7 +293,7 @@ class Plant:
         if self.tick == self._ticks:
             body.check_motion()
         self._keep_final_state()
-        return TickRecord._make((tick, angles, rates, tuple(applied), tuple(answers), events))
+        return TickRecord._make((tick, angles, rates, tuple(applied), tuple(answers), events, foot))
 
     def _keep_final_state(self) -> None:
         """Keep the state for `outcome`.
@@ -311,6 +302,7 @@ class Plant:
         stops before that tick is recorded, a replay cannot reproduce their effect.
         """
         attendance = self._attendance
+        self._final_foot = self.body.foot
         self._final_state = tuple(self.body.angles_rad), tuple(self.body.rates_rad_s)
         self._final_undriven = attendance.undriven(self.roster) if attendance.undriven_since else ()
 
@@ -332,7 +324,8 @@ class Plant:
         ending = cut_short or COMPLETE
         if self.body.ended:
             ending = FELL if self.body.fallen else DIVERGED
-        return Outcome(self.tick, *self._final_state, ending, wall_s, self._final_undriven)
+        state, undriven = self._final_state, self._final_undriven
+        return Outcome(self.tick, *state, ending, wall_s, undriven, self._final_foot)
 
     def _step_on_moving_support(self, torques_nm: Sequence[float]) -> None:
         body, goal = self.body, self._platform.at(self.tick + 1)

@@ -2,16 +2,17 @@
 
 from math import cos, sin
 
-from plant_server.body.body import Body
+from plant_server.body.interface import SimulatedBody
 from protocol.robot.structure import GROUND
 
 Point = tuple[float, float]
 
 
-def segments_m(body: Body) -> list[tuple[Point, Point]]:
+def segments_m(body: SimulatedBody) -> list[tuple[Point, Point]]:
     """Each link, from its joint to its end."""
     found: list[tuple[Point, Point]] = []
-    parents, ankle = body.chain.structure.parents, (body.support.translation_m, 0.0)
+    parents, foot = body.chain.structure.parents, body.foot
+    ankle = (body.support.translation_m, 0.0) if foot is None else (foot.forward_m, foot.up_m)
     for link, parent, orientation_rad in zip(
         body.chain.links, parents, body.orientations_rad(), strict=True
     ):
@@ -24,7 +25,7 @@ def segments_m(body: Body) -> list[tuple[Point, Point]]:
     return found
 
 
-def com_m(body: Body) -> Point:
+def com_m(body: SimulatedBody) -> Point:
     """The centre of mass."""
     forward_m = up_m = mass_kg = 0.0
     for link, ((x_m, y_m), _), orientation_rad in zip(

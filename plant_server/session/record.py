@@ -2,6 +2,7 @@
 
 from typing import NamedTuple
 
+from plant_server.body.foot_state import FootState
 from protocol.robot.events import Event
 
 COMPLETE = "complete"
@@ -32,6 +33,8 @@ class TickRecord(NamedTuple):
     """Torque frames, from the ground up; empty where there was no board."""
     events: tuple[Event, ...]
     """Commands that took effect, boards that came, went and failed, verdicts."""
+    foot: FootState | None = None
+    """None unless the foot is free."""
 
 
 class TickWallTimes(NamedTuple):
@@ -67,6 +70,13 @@ class Outcome(NamedTuple):
     wall_s: float
     """Wall time from the release of the body to the end."""
     undriven: tuple[UndrivenJoint, ...] = ()
+    foot: FootState | None = None
+    """None unless the foot is free."""
+
+    @property
+    def stored(self) -> tuple[object, ...]:
+        """The fields for spools and digests, which omit a fixed foot."""
+        return self[:-1] if self.foot is None else self
 
 
 def last_line(outcome: Outcome, tick_s: float) -> str:

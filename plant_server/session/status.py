@@ -72,6 +72,9 @@ def status(driver: Lockstep | FreeRunning, watch: PlantWatch) -> dict[str, Any]:
             "tilt_rad": support.tilt_rad,
             "translation_m": support.translation_m,
         }
+    foot, sole = plant.body.foot, plant.config.foot
+    if foot is not None and sole is not None:
+        found["foot"] = {**foot._asdict(), "ahead_m": sole.ahead_m, "behind_m": sole.behind_m}
     if isinstance(driver, FreeRunning):
         found["realtime"] = _realtime(driver, joints)
     return found

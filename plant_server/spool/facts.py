@@ -2,7 +2,7 @@
 
     mode            "processes" or "twin"
     started         UTC, ISO 8601
-    versions        python, decmesh, zenoh, numpy, msgpack; null for what is not installed
+    versions        python, decmesh, zenoh, numpy, msgpack, mujoco if used; null if not installed
     host            system, kernel, machine, cpu, cores, libc; null for what nobody tells
     clock           names the clock of the wall times, as `protocol.process.machine.clock_id` does
     fingerprint     of the machine's arithmetic, `protocol.process.fingerprint`
@@ -36,7 +36,8 @@ def facts(mode: str, scenario: Scenario) -> dict[str, Any]:
     return {
         "mode": mode,
         "started": datetime.now(UTC).isoformat(timespec="milliseconds"),
-        "versions": versions(),
+        "versions": versions()
+        | ({"mujoco": installed("mujoco")} if scenario.run.free_foot else {}),
         "host": host(),
         "clock": clock_id(),
         "fingerprint": fingerprint(),
@@ -53,15 +54,18 @@ def _libm_facts(mode: str, scenario: Scenario) -> dict[str, Any]:
 
 def versions() -> dict[str, str | None]:
     """Versions of what a trajectory depends on; None for what is not installed."""
+    libraries = {name: installed(distribution) for name, distribution in DISTRIBUTIONS.items()}
+    return {"python": platform.python_version(), "decmesh": RELEASE, **libraries}
+
+
+def installed(distribution: str) -> str | None:
+    """Return the version of a distribution, or None if it is not installed."""
     from importlib import metadata  # noqa: PLC0415 - 30 ms, a third of what a plant's start takes
 
-    found: dict[str, str | None] = {"python": platform.python_version(), "decmesh": RELEASE}
-    for name, distribution in DISTRIBUTIONS.items():
-        try:
-            found[name] = metadata.version(distribution)
-        except metadata.PackageNotFoundError:
-            found[name] = None
-    return found
+    try:
+        return metadata.version(distribution)
+    except metadata.PackageNotFoundError:
+        return None
 
 
 def host() -> dict[str, str | int | None]:

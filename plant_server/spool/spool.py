@@ -16,6 +16,7 @@ from typing import Any, NamedTuple, Self
 import msgpack
 import msgspec
 
+from plant_server.body.foot_state import FootState
 from plant_server.session.record import Outcome, TickRecord, TickWallTimes, UndrivenJoint
 from plant_server.spool.chunks import ChunkWriter, read_chunks
 from protocol.process.machine import EffortMeter
@@ -95,7 +96,8 @@ class SpoolWriter:
     def append(self, record: TickRecord, walls: TickWallTimes | None) -> None:
         """Keep one tick; in the twin it has no wall times."""
         if self._chunks.trouble is None:
-            self._chunks.put(self._pack((TICK, *record, walls)))
+            fields = (TICK, *record[:-1], walls)
+            self._chunks.put(self._pack(fields if record.foot is None else (*fields, record.foot)))
         else:
             self._complain(f"recording stopped at tick {record.tick}", "; the run continues")
 
@@ -107,7 +109,7 @@ class SpoolWriter:
         if outcome is not None:
             used = EffortMeter().read()
             self.note({"cpu_s": used.cpu_us / 1e6, "memory_kb": used.memory_kb})
-            self._chunks.put(self._pack((OUTCOME, *outcome)))
+            self._chunks.put(self._pack((OUTCOME, *outcome.stored)))
         self._chunks.close()
         if self.trouble is not None:
             self._complain("recording is incomplete", "")
@@ -196,16 +198,18 @@ def _part(scenario: Scenario, facts: dict[str, Any], records: Iterable[Sequence[
     outcome: Outcome | None = None
     for kind, *fields in records:
         if kind == TICK:
-            *state, events, times = fields
-            ticks.append(TickRecord._make((*state, tuple(map(event_of, events)))))
+            tick, angles, rates, torques, answers, events, times, *foot = fields
+            happened = tuple(map(event_of, events))
+            ticks.append(TickRecord(tick, angles, rates, torques, answers, happened, _foot(foot)))
             walls.append(times and TickWallTimes._make(times))
         elif kind == REPORT:
             board, report = fields  # `convert` may have decoded it already.
             decoded = isinstance(report, REPORTS)
             reports.append((board, report if decoded else decode_report(report)))
         elif kind == OUTCOME:
-            *state, undriven = fields
-            outcome = Outcome._make((*state, tuple(map(UndrivenJoint._make, undriven))))
+            tick, angles, rates, ending, wall_s, undriven, *foot = fields
+            joints = tuple(map(UndrivenJoint._make, undriven))
+            outcome = Outcome(tick, angles, rates, ending, wall_s, joints, _foot(foot))
         elif kind == FACTS:
             facts = facts | json.loads(fields[0])
         elif kind == REALTIME:
@@ -215,6 +219,11 @@ def _part(scenario: Scenario, facts: dict[str, Any], records: Iterable[Sequence[
             raise ValueError(f"unknown record kind {kind!r:.20}")
     complete = outcome is not None
     return Spool(scenario, facts, ticks, walls, reports, outcome, complete, tuple(realtime))
+
+
+def _foot(optional: Sequence[Any]) -> FootState | None:
+    """Decode the last field of a record, which only a run with a free foot has."""
+    return FootState._make(*optional) if optional else None
 
 
 def recorded_scenario(payload: bytes) -> Scenario:

@@ -58,6 +58,8 @@ from protocol.robot.structure import NEIGHBOURS_MAX, Near, Structure
 TicksSome = Annotated[int, Meta(ge=1, lt=2**31)]
 PeriodTicks = Annotated[int, Meta(ge=1, le=1_000_000)]
 SUBSTEPS_MAX = 1000
+EngineName = Literal["built-in", "mujoco"]
+FRICTION_MIN, FRICTION_MAX = 0.01, 10.0
 TEXT_LENGTH_MAX = PATH_LENGTH_MAX = 4096
 Name = Annotated[str, Meta(pattern=r"^[a-z][a-z0-9_]{0,15}\Z")]
 """Of a joint, a link or a rig, wherever it comes from: it stands in keys, on screens, in files."""
@@ -114,6 +116,14 @@ class RunSettings(
     pace: Positive | None = None
     """Seconds of the body in a second of the wall, in lockstep; None: as fast as it goes."""
     arithmetic: Annotated[ArithmeticName, ADDED] = "libm"
+    engine: Annotated[EngineName, ADDED] = "built-in"
+    ground_friction: Annotated[float, Meta(ge=FRICTION_MIN, le=FRICTION_MAX), ADDED] = 1.0
+    """Coefficient of friction under a free foot."""
+
+    @property
+    def free_foot(self) -> bool:
+        """Whether the foot can tip, lift and slip."""
+        return self.engine == "mujoco"
 
     @property
     def math(self) -> Arithmetic:
@@ -433,6 +443,8 @@ def _conflicts(scenario: Scenario) -> Iterator[str]:
         yield from _command_conflicts(f"link.{i}", LinkRepair(pairs), joints, near)
     for i, event in enumerate(scenario.events):
         yield from _command_conflicts(f"event.{i}", event.command, joints, near)
+    if scenario.run.free_foot and boards[0].foot is None:
+        yield 'board.0.foot: required with run.engine = "mujoco"'
     yield from _rig_conflicts(scenario, joints)
 
 

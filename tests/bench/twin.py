@@ -15,6 +15,7 @@ from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 IN_PYTHON = "twin, boards in Python"
 IN_C = "twin, boards in C"
 PORTABLE = "twin, boards in C, portable arithmetic"
+FREE_FOOT = "twin, boards in C, MuJoCo"
 RECORDED = "twin, boards in C, recorded"
 FRAMES = "its frames alone, each encoded and decoded once"
 
@@ -28,6 +29,7 @@ def group(settings: Settings) -> Group:
             Contender(IN_PYTHON, partial(in_twin, settings, assemble)),
             Contender(IN_C, partial(in_twin, settings, quickest)),
             Contender(PORTABLE, partial(in_twin, settings, quickest, "run.arithmetic=portable")),
+            Contender(FREE_FOOT, partial(in_twin, settings, quickest, "run.engine=mujoco")),
             Contender(RECORDED, partial(recorded, settings)),
             Contender(FRAMES, partial(frames_alone, settings)),
         ],
@@ -35,6 +37,7 @@ def group(settings: Settings) -> Group:
             Ratio("twin, of its frames alone", IN_PYTHON, FRAMES, "ticks_per_s"),
             Ratio("twin, boards in C, of in Python", IN_C, IN_PYTHON, "ticks_per_s"),
             Ratio("twin, portable arithmetic, of libm", PORTABLE, IN_C, "ticks_per_s"),
+            Ratio("twin, MuJoCo, of the built-in engine", FREE_FOOT, IN_C, "ticks_per_s"),
             Ratio("twin, recorded, of not recorded", RECORDED, IN_C, "ticks_per_s"),
         ],
     )

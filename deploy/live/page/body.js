@@ -10,6 +10,8 @@ const LABELS = { syncing: "starting (syncing)", enrolling: "starting (enrolling)
 export const stateLabel = (board) => LABELS[board.state] ?? board.state;
 export const lookOf = (board) => LOOKS[board.state] ?? "fault";
 
+const at = ([x, y]) => [x, -y]; // In SVG, y points down.
+
 function piece(parent, kind, key, attributes) {
   // The same element each time, so that it can be clicked while the body moves.
   let found = parent.querySelector(`[data-key="${CSS.escape(key)}"]`);
@@ -72,17 +74,22 @@ function drawBoards(svg, robot, size, places) {
   });
 }
 
-export function drawBody(svg, robot) {
-  // Positions are drawn with y downward, as SVG has it.
-  const size = (svg.dataset.size ||= lengthOf(robot)) * 1;
-  const at = ([x, y]) => [x, -y];
-  svg.setAttribute("viewBox", `${-0.7 * size} ${-1.06 * size} ${1.4 * size} ${1.12 * size}`);
-  const lean = `rotate(${robot.tilt_deg} ${at(robot.segments[0].start_m)})`;
-  const [footX] = robot.segments[0].start_m;
+function drawFoot(svg, robot, size) {
+  // A free foot has its own pose; a fixed one is a symbol that tilts with the support.
+  const pivot = at(robot.foot?.pivot_m ?? robot.segments[0].start_m);
+  const lean = `rotate(${robot.tilt_deg} ${pivot})`;
   piece(svg, "line", "ground", { x1: -0.75 * size, x2: 0.75 * size, y1: 0.03 * size, y2: 0.03 * size, class: "ground",
     "stroke-width": 0.004 * size, transform: lean });
-  piece(svg, "line", "foot", { x1: footX - 0.04 * size, x2: footX + 0.11 * size, y1: 0.015 * size, y2: 0.015 * size,
-    class: "foot", "stroke-width": 0.02 * size, transform: lean });
+  const [[x1, y1], [x2, y2]] = robot.foot ? [at(robot.foot.heel_m), at(robot.foot.toes_m)]
+    : [[pivot[0] - 0.04 * size, 0], [pivot[0] + 0.11 * size, 0]];
+  piece(svg, "line", "foot", { x1, x2, y1: y1 + 0.015 * size, y2: y2 + 0.015 * size, class: "foot", "stroke-width": 0.02 * size,
+    transform: robot.foot ? "rotate(0)" : lean });
+}
+
+export function drawBody(svg, robot) {
+  const size = (svg.dataset.size ||= lengthOf(robot)) * 1;
+  svg.setAttribute("viewBox", `${-0.7 * size} ${-1.06 * size} ${1.4 * size} ${1.12 * size}`);
+  drawFoot(svg, robot, size);
   for (const segment of robot.segments) {
     const [[x1, y1], [x2, y2]] = [at(segment.start_m), at(segment.end_m)];
     const limb = piece(svg, "line", `segment ${segment.name}`, { x1, y1, x2, y2, class: "segment", "stroke-width": 0.035 * size,

@@ -63,6 +63,22 @@ class SupportMessage(ChannelMessage):
 MovingSupport = Annotated[SupportMessage | None, doc("present if the support moves in this run")]
 
 
+class FootMessage(ChannelMessage):
+    """The pose of a free foot in space, and its contact with the support."""
+
+    tilt_rad: Annotated[float, doc("from the horizontal, positive with the toes down")]
+    tilt_rad_s: Annotated[float, doc("tilt rate")]
+    forward_m: Annotated[float, doc("forward displacement of the ankle")]
+    up_m: Annotated[float, doc("upward displacement of the ankle")]
+    slip_m: Annotated[float, doc("displacement of the ankle along the support")]
+    force_n: Annotated[float, doc("ground reaction normal to the support")]
+    shear_n: Annotated[float, doc("ground reaction along the support, forward positive")]
+    cop_m: Annotated[float, doc("centre of pressure, forward of the ankle; 0 without contact")]
+
+
+FreeFoot = Annotated[FootMessage | None, doc("present with the mujoco engine")]
+
+
 class TickMessage(ChannelMessage):
     """The state of the body in one tick."""
 
@@ -71,6 +87,7 @@ class TickMessage(ChannelMessage):
     rates_rad_s: Annotated[dict[str, float], doc("joint rates at the start", joints="all")]
     torques_nm: Annotated[dict[str, float], doc("applied joint torques", joints="all")]
     support: MovingSupport = None
+    foot: FreeFoot = None
 
 
 class EpochMessage(ChannelMessage):
@@ -116,6 +133,7 @@ class OutcomeMessage(ChannelMessage):
     wall_s: Annotated[float, doc("wall time from the release to the end")]
     undriven: Annotated[list[UndrivenMessage], doc("joints without a driving board")]
     support: MovingSupport = None
+    foot: FreeFoot = None
 
 
 class LinkEnds(ChannelMessage):

@@ -11,6 +11,7 @@ from deploy.recording.chunk import RecordChunk
 from deploy.recording.mcap import channels, topics
 from deploy.recording.mcap.container import StoredMessage
 from deploy.recording.mcap.reader import Batch
+from plant_server.body.foot_state import FootState
 from plant_server.session.record import Outcome, TickRecord, TickWallTimes, UndrivenJoint
 from plant_server.spool.spool import PLANT, Spool, recorded_scenario
 from protocol.robot.canonical_json import canonical_json
@@ -75,6 +76,7 @@ class _ChunkDecoder:
                 self._by_joint(state.torques_nm),
                 frames,
                 events.pop(state.tick, ()),
+                _foot(state.foot),
             )
             for state, frames in zip(states, zip(*answers, strict=True), strict=True)
         ]
@@ -120,7 +122,7 @@ class _ChunkDecoder:
             for one in end.undriven
         )
         state = self._by_joint(end.angles_rad), self._by_joint(end.rates_rad_s)
-        return Outcome(end.tick, *state, end.ending, end.wall_s, undriven)
+        return Outcome(end.tick, *state, end.ending, end.wall_s, undriven, _foot(end.foot))
 
     def _realtime(self, messages: list[StoredMessage]) -> Iterator[tuple[int, Any]]:
         for topic, _, data in messages:
@@ -136,6 +138,10 @@ class _ChunkDecoder:
                     trace = Trace(turn.run_id, turn.incarnation, (*self._open_traces.pop(topic),))
                     frame = bytes.fromhex(turn.frame_hex or "") or encode_trace(trace)
                     yield self._turn_topics[topic], frame
+
+
+def _foot(message: channels.FootMessage | None) -> FootState | None:
+    return None if message is None else FootState._make(astuple(message))
 
 
 def _torque_frames(messages: Sequence[bytes], rows: Sequence[int], ticks: int) -> list[bytes]:

@@ -13,6 +13,7 @@ from deploy.recording.frame_fate import FrameFate, FrameOutcome
 from deploy.recording.mcap import channels, topics
 from deploy.recording.mcap.channel import encode_all, mirror
 from deploy.recording.mcap.channels import EpochMessage, SupportMessage
+from plant_server.body.foot_state import FootState
 from plant_server.session.record import Outcome
 from plant_server.spool.spool import PLANT
 from protocol.robot.events import Event, tag_of
@@ -72,6 +73,7 @@ def of_ticks(chunk: RecordChunk, regenerated: Sequence[Series]) -> Iterator[Seri
             _named(joints, record.rates_rad_s),
             _named(joints, record.torques_nm),
             support_at(chunk, record.tick),
+            _foot(record.foot),
         )
         for record in records.ticks
     ]
@@ -186,8 +188,12 @@ def _outcome(outcome: Outcome, joints: Sequence[str], support: SupportMessage | 
     state = _named(joints, outcome.angles_rad), _named(joints, outcome.rates_rad_s)
     undriven = [channels.UndrivenMessage(*one[:-1], int(one.has_board)) for one in outcome.undriven]
     return channels.OutcomeMessage(
-        outcome.tick, *state, outcome.ending, outcome.wall_s, undriven, support
+        outcome.tick, *state, outcome.ending, outcome.wall_s, undriven, support, _foot(outcome.foot)
     )
+
+
+def _foot(foot: FootState | None) -> channels.FootMessage | None:
+    return None if foot is None else channels.FootMessage(*foot)
 
 
 def _mirrored(frame: Any) -> Iterator[Any]:

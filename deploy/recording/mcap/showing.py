@@ -57,7 +57,7 @@ class Showing:
             record.rates_rad_s,
             record.torques_nm,
             self._lengths_m,
-            *((support.tilt_rad, support.translation_m) if support else ()),
+            *_base(record, support),
         )
         boards = [(frame.state, frame.enabled) for frame in answers]
         looks = [(viewers.BOARD_COLOURS[state], enabled) for state, enabled in boards]
@@ -90,3 +90,10 @@ class Showing:
 
     def _log(self, tick: int, level: int, words: str) -> tuple[str, Any]:
         return topics.LOG, viewers.log(log_time_ns(tick, self._tick_s), level, words)
+
+
+def _base(record: TickRecord, support: SupportMessage | None) -> tuple[float, ...]:
+    """Return the pose of the frame that carries the ankle, as `viewers.Stance` takes it."""
+    if (foot := record.foot) is not None:
+        return foot.tilt_rad, foot.forward_m, foot.up_m
+    return (support.tilt_rad, support.translation_m) if support else ()

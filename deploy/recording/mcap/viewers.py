@@ -55,7 +55,9 @@ class Stance(NamedTuple):
     lengths_m: Sequence[float]
     tilt_rad: float = 0.0
     translation_m: float = 0.0
-    """Of the support."""
+    """Of the support, or of the foot if it is free."""
+    up_m: float = 0.0
+    """Height of a free foot's ankle."""
 
     @property
     def can_be_drawn(self) -> bool:
@@ -65,7 +67,7 @@ class Stance(NamedTuple):
 
 def transforms(body: Skeleton, now: Stance) -> Body:
     """How the support lies on the earth, and each link on what carries it."""
-    places = [(EARTH, SUPPORT, now.translation_m, 0.0, now.tilt_rad)]
+    places = [(EARTH, SUPPORT, now.translation_m, now.up_m, now.tilt_rad)]
     for link, parent, angle_rad in zip(body.links, body.parents, now.angles_rad, strict=True):
         on_ground = parent == GROUND
         carrier = SUPPORT if on_ground else body.links[parent]

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 from deploy.recording.replay.answers import NOTHING, Pair, answer_values, first_pair
 from deploy.recording.replay.deviation import Deviation
 from deploy.recording.replay.engine import Replay, ReplayedTick, UnplayableError
+from plant_server.body.foot_state import FootState
 from plant_server.session.record import BY_ITSELF, Outcome, TickRecord
 from protocol.robot.events import BoardFault
 
@@ -88,7 +89,7 @@ def _same(recorded: TickRecord, played: TickRecord) -> bool:
 
 
 def _bits(record: TickRecord) -> bytes:
-    numbers = (*record.angles_rad, *record.rates_rad_s, *record.torques_nm)
+    numbers = (*record.angles_rad, *record.rates_rad_s, *record.torques_nm, *(record.foot or ()))
     return pack(f"<{len(numbers)}d", *numbers)
 
 
@@ -99,10 +100,17 @@ def _tick_values(recorded: TickRecord, played: TickRecord, joints: Sequence[str]
         yield "event", _without_text(past), _without_text(now)
     for name in ("angles_rad", "rates_rad_s"):
         yield from _by_joint(name, getattr(recorded, name), getattr(played, name), joints)
+    yield from _foot_values(recorded.foot, played.foot)
     answers = zip_longest(joints, recorded.answers, played.answers, fillvalue=b"")
     for joint, past_frame, frame in answers:
         yield from answer_values(str(joint), bytes(past_frame), bytes(frame))
     yield from _by_joint("torques_nm", recorded.torques_nm, played.torques_nm, joints)
+
+
+def _foot_values(recorded: FootState | None, played: FootState | None) -> Iterator[Pair]:
+    if recorded or played:
+        values = zip_longest(FootState._fields, recorded or (), played or (), fillvalue=NOTHING)
+        yield from ((f"{name} of the foot", past, now) for name, past, now in values)
 
 
 def _without_text(event: object) -> object:

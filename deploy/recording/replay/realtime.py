@@ -107,7 +107,7 @@ class PlantReplay:
         # Faults are reported by boards, so the plant does not reproduce them.
         events = (event for event in record.events if not isinstance(event, BoardFault))
         recorded = record._replace(events=tuple(events))
-        for what in ("angles_rad", "rates_rad_s", "torques_nm", "events"):
+        for what in ("angles_rad", "rates_rad_s", "foot", "torques_nm", "events"):
             now, then = getattr(played, what), getattr(recorded, what)
             if now != then and not self.difference:
                 self.difference = f"tick {record.tick}: {what} {now}, recorded {then}"

@@ -156,7 +156,7 @@ class RealtimeReconstruction:
 
     def __init__(self, head: Spool, custom: RecordedParts | None = None) -> None:
         self._plant = PlantReplay(head)
-        self.boards = custom and BoardReplays(head, self._plant, custom)
+        self.boards = None if custom is None else BoardReplays(head, self._plant, custom)
 
     def preview(self, chunk: RecordChunk) -> None:
         """Take the run's identifier and the traces in advance."""

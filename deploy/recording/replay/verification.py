@@ -1,5 +1,6 @@
 """The result of `decmesh replay`: whether a recording is reproduced and, if not, why."""
 
+import re
 from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass, field
 from typing import Any
@@ -16,6 +17,7 @@ from deploy.recording.replay.regenerated import AnyReconstruction, regenerate
 from deploy.recording.replay.stored_messages import MessageComparison
 from deploy.recording.source import RecordSource
 from deploy.upgrade.origin import Origin
+from plant_server.spool.facts import installed
 from plant_server.spool.spool import Spool
 from protocol.process.exit_codes import ExitCode
 from protocol.process.fingerprint import other_arithmetic
@@ -38,6 +40,8 @@ class Verification:
     deviation: Deviation = field(default_factory=Deviation)
     fixes: list[str] = field(default_factory=list)
     """Bug fixes since the recording was made that can explain the mismatch."""
+    other_engine: str | None = None
+    """The recorded and the installed MuJoCo version in words, if they differ."""
 
     @property
     def mismatches(self) -> list[str]:
@@ -65,6 +69,7 @@ class Verification:
             "foreign": self.foreign,
             "largest_deviation": asdict(self.deviation),
             "fixes": self.fixes,
+            "other_engine": self.other_engine,
         }
         if self.realtime is None:
             return {**common, "difference": self.difference and self.difference.facts}
@@ -82,7 +87,9 @@ class Verification:
             yield from self.mismatches
             for fix in self.fixes:
                 yield f"the recording predates a bug fix that affects this run: {fix}"
-            if self.fixes or self.other_arithmetic:
+            if self.other_engine:
+                yield self.other_engine
+            if self.fixes or self.other_arithmetic or self.other_engine:
                 yield f"largest deviation: {self.deviation}"
             return
         yield self._headline()
@@ -144,6 +151,7 @@ def verify(
             ticks=seen.ticks,
             complete=seen.last.complete,
             other_arithmetic=other_arithmetic(seen.last.facts),
+            other_engine=_other_engine(head),
             not_executed=custom.standing_in,
             foreign=played_back(head),
             difference=ticks.first,
@@ -161,6 +169,19 @@ def verify(
         elif stored:
             result.difference = stored.finish()
     return result
+
+
+def _other_engine(head: Spool) -> str | None:
+    versions = head.facts.get("versions")
+    if not head.scenario.run.free_foot or not isinstance(versions, dict):
+        return None
+    recorded, here = versions.get("mujoco"), installed("mujoco")
+    if recorded == here or not re.fullmatch(r"[\w.+]{1,40}", str(recorded or "")):
+        return None
+    return (
+        f"the run used MuJoCo {recorded}, but {here} is installed, and results differ between"
+        f" versions; to verify it: pip install 'mujoco=={recorded}'"
+    )
 
 
 @dataclass

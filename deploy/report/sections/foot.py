@@ -5,12 +5,15 @@ from collections.abc import Sequence
 import numpy as np
 from matplotlib.figure import Figure
 
+from deploy.columns import Floats, blockwise
 from deploy.outcome.decimation import (
     min_max,
 )
 from deploy.outcome.drawing import INK, time_limits_s
 from deploy.outcome.figures import DOTS_PER_INCH, WIDTH_IN
 from deploy.outcome.foot_margin import cop_m
+from deploy.recording.posture import sole_ends_m
+from deploy.recording.trajectory import Trajectory
 from deploy.report.page import Block
 from deploy.report.pictures import Pictures
 from deploy.report.runs import ReportedRun
@@ -18,6 +21,8 @@ from deploy.report.sections.run_table import NONE, run_table
 
 HEIGHT_IN = 1.7
 SOLE = "#ebebe7"
+EDGE_MM = 1e-3
+"""A centre of pressure this close to an edge is at it."""
 BEYOND = 0.2
 """So much more than the sole is shown, of its length."""
 
@@ -46,12 +51,23 @@ def foot(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Block]:
             ),
             wide=True,
         ),
+        *pictures.each(
+            "free-foot",
+            [run for run in standing if run.recording.trajectory.foot is not None],
+            draw_free_foot,
+            title="Free foot",
+            reading=(
+                "Height of heel and toes above the support, and slip of the ankle along it. The "
+                "foot is tipping while one end is raised, and airborne while both are."
+            ),
+            wide=True,
+        ),
         run_table(
             runs,
             "Tipping margin",
             "Minimum distance from the centre of pressure to an edge of the sole (0 if the foot "
             "tipped), and the number of ticks in which the ankle torque demand exceeded the "
-            "tipping limit.",
+            "tipping limit or a free foot was not flat.",
             ["", "minimum margin (mm)", "ticks tipping"],
             rows,
         ),
@@ -67,7 +83,7 @@ def draw_foot(run: ReportedRun) -> Figure:
     figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH, layout="constrained")
     axes = figure.subplots()
     axes.axhspan(behind_mm, ahead_mm, color=SOLE, linewidth=0, label="sole")
-    pressure_m = cop_m(trajectory)
+    pressure_m = cop_m(trajectory) if trajectory.foot is None else _measured_cop_m(trajectory)
     rows, pressure_mm = min_max(trajectory.ticks, lambda block: 1e3 * pressure_m[block, None])
     times_s = (trajectory.start_tick + rows) * trajectory.tick_s
     axes.plot(
@@ -77,7 +93,7 @@ def draw_foot(run: ReportedRun) -> Figure:
         linewidth=0.7,
         label="centre of pressure",
     )
-    tipping = (pressure_mm >= ahead_mm) | (pressure_mm <= behind_mm)
+    tipping = (pressure_mm >= ahead_mm - EDGE_MM) | (pressure_mm <= behind_mm + EDGE_MM)
     axes.plot(
         times_s[tipping],
         np.clip(pressure_mm[tipping], behind_mm, ahead_mm),
@@ -93,3 +109,40 @@ def draw_foot(run: ReportedRun) -> Figure:
     axes.set_ylabel("Forward (mm)")
     figure.legend(*axes.get_legend_handles_labels(), loc="outside upper right", ncols=3)
     return figure
+
+
+def _measured_cop_m(run: Trajectory) -> Floats:
+    """Return the centre of pressure of a free foot in each tick; NaN while it is airborne."""
+    force_n, pressure_m = run.foot_column("force_n"), run.foot_column("cop_m")
+    return blockwise(
+        run.ticks, lambda rows: np.where(force_n[rows] > 0.0, pressure_m[rows], np.nan)
+    )
+
+
+def draw_free_foot(run: ReportedRun) -> Figure:
+    """Draw the heights of heel and toes and the slip over time."""
+    trajectory = run.recording.trajectory
+    figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH, layout="constrained")
+    axes = figure.subplots()
+    rows, lines_mm = min_max(trajectory.ticks, lambda block: _foot_lines_mm(trajectory.rows(block)))
+    times_s = (trajectory.start_tick + rows) * trajectory.tick_s
+    for line, (label, style) in enumerate(
+        (("heel height", "-"), ("toe height", "--"), ("slip", ":"))
+    ):
+        axes.plot(times_s[:, line], lines_mm[:, line], linestyle=style, linewidth=0.9, label=label)
+    low_mm, high_mm = axes.get_ylim()
+    axes.set_ylim(min(low_mm, -1.0), max(high_mm, 1.0))  # A foot at rest is a flat line.
+    axes.set(xlim=time_limits_s(trajectory), xlabel="Time (s)", ylabel="Distance (mm)")
+    figure.legend(loc="outside upper right", ncols=3)
+    return figure
+
+
+def _foot_lines_mm(run: Trajectory) -> Floats:
+    """Return heel height, toe height and slip relative to the support, (T, 3)."""
+    sole, column = run.scenario.boards[0].foot, run.foot_column
+    assert sole is not None, "a free foot has a sole"
+    tilt_rad, translation_m = (0.0, 0.0) if run.support is None else run.support[:, [0, 2]].T
+    forward_m = column("forward_m") - translation_m
+    lift_m = forward_m * np.sin(tilt_rad) + column("up_m") * np.cos(tilt_rad)
+    heights_m = lift_m[:, None] + sole_ends_m(sole, column("tilt_rad") - tilt_rad)[..., 1]
+    return 1e3 * np.column_stack([heights_m, column("slip_m")])[:-1]

@@ -115,7 +115,7 @@ def test_deaths_in_one_tick_are_the_same_in_any_order(order: tuple[int, int]) ->
     (state, record), (other, expected) = play_deaths(order), play_deaths((KNEE, HIP))
     assert state == other
     assert sorted(record.events, key=str) == sorted(expected.events, key=str)
-    assert record[:-1] == expected[:-1]
+    assert record._replace(events=()) == expected._replace(events=())
 
 
 ORDERS = list(permutations((ANKLE, KNEE, HIP)))

@@ -103,7 +103,7 @@ def test_what_is_read_is_what_was_written(
     assert back.scenario == SCENARIO
     assert back.ticks == ticks
     assert back.outcome == OUTCOME
-    assert {type(field) for tick in back.ticks for field in tick[1:]} == {tuple}
+    assert {type(field) for tick in back.ticks for field in tick[1:-1]} == {tuple}
     assert back.outcome is not None
     assert {type(joint) for joint in back.outcome.undriven} == {UndrivenJoint}
 

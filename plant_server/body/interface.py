@@ -1,0 +1,80 @@
+"""The body interface that both physics engines implement.
+
+`body.Body` is the built-in engine, whose foot is fixed to the support. `free_body.FreeBody` uses
+MuJoCo and has a free foot. Joint angles are relative to the parent segment; the ankle's is relative
+to the foot. Lists have one entry per joint.
+"""
+
+from collections.abc import Sequence
+from typing import Protocol
+
+from plant_server.body.disturbances import ExternalLoads
+from plant_server.body.foot_state import FootState
+from plant_server.body.linkage import Linkage
+from plant_server.body.support import Support
+
+
+class SimulatedBody(Protocol):
+    """A planar body, as the plant, its sensors and its motors use it."""
+
+    chain: Linkage
+    angles_rad: list[float]
+    rates_rad_s: list[float]
+    torques_nm: list[float]
+    """Readings of the torque sensors."""
+    foot_force_n: float
+    """Reading of the force plate."""
+    foot: FootState | None
+    """None if the foot is fixed to the support."""
+    blows: Sequence[tuple[int, float]]
+    """Joints that hit a stop in the last tick, and the energy lost in J."""
+    fallen: bool
+    diverged: bool
+    locked: bool
+    """Set by the plant: the body does not move during warm-up."""
+    loads: ExternalLoads
+    """Set by the plant before each step."""
+    support: Support
+    """Set by the plant before each step, if the support moves."""
+
+    @property
+    def ended(self) -> bool:
+        """Whether the body has fallen or diverged."""
+
+    @property
+    def tipping(self) -> bool:
+        """Whether the heel or the toes are off the support."""
+
+    @property
+    def foot_cop_m(self) -> float:
+        """Centre of pressure, forward of the ankle."""
+
+    def step(self, torques_nm: Sequence[float]) -> None:
+        """Integrate one tick with constant motor torques."""
+
+    def check_motion(self) -> None:
+        """Set `diverged` if the state is not physical."""
+
+    def refit(self, chain: Linkage) -> float:
+        """Continue with other segments; return the change of energy in J."""
+
+    def release(self, joint: int) -> None:
+        """Let the motor drive a joint."""
+
+    def make_passive(self, joint: int, stiffness_nm_rad: float, damping_nm_s_rad: float) -> None:
+        """Replace the motor by a spring, at rest at the current angle, and a damper."""
+
+    def brake(self, joint: int) -> float:
+        """Lock a joint in a plastic impact; return the energy lost in J."""
+
+    def passive_nm(self, joint: int) -> float:
+        """Return the torque of the joint's own spring and damper."""
+
+    def orientations_rad(self) -> list[float]:
+        """Return the segment angles from the vertical."""
+
+    def orientation(self, link: int) -> tuple[float, float]:
+        """Return one segment's angle from the vertical, and its rate."""
+
+    def specific_force_m_s2(self, link: int, at_m: float) -> tuple[float, float]:
+        """Return acceleration minus gravity at a point of a segment: across it and along it."""

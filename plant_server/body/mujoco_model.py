@@ -1,0 +1,186 @@
+"""The MuJoCo model of a planar body on a free foot. x is forward, z is up, hinges turn about y.
+
+The coordinates are the support's translation and tilt, then the foot's slip, lift and tip relative
+to the support, then the joint angles.
+
+The foot is a rigid line at the height of the ankle that touches the support at heel and toes. It
+has inertia but no weight, so it tips at the same static torque as the built-in massless foot.
+
+A coordinate with prescribed motion (the support, a braked joint) gets an armature so large that no
+other force changes its rate beyond rounding. An equality constraint would be soft.
+"""
+
+from collections.abc import Sequence
+from typing import Any
+
+import mujoco
+import numpy as np
+
+from plant_server.body.linkage import Linkage
+from plant_server.body.stops import Stops
+from protocol.robot.hardware import FootSheet
+from protocol.robot.structure import GROUND
+
+TRANSLATION, TILT, SLIP, LIFT, TIP, ANKLE = range(6)
+"""Indices of the coordinates. Joint i has `ANKLE` + i."""
+PRESCRIBED_ARMATURE = 1e20
+TOLERANCE = 1e-10
+FOOT_MASS_SHARE = 0.029
+"""Both feet, as a fraction of the body's mass (Winter)."""
+INERTIA_MIN_KG_M2 = 1e-14
+"""MuJoCo rejects a point mass."""
+IMPEDANCE = (0.9999, 0.9999, 0.001, 0.5, 2.0)
+"""MuJoCo's hardest constraints. With its default the sole acts as a soft spring at the ankle."""
+CONTACT_RADIUS_M = 1e-6
+OVERLAP_M = 1e-9
+"""Initial penetration, so that both contacts are active in the first step."""
+SUPPORT_HALF_SIZE_M = 1000.0
+NO_STOP_RAD = 1e9
+FORWARD, SIDEWAYS, UP = (1, 0, 0), (0, 1, 0), (0, 0, 1)
+HINGE, SLIDE = mujoco.mjtJoint.mjJNT_HINGE, mujoco.mjtJoint.mjJNT_SLIDE
+
+
+class MujocoModel:
+    """A compiled model with its state. The arrays are views of MuJoCo's memory."""
+
+    def __init__(
+        self,
+        chain: Linkage,
+        sole: FootSheet,
+        stops: Sequence[Stops | None],
+        *,
+        friction: float,
+        step_s: float,
+    ) -> None:
+        if mujoco.get_mju_user_warning() is None:
+            # The default handler writes a log file. The body detects divergence itself.
+            mujoco.set_mju_user_warning(lambda _text: None)
+        spec = _empty_spec(chain, step_s)
+        # Two steps are the shortest time constant that MuJoCo allows.
+        response = (2.0 * step_s, 1.0)
+        foot = _add_foot(spec, sole, FOOT_MASS_SHARE * chain.mass_kg, friction, response)
+        segments = _add_segments(foot, chain, stops, response)
+        self._model = model = spec.compile()
+        self._step_s = step_s
+        self._data = data = mujoco.MjData(model)
+        # The solver's tolerance is relative to the inertias, which include the armatures.
+        model.opt.tolerance = TOLERANCE * chain.mass_kg / PRESCRIBED_ARMATURE
+        self.joints = np.array([segment.joints[0].id for segment in segments])
+        """The coordinate of each joint. MuJoCo numbers the joints of a tree depth-first."""
+        self.segments = [segment.id for segment in segments]
+        """The row of each segment in `wrenches`."""
+        self.positions, self.rates, self.accelerations = data.qpos, data.qvel, data.qacc
+        self.forces, self.wrenches = data.qfrc_applied, data.xfrc_applied
+        self.reactions = data.qfrc_constraint
+
+    def hold(self, coordinate: int, *, held: bool = True) -> None:
+        """Keep the rate of a coordinate constant, or free it again."""
+        self._model.dof_armature[coordinate] = PRESCRIBED_ARMATURE if held else 0.0
+
+    def set_spring(self, coordinate: int, rest: float, stiffness: float, damping: float) -> None:
+        """Set the spring and the damper of a coordinate."""
+        self._model.qpos_spring[coordinate] = rest
+        self._model.jnt_stiffness[coordinate] = stiffness
+        self._model.dof_damping[coordinate] = damping
+
+    def airborne_rate_per_s(self) -> float:
+        """Return a bound on the eigenvalues that springs and dampers cause without contact."""
+        model, mobility = self._model, self._model.dof_invweight0
+        damping, stiffness = model.dof_damping * mobility, model.jnt_stiffness * mobility
+        return float(damping.sum() + np.sqrt(stiffness.sum()))
+
+    def step(self, time_s: float, steps: int) -> None:
+        """Integrate over a time in equal steps of the classical Runge-Kutta method."""
+        if (step_s := time_s / steps) != self._step_s:
+            self._model.opt.timestep = self._step_s = step_s
+        mujoco.mj_step(self._model, self._data, steps)
+
+    def evaluate(self) -> None:
+        """Compute `accelerations` and `reactions` for the current state."""
+        mujoco.mj_forward(self._model, self._data)
+
+    def stop(self, coordinate: int) -> float:
+        """Stop a free coordinate by an impulse on it alone; return the kinetic energy lost in J."""
+        self.evaluate()
+        impulse, response = np.zeros((2, 1, len(self.rates)))
+        impulse[0, coordinate] = 1.0
+        mujoco.mj_solveM(self._model, self._data, response, impulse)
+        rate = float(self.rates[coordinate])
+        size = rate / float(response[0, coordinate])
+        self.rates -= size * response[0]
+        return 0.5 * size * rate
+
+
+def _empty_spec(chain: Linkage, step_s: float) -> Any:
+    spec = mujoco.MjSpec()
+    spec.compiler.degree = False
+    option = spec.option
+    option.timestep, option.gravity = step_s, (0.0, 0.0, -chain.gravity_m_s2)
+    option.integrator = mujoco.mjtIntegrator.mjINT_RK4
+    option.cone = mujoco.mjtCone.mjCONE_ELLIPTIC
+    disabled = mujoco.mjtDisableBit
+    option.disableflags = disabled.mjDSBL_AUTORESET.value | disabled.mjDSBL_ISLAND.value
+    return spec
+
+
+def _add_body(
+    parent: Any, height_m: float, mass_kg: float, com_m: tuple[float, float], inertia_kg_m2: float
+) -> Any:
+    return parent.add_body(
+        pos=(0.0, 0.0, height_m),
+        mass=mass_kg,
+        ipos=(com_m[0], 0.0, com_m[1]),
+        inertia=[max(inertia_kg_m2, INERTIA_MIN_KG_M2)] * 3,
+        explicitinertial=True,
+    )
+
+
+def _add_foot(
+    spec: Any, sole: FootSheet, mass_kg: float, friction: float, response: tuple[float, float]
+) -> Any:
+    """Add the support and the foot on it; return the foot."""
+    support = _add_body(spec.worldbody, 0.0, 1.0, (0.0, 0.0), 1.0)
+    support.add_joint(type=SLIDE, axis=FORWARD, armature=PRESCRIBED_ARMATURE)
+    support.add_joint(type=HINGE, axis=SIDEWAYS, armature=PRESCRIBED_ARMATURE)
+    only_in_pairs = {"contype": 0, "conaffinity": 0}
+    support.add_geom(
+        name="support",
+        type=mujoco.mjtGeom.mjGEOM_BOX,
+        size=(SUPPORT_HALF_SIZE_M, 1.0, 1.0),
+        pos=(0.0, 0.0, OVERLAP_M - CONTACT_RADIUS_M - 1.0),
+        **only_in_pairs,
+    )
+    length_m, middle_m = sole.ahead_m + sole.behind_m, 0.5 * (sole.ahead_m - sole.behind_m)
+    foot = _add_body(support, 0.0, mass_kg, (middle_m, 0.0), mass_kg * length_m * length_m / 12.0)
+    foot.gravcomp = 1.0
+    for kind, axis in ((SLIDE, FORWARD), (SLIDE, UP), (HINGE, SIDEWAYS)):
+        foot.add_joint(type=kind, axis=axis)
+    for name, x_m in (("heel", -sole.behind_m), ("toes", sole.ahead_m)):
+        foot.add_geom(name=name, size=[CONTACT_RADIUS_M] * 3, pos=(x_m, 0, 0), **only_in_pairs)
+        spec.add_pair(
+            geomname1="support",
+            geomname2=name,
+            condim=3,
+            friction=(friction, friction, 0.0, 0.0, 0.0),
+            solref=response,
+            solimp=IMPEDANCE,
+        )
+    return foot
+
+
+def _add_segments(
+    foot: Any, chain: Linkage, stops: Sequence[Stops | None], response: tuple[float, float]
+) -> list[Any]:
+    segments: list[Any] = []
+    for link, parent, stop in zip(chain.links, chain.structure.parents, stops, strict=True):
+        below, height_m = foot, 0.0
+        if parent != GROUND:
+            below, height_m = segments[parent], chain.links[parent].length_m
+        com_m = link.com_forward_m, link.com_m
+        segments.append(_add_body(below, height_m, link.mass_kg, com_m, link.inertia_kg_m2))
+        joint = segments[-1].add_joint(type=HINGE, axis=SIDEWAYS)
+        if stop is not None:
+            joint.limited = mujoco.mjtLimited.mjLIMITED_TRUE
+            joint.range = max(stop.low_rad, -NO_STOP_RAD), min(stop.high_rad, NO_STOP_RAD)
+            joint.solref_limit, joint.solimp_limit = response, IMPEDANCE
+    return segments
