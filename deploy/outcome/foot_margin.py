@@ -31,7 +31,7 @@ class FootMargin(NamedTuple):
     margin_min_m: float | None
     """Minimum distance from the centre of pressure to an edge of the sole; 0 if the foot tipped."""
     tipping_ticks: int
-    """Ticks in which the ankle torque demand exceeded the tipping limit."""
+    """Ticks in which the ankle torque demand exceeded the tipping limit, or a free foot tipped."""
 
 
 def cop_m(run: Trajectory) -> Floats:
@@ -48,6 +48,9 @@ def cop_m(run: Trajectory) -> Floats:
 
 
 def _cop_m(run: Trajectory) -> Floats:
+    if run.foot is not None:
+        loaded = run.foot_column("force_n")[:-1] > 0.0
+        return np.where(loaded, run.foot_column("cop_m")[:-1], np.nan)
     passive = run.scenario.boards[0].passive
     angle_rad, rate_rad_s = run.angles_rad[:-1, 0], run.rates_rad_s[:-1, 0]
     torque_nm = run.torques_nm[:, 0] - passive.damping_nm_s_rad * rate_rad_s

@@ -34,6 +34,9 @@ class GroundReaction(NamedTuple):
 
 def ground_reaction(run: Trajectory) -> GroundReaction:
     """Compute the reaction for a run that fits in memory, such as one of `Trajectory.blocks`."""
+    if run.foot is not None:  # A free foot records its contact force; it is not averaged.
+        contact_n = run.foot_column("force_n")[1:]
+        return GroundReaction(-run.foot_column("cop_m")[1:] * contact_n, contact_n)
     ankle_nm, normal_n = np.empty(run.ticks), np.empty(run.ticks)
     versions = list(bodies(run))
     ends = [*(since for since, _ in versions[1:]), run.ticks]

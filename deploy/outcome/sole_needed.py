@@ -33,7 +33,7 @@ def sole_needed(run: Trajectory) -> SoleNeeded:
     ahead_m, behind_m, unloaded_ticks = 0.0, 0.0, 0
     for part in run.blocks():
         ankle_nm, normal_n = ground_reaction(part)
-        ankle_nm += _withheld_nm(part)
+        ankle_nm += _withheld_nm(part, ankle_nm)
         valid = np.isfinite(ankle_nm) & np.isfinite(normal_n) & ~_impacts(part)
         loaded = valid & (normal_n >= least_n)
         cop_m = -ankle_nm[loaded] / normal_n[loaded]
@@ -56,12 +56,14 @@ def _impacts(run: Trajectory) -> Flags:
     return marked
 
 
-def _withheld_nm(run: Trajectory) -> Floats:
+def _withheld_nm(run: Trajectory, ankle_nm: Floats) -> Floats:
     """Return the commanded ankle torque that the scenario's sole did not transmit, (T,)."""
     tipping = np.zeros(run.ticks, np.bool_)
     for tick, event in run.events:
         if isinstance(event, Tipping):
             tipping[max(tick - run.start_tick, 0) :] = event.begins
+    if run.foot is not None:  # The motor's excess torque turns a free foot.
+        return np.where(tipping, run.torques_nm[:, 0] - ankle_nm, 0.0)
     limit_nm = run.scenario.boards[0].servo.torque_limit_nm
     withheld_nm = np.clip(run.asked_nm[:, 0], -limit_nm, limit_nm) - run.torques_nm[:, 0]
     return np.where(tipping & np.isfinite(withheld_nm), withheld_nm, 0.0)

@@ -26,6 +26,10 @@ from plant_server.session.record import DIVERGED, FELL
 from protocol.robot.states import FaultCode
 
 SHOWN_PER_KIND = 8
+EDGE_M = 1e-5
+"""Numerical error of a centre of pressure at an edge of the sole."""
+SLIP_MAX = 0.02
+"""Fraction of the sole's length. Soft contacts let a foot creep by less."""
 
 
 class VerdictKind(StrEnum):
@@ -44,7 +48,10 @@ class VerdictKind(StrEnum):
     CHATTER = "chatter"
     """A joint's torque oscillated regularly without decaying."""
     SOLE_EXCEEDED = "sole-exceeded"
-    """The run needed more than the scenario's sole or, without one, a plausible sole."""
+    """The run needed more than the scenario's sole or, without one, a plausible sole. This
+    includes a free foot that tipped or lifted."""
+    FOOT_SLIP = "foot-slip"
+    """A free foot moved along the support by more than 2 % of its length."""
     FAILED_ELECTIONS = "failed-elections"
     """At least one election ended without agreement, or without exactly one winner."""
 
@@ -158,7 +165,7 @@ def _sole(evidence: RunEvidence) -> Iterator[RunVerdict]:
     boards, needed = evidence.run.scenario.boards, evidence.sole_needed
     sole = boards[0].foot or plausible_sole(boards)
     findings = []
-    if needed.ahead_m > sole.ahead_m or needed.behind_m > sole.behind_m:
+    if max(needed.ahead_m - sole.ahead_m, needed.behind_m - sole.behind_m) > EDGE_M:
         findings.append(
             f"the foot needed {100 * needed.ahead_m:,.1f} cm ahead of and"
             f" {100 * needed.behind_m:,.1f} cm behind the ankle, but"
@@ -171,6 +178,23 @@ def _sole(evidence: RunEvidence) -> Iterator[RunVerdict]:
         findings.append(f"the foot carried almost no weight for {_ticks(needed.unloaded_ticks)}")
     if findings:
         yield RunVerdict(VerdictKind.SOLE_EXCEEDED.value, "; ".join(findings))
+
+
+def _slip(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    run, sole = evidence.run, evidence.run.scenario.boards[0].foot
+    if run.foot is None or sole is None:
+        return
+    slip_m, start_m = 0.0, run.foot_column("slip_m")[0]
+    for part in run.blocks():
+        tilt_rad = part.foot_column("tilt_rad")
+        if part.support is not None:
+            tilt_rad = tilt_rad - part.support[:, 0]
+        # Turning about an edge moves the ankle too, so measure at that edge.
+        edge_m = np.where(tilt_rad > 0.0, sole.ahead_m, -sole.behind_m)
+        moved_m = part.foot_column("slip_m") - start_m + edge_m * (np.cos(tilt_rad) - 1.0)
+        slip_m = max(slip_m, float(np.abs(moved_m[np.isfinite(moved_m)]).max(initial=0.0)))
+    if slip_m > SLIP_MAX * (sole.ahead_m + sole.behind_m):
+        yield RunVerdict(VerdictKind.FOOT_SLIP.value, f"the foot slipped by {100 * slip_m:.1f} cm")
 
 
 def _elections(evidence: RunEvidence) -> Iterator[RunVerdict]:
@@ -202,5 +226,6 @@ CHECKS: tuple[Callable[[RunEvidence], Iterable[RunVerdict]], ...] = (
     _sway,
     _chatter,
     _sole,
+    _slip,
     _elections,
 )
