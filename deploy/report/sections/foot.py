@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import numpy as np
 from matplotlib.figure import Figure
 
-from deploy.columns import Floats, blockwise
+from deploy.columns import Floats
 from deploy.outcome.decimation import (
     min_max,
 )
@@ -83,7 +83,7 @@ def draw_foot(run: ReportedRun) -> Figure:
     figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH, layout="constrained")
     axes = figure.subplots()
     axes.axhspan(behind_mm, ahead_mm, color=SOLE, linewidth=0, label="sole")
-    pressure_m = cop_m(trajectory) if trajectory.foot is None else _measured_cop_m(trajectory)
+    pressure_m = cop_m(trajectory)
     rows, pressure_mm = min_max(trajectory.ticks, lambda block: 1e3 * pressure_m[block, None])
     times_s = (trajectory.start_tick + rows) * trajectory.tick_s
     axes.plot(
@@ -109,14 +109,6 @@ def draw_foot(run: ReportedRun) -> Figure:
     axes.set_ylabel("Forward (mm)")
     figure.legend(*axes.get_legend_handles_labels(), loc="outside upper right", ncols=3)
     return figure
-
-
-def _measured_cop_m(run: Trajectory) -> Floats:
-    """Return the centre of pressure of a free foot in each tick; NaN while it is airborne."""
-    force_n, pressure_m = run.foot_column("force_n"), run.foot_column("cop_m")
-    return blockwise(
-        run.ticks, lambda rows: np.where(force_n[rows] > 0.0, pressure_m[rows], np.nan)
-    )
 
 
 def draw_free_foot(run: ReportedRun) -> Figure:
