@@ -8,9 +8,9 @@ from itertools import pairwise
 from typing import Literal, NamedTuple, get_args
 
 from deploy.anthropometry.segments import TABLES, Segment, Source, lumped
-from deploy.anthropometry.sole import sole_for_height
 from deploy.scenario_file.writing import toml
 from protocol.robot.hardware import GRAVITY_M_S2, FootSheet
+from protocol.robot.sole import sole_for_height
 
 Joint = Literal["ankle", "knee", "hip", "neck"]
 JOINTS: tuple[Joint, ...] = get_args(Joint)

@@ -19,7 +19,6 @@ from msgspec import structs
 from deploy.analysis.closed_loop import ClosedLoop
 from deploy.analysis.damping import growth_at_margin_per_s
 from deploy.analysis.gains import with_upright_gains
-from deploy.anthropometry.sole import plausible_sole
 from deploy.launch.twin import run_twin
 from deploy.recording.trajectory import Trajectory, trajectory
 from module_agent.firmware.config import board_config
@@ -28,6 +27,7 @@ from plant_server.session.record import COMPLETE
 from protocol.robot.events import BoardFault, ReferenceChange
 from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Scenario
+from protocol.robot.sole import plausible_sole
 
 FELL, UNSTABLE, INVALID = 1e4, 3e4, 1e5
 RATE_S = 0.25

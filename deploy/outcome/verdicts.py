@@ -12,7 +12,6 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from deploy.anthropometry.sole import plausible_sole
 from deploy.column_statistics import matching_rows, parts
 from deploy.outcome.chatter import Chatter, chatter, chatter_line
 from deploy.outcome.foot_margin import FootMargin, foot_margin
@@ -23,6 +22,7 @@ from deploy.recording.realtime_times import RealtimeTimes
 from deploy.recording.trajectory import Trajectory
 from plant_server.session.endings import DIED
 from plant_server.session.record import DIVERGED, FELL
+from protocol.robot.sole import plausible_sole
 from protocol.robot.states import FaultCode
 
 SHOWN_PER_KIND = 8

@@ -2,10 +2,10 @@
 
 from typing import NamedTuple
 
-from deploy.anthropometry.sole import plausible_sole
 from deploy.robot_import.chain import SagittalChain
 from protocol.robot.hardware import FootSheet
 from protocol.robot.scenario import Scenario
+from protocol.robot.sole import plausible_sole
 
 FLAT_M = 0.005
 """Points up to this far above the lowest one belong to the sole."""

@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from deploy.anthropometry.sole import plausible_sole
 from deploy.cli import app
 from deploy.commands import tuning
 from deploy.experiments import tuning as search
 from deploy.scenario_file.load import load
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stopping import StoppedError
+from protocol.robot.sole import plausible_sole
 
 UNSTABLE = "board.knee.servo.kd_nm_s_rad=120"
 SERVO = """\

@@ -4,10 +4,10 @@ import tomllib
 
 import pytest
 
-from deploy.anthropometry.sole import sole_for_height
 from deploy.robot_import.choice import guessed
 from deploy.robot_import.model import read
 from deploy.robot_import.scenario import scenario, standing
+from protocol.robot.sole import sole_for_height
 
 PENDULUM = """
 <mujoco><worldbody><body name="foot" pos="0.5 0.5 0.1">

@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 
 from deploy.anthropometry.bodies import body
-from deploy.anthropometry.sole import plausible_sole, sole_for_height, upright_com_height_m
 from deploy.recording.posture import com_m
 from deploy.scenario_file.load import load
+from protocol.robot.sole import plausible_sole, sole_for_height, upright_com_height_m
 
 
 def test_the_papers_body_gets_20_cm_ahead_and_6_cm_behind():
