@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import partial
 from hashlib import sha256
+from importlib.metadata import version
 from pathlib import Path
 from typing import Generic, TypeVar
 
@@ -29,8 +30,10 @@ def journal_key(scenario: Scenario, **inputs: object) -> str:
     """Identify a result by its scenario and any other inputs (JSON values) that affect it.
 
     Inputs that are None are omitted, so a new input that defaults to None keeps existing journals
-    valid. Without inputs, the key is the scenario digest.
+    valid. Without inputs or an external engine, the key is the scenario digest.
     """
+    if scenario.run.engine == "mujoco":
+        inputs["mujoco"] = version("mujoco")
     given = {name: value for name, value in sorted(inputs.items()) if value is not None}
     if not given:
         return scenario.digest.hex()

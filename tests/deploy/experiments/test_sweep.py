@@ -17,6 +17,13 @@ def test_an_unused_input_keeps_the_key():
     assert len({journal_key(paper, engine=engine) for engine in (None, "a", "b")}) == 3
 
 
+def test_the_key_covers_the_version_of_an_external_engine(monkeypatch):
+    free = load("paper", ["run.engine=mujoco"])
+    before = journal_key(free)
+    monkeypatch.setattr("deploy.experiments.sweep.version", lambda _name: "0.0")
+    assert journal_key(free) != before
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "command",

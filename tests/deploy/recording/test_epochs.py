@@ -223,4 +223,5 @@ def blank_epochs(count, boards):
         known_after=np.full(shape, NOT_KNOWN),
         agreed_after=np.full(count, NOT_KNOWN),
         enabled=np.zeros(shape, np.bool_),
+        crashed=np.zeros(count, np.bool_),
     )
