@@ -23,6 +23,7 @@ from plant_server.body.mujoco_model import (
 )
 from plant_server.body.stops import Stops
 from plant_server.body.support import LEVEL
+from protocol.arithmetic.functions import ordered_sum
 from protocol.robot.hardware import FootSheet
 from protocol.robot.scenario import SUBSTEPS_MAX
 
@@ -236,7 +237,7 @@ class FreeBody:
             model.rates.tolist(),
             model.accelerations.tolist(),
         )
-        if not isfinite(sum(q) + sum(v) + sum(a)):
+        if not isfinite(ordered_sum(q) + ordered_sum(v) + ordered_sum(a)):
             self.angles_rad = self.rates_rad_s = [nan] * self.chain.size
             self.fallen, self.diverged = False, True
             return

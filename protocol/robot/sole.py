@@ -7,6 +7,7 @@ of Winter's table put the centre of mass 0.56 of the stature above the ankle. Th
 
 from collections.abc import Sequence
 
+from protocol.arithmetic.functions import ordered_sum
 from protocol.robot.hardware import FootSheet
 from protocol.robot.scenario import BoardSettings, structure_of
 
@@ -29,11 +30,11 @@ def upright_com_height_m(boards: Sequence[BoardSettings]) -> float:
     """Return the height of the centre of mass above the ankle with all segments upright."""
     masses_kg = [board.link.mass_kg for board in boards]
     above_kg = structure_of(boards).above(masses_kg)
-    moment_kg_m = sum(
+    moment_kg_m = ordered_sum(
         board.link.mass_kg * board.link.com_m + carried_kg * board.link.length_m
         for board, carried_kg in zip(boards, above_kg, strict=True)
     )
-    return moment_kg_m / sum(masses_kg)
+    return moment_kg_m / ordered_sum(masses_kg)
 
 
 def plausible_sole(boards: Sequence[BoardSettings]) -> FootSheet:

@@ -206,7 +206,8 @@ def test_epochs_of_members_that_come_and_go_are_those_of_a_walk(
     scenario = load("paper", settings)
     run = told(scenario, 8 * scenario.election.period_ticks + 3 * seed, seed)
     every, expected = found(run), walked(run)
-    names = [field.name for field in fields(Epochs)]
+    assert not every.crashed.any()
+    names = [field.name for field in fields(Epochs) if field.name != "crashed"]
     for place, name in enumerate(names):
         column = [row[place] for row in expected]
         np.testing.assert_array_equal(getattr(every, name), column, err_msg=name)

@@ -21,6 +21,8 @@ EXEMPT = {
     "protocol/process/fingerprint.py": "measures libm",
     "module_agent/c/fingerprint.c": "measures libm",
     "plant_server/session/pose.py": "for display only",
+    "plant_server/body/free_body.py": "MuJoCo excludes portable arithmetic",
+    "plant_server/body/mujoco_model.py": "MuJoCo excludes portable arithmetic",
     "deploy/scenario_file/conflicts.py": "validates input",
 }
 INTEGER_SUMS = {
