@@ -27,6 +27,7 @@ from protocol.process.durations import duration_s, pace
 from protocol.process.edge import DESCRIPTORS_MIN, allow_descriptors, run_at_edge
 from protocol.process.exit_codes import ExitCode
 from protocol.process.resolving import load
+from protocol.process.rig_folder import describe_rig, registered
 from protocol.process.stopping import (
     StoppedError,
     ignore_signals,
@@ -97,7 +98,7 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
         listens_on = rig.address(0).listens_on
         print(f"plant: {network_trouble(listens_on, rig.base_port, str(error))}", file=sys.stderr)
         return ExitCode.NO_NETWORK
-    with session:
+    with session, _registration(scenario, options):
         try:
             with restarted_when_stuck():
                 network = PlantNetwork(
@@ -117,6 +118,14 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
             ignore_signals()
             forget_credentials(rig)
     return _report(outcome, runtime.lost, scenario, options)
+
+
+def _registration(scenario: Scenario, options: PlantOptions) -> AbstractContextManager[None]:
+    """Make the plant known to commands such as `decmesh status`, unless its launcher has."""
+    if options.progress:
+        return nullcontext()
+    folder = None if options.spool is None else options.spool.parent
+    return registered(describe_rig(rig_of(scenario), scenario.name, folder))
 
 
 def _recording(

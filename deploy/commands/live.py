@@ -3,18 +3,20 @@
 import math
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 from rich.table import Table
 
-from deploy.commands.terminal import JsonOption, answer, out, print_json
+from deploy.commands.terminal import JsonOption, answer, fraction, out, print_json
 from deploy.launch.status import status_shown
 from deploy.scenario_file.fault_amount import amount_of
 from deploy.scenario_file.ticks import MeaningError, whole_ticks
 from protocol.robot import events
-from protocol.robot.events import DELAY_TICKS_MAX, Command
+from protocol.robot.events import DELAY_TICKS_MAX, LAST_TICKS_MAX, Command
 from protocol.robot.sensors import FAULTS, Faultable, FaultKind
+from protocol.wire.terminals import TimedOrder
 
 if TYPE_CHECKING:
     from deploy.scenario_file.sensor_faults import FaultAmounts
@@ -33,10 +35,18 @@ OneWayOption = Annotated[
     bool,
     typer.Option("--one-way", help="Affect only frames sent from the first joint to the second."),
 ]
+ForOption = Annotated[
+    str | None,
+    typer.Option(
+        "--for",
+        metavar="TIME",
+        help="Restore the earlier state after this simulated time, e.g. 500ms. Default: never.",
+    ),
+]
 
 QUANTITIES: dict[str, dict[str, float]] = {
     "force": {"N": 1.0, "kN": 1000.0},
-    "time": {"ms": 1e-3, "s": 1.0},
+    "time": {"ms": 1e-3, "s": 1.0, "min": 60.0},
     "angle": {"deg": math.pi / 180.0, "rad": 1.0},
     "angular velocity": {"deg/s": math.pi / 180.0, "rad/s": 1.0},
     "length": {"cm": 0.01, "m": 1.0, "mm": 0.001},
@@ -69,14 +79,15 @@ AMOUNT_HELP = "Fault parameter: " + ", ".join(
 def cut(
     link: LinkArgument,
     one_way: OneWayOption = False,
+    duration: ForOption = None,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
     """Cut a link, so that it drops every frame.
 
-    Example: decmesh cut ankle-knee
+    Example: decmesh cut ankle-knee --for 500ms
     """
-    _change(link, {"cut": 1.0}, rig, one_way=one_way, as_json=as_json)
+    _change(link, {"cut": 1.0}, rig, duration, one_way=one_way, as_json=as_json)
 
 
 def heal(
@@ -98,24 +109,28 @@ def heal(
 
 def loss(
     probability: Annotated[
-        float, typer.Argument(min=0.0, max=1.0, help="Loss probability per frame, 0 to 1.")
+        str, typer.Argument(help="Loss probability per frame: 0 to 1, or 0% to 100%.")
     ],
     link: LinkArgument = "all",
     one_way: OneWayOption = False,
+    duration: ForOption = None,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
     """Drop frames at random on one link or on all links.
 
-    Example: decmesh loss 0.2 knee-hip
+    Example: decmesh loss 20% knee-hip --for 2s
     """
-    _change(link, {"loss": probability}, rig, one_way=one_way, as_json=as_json)
+    _change(
+        link, {"loss": _probability(probability)}, rig, duration, one_way=one_way, as_json=as_json
+    )
 
 
 def delay(
     time: Annotated[str, typer.Argument(help="Delay per frame, e.g. 5ms.")],
     link: LinkArgument = "all",
     one_way: OneWayOption = False,
+    duration: ForOption = None,
     rig: RigOption = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -133,7 +148,7 @@ def delay(
             raise typer.BadParameter(f"delay {time!r} must be 0 to {most}")
         return events.LinkChange(pairs, {"delay_ticks": float(ticks)})
 
-    do(command, rig, as_json=as_json)
+    do(command, rig, duration, as_json=as_json)
 
 
 def push(
@@ -212,12 +227,17 @@ def sensor(
     do(command, rig, as_json=as_json)
 
 
-def unplug(joint: JointArgument, rig: RigOption = None, as_json: JsonOption = False) -> None:
+def unplug(
+    joint: JointArgument,
+    duration: ForOption = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
     """Unplug a board by killing its process.
 
-    Example: decmesh unplug knee
+    Example: decmesh unplug knee --for 1s
     """
-    _of_joint(joint, events.Unplug, rig, as_json=as_json)
+    _of_joint(joint, events.Unplug, rig, duration, as_json=as_json)
 
 
 def plug(joint: JointArgument, rig: RigOption = None, as_json: JsonOption = False) -> None:
@@ -265,23 +285,42 @@ TO_DO = (cut, heal, loss, delay, push, reference, sensor, unplug, plug)
 ALL = (*TO_DO, status)
 
 
+def _probability(text: str) -> float:
+    """Parse 0.2 or 20%. Raises `typer.BadParameter`."""
+    with suppress(ValueError):
+        if 0.0 <= (value := fraction(text)) <= 1.0:
+            return value
+    raise typer.BadParameter(f"invalid probability {text!r}; expected 0 to 1, or 0% to 100%")
+
+
 def _change(
-    link: str, changes: dict[str, float], rig: str | None, *, one_way: bool, as_json: bool
+    link: str,
+    changes: dict[str, float],
+    rig: str | None,
+    duration: str | None,
+    *,
+    one_way: bool,
+    as_json: bool,
 ) -> None:
     def command(status: dict[str, Any], live: Any) -> Command:
         return events.LinkChange(live.pairs_of(link, status, one_way=one_way), changes)
 
-    do(command, rig, as_json=as_json)
+    do(command, rig, duration, as_json=as_json)
 
 
 def _of_joint(
-    joint: str, made: Callable[[int], Command], rig: str | None, *, as_json: bool
+    joint: str,
+    made: Callable[[int], Command],
+    rig: str | None,
+    duration: str | None = None,
+    *,
+    as_json: bool,
 ) -> None:
     def command(status: dict[str, Any], live: Any) -> Command:
         joints = [board["joint"] for board in status["boards"]]
         return made(live.index_of(joint, joints, "joint"))
 
-    do(command, rig, as_json=as_json)
+    do(command, rig, duration, as_json=as_json)
 
 
 def _aliased_amount(fault: FaultKind, amount: str | None, **aliases: str | None) -> str | None:
@@ -308,7 +347,7 @@ def _amount_given(fault: FaultKind, text: str | None) -> "FaultAmounts":
     if taken is None:
         raise typer.BadParameter(f"the fault {fault!r} takes no --amount; omit it")
     try:
-        value = quantity(text, "time") * 1e3 if taken.in_ms else float(text)
+        value = quantity(text, "time") * 1e3 if taken.in_ms else fraction(text)
         return FaultAmounts.model_validate({taken.key: value})
     except ValueError as error:
         raise typer.BadParameter(
@@ -317,18 +356,34 @@ def _amount_given(fault: FaultKind, text: str | None) -> "FaultAmounts":
         ) from error
 
 
-def do(command: Any, rig: str | None, *, as_json: bool) -> None:
-    """Ask the plant for what it knows, make the command from it, and have it carried out."""
+def _timed(command: Command, duration_s: float, tick_s: float) -> TimedOrder:
+    """Limit a command to a duration, rounded to whole ticks. Raises `typer.BadParameter`."""
+    if not 0.0 < duration_s <= LAST_TICKS_MAX * tick_s:
+        line = f"{duration_s:g} s must be above 0 and at most {LAST_TICKS_MAX * tick_s:g} s"
+        raise typer.BadParameter(line, param_hint="--for")
+    return TimedOrder(max(1, round(duration_s / tick_s)), events.values_of(command))
+
+
+def do(command: Any, rig: str | None, duration: str | None = None, *, as_json: bool) -> None:
+    """Build a command from the plant's status, send it, and print when it takes effect."""
     from deploy.launch import terminal_session as live  # noqa: PLC0415 - only who talks to a robot needs the network
 
+    duration_s = None if duration is None else quantity(duration, "time")
     with live.terminal_for(rig) as terminal:
         now = terminal.status()
-        found = terminal.command(command(now, live))
+        order = command(now, live)
+        if duration_s is not None:
+            order = _timed(order, duration_s, now["tick_s"])
+        found = terminal.command(order)
     at_s = found["tick"] * now["tick_s"]
     if as_json:
         print_json({**found, "at_s": at_s})
         return
     line = f"takes effect in tick {found['tick']} ({at_s:.3f} s)"
+    if found.get("until_tick", 0) >= now["ticks"]:
+        line += ", until the end of the run"
+    elif "until_tick" in found:
+        line += f", until tick {found['until_tick']} ({found['until_tick'] * now['tick_s']:.3f} s)"
     if "waits_for" in found:
         line += f"; tick {found['open_tick']} waits for {', '.join(found['waits_for'])}"
     answer(line)

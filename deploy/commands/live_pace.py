@@ -1,12 +1,12 @@
-"""Commands on the time of a running robot: pause, resume, step, pace."""
+"""Commands on the time of a running robot: pause, resume, step, pace, stop."""
 
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 
 from deploy.commands.live import RigOption
 from deploy.commands.terminal import JsonOption, answer, print_json
-from protocol.wire.terminals import GO_ON, PACE_MAX, PACE_MIN, PaceOrder
+from protocol.wire.terminals import GO_ON, PACE_MAX, PACE_MIN, PaceOrder, StopOrder
 
 
 def pause(rig: RigOption = None, as_json: JsonOption = False) -> None:
@@ -56,7 +56,26 @@ def pace(
     _order(PaceOrder(pace=factor), rig, as_json=as_json)
 
 
-ALL = (pause, resume, step, pace)
+def stop(rig: RigOption = None, as_json: JsonOption = False) -> None:
+    """End a run early and keep its recording.
+
+    The run ends as after Ctrl-C, also if it is paused or waits for a board.
+    The recording contains every completed tick and can be replayed.
+
+    Example: decmesh stop
+    """
+    from deploy.launch import terminal_session as live  # noqa: PLC0415 - Zenoh is slow to import
+
+    order: Any = StopOrder()
+    with live.terminal_for(rig) as terminal:
+        found = terminal.command(order)
+    if as_json:
+        print_json(found)
+    else:
+        answer(f"stopped before tick {max(found['tick'], 0)}")
+
+
+ALL = (pause, resume, step, pace, stop)
 
 
 def _order(order: PaceOrder, rig: str | None, *, as_json: bool) -> None:

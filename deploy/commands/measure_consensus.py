@@ -14,7 +14,7 @@ from deploy.commands.studying import (
     run_sweep,
     stop_with_hint,
 )
-from deploy.commands.terminal import JsonOption, OutOption, numbers, say, tell
+from deploy.commands.terminal import JsonOption, OutOption, fraction, numbers, say, tell
 from deploy.failure import FailedError
 from deploy.launch import machine
 from deploy.launch.folders import new_folder
@@ -38,7 +38,7 @@ GraphOption = Annotated[
     ),
 ]
 LossOption = Annotated[
-    str, typer.Option(metavar="P,P,…", help="Frame loss probabilities, 0 to 0.9.")
+    str, typer.Option(metavar="P,P,…", help="Frame loss probabilities, 0 to 0.9 or 90%.")
 ]
 RoundsOption = Annotated[
     int | None,
@@ -103,7 +103,7 @@ def consensus(
     from deploy.experiments.consensus.run import grid  # noqa: PLC0415 - as above
 
     sizes = numbers(boards, int, "--boards", "3,5,10")
-    losses = numbers(loss, float, "--loss", "0,0.1")
+    losses = numbers(loss, fraction, "--loss", "0,0.1 or 0,10%")
     try:
         if channel == "wires":
             cases = grid(

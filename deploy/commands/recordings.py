@@ -94,14 +94,16 @@ def replay(
 def recover(
     recording: RecordingArgument, out_folder: OutOption = None, as_json: JsonOption = False
 ) -> None:
-    """Create run.mcap from a spool or from the intact part of a damaged file.
+    """Create run.mcap and summary.json from a spool or a damaged recording.
 
-    The input is kept, and no custom code is executed.
+    The intact part is used, the input is kept, and no custom code is executed.
 
     Example: decmesh recover runs/storm-20260101-120000
     """
+    from deploy.outcome.results import summed_up  # noqa: PLC0415 - as above
+    from deploy.outcome.summary import write_summary  # noqa: PLC0415 - as above
     from deploy.recording.reading import collect  # noqa: PLC0415 - as above
-    from deploy.recording.recovery import places  # noqa: PLC0415 - as above
+    from deploy.recording.recovery import places, summary_place  # noqa: PLC0415 - as above
     from deploy.recording.replay.custom import RecordedParts  # noqa: PLC0415 - as above
     from deploy.recording.source import RecordSource  # noqa: PLC0415 - as above
     from deploy.recording.writing import write_recording  # noqa: PLC0415 - as above
@@ -113,12 +115,18 @@ def recover(
     with ticks_shown("recover", source.scenario) as on_tick, writing(target):
         target.parent.mkdir(parents=True, exist_ok=True)
         write_recording(source, found, target, on_tick)
+    finished, summary = summed_up(source, found), None
+    if finished is not None:
+        summary = summary_place(target)
+        with writing(summary):
+            write_summary(summary, finished.summary)
     if as_json:
         facts = {"file": target, "ticks": found.next_tick, "complete": found.complete}
-        print_json({**facts, "logical_sha256": found.logical_sha256})
+        print_json({**facts, "logical_sha256": found.logical_sha256, "summary": summary})
         return
     unfinished = "" if found.complete else "; the recording is incomplete"
     print(f"{target}: {found.next_tick} ticks{unfinished}")
+    say(f"wrote {summary}" if summary else "no summary was written: the run ended during warm-up")
     for controller in RecordedParts(source.head).standing_in:
         print(f"{controller} was not executed; its recorded output was used")
 

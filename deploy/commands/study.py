@@ -19,7 +19,7 @@ from deploy.commands.studying import (
     studying,
     warnings_of,
 )
-from deploy.commands.terminal import JsonOption, OutOption, SetOption, numbers, tell
+from deploy.commands.terminal import JsonOption, OutOption, SetOption, fraction, numbers, tell
 from deploy.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 
@@ -158,7 +158,7 @@ def posture(
         str, typer.Option("--te", metavar="S,S,…", help="Election periods T_e in seconds.")
     ] = "0.02,0.05,0.1,0.2,0.5,1",
     loss: Annotated[
-        str, typer.Option(metavar="P,P,…", help="Frame loss probabilities, 0 to 0.9.")
+        str, typer.Option(metavar="P,P,…", help="Frame loss probabilities, 0 to 0.9 or 90%.")
     ] = "0,0.1,0.3",
     seeds: Annotated[int, typer.Option(min=1, help="Runs per T_e and non-zero loss.")] = 3,
     cycles: Annotated[
@@ -186,7 +186,7 @@ def posture(
         scenario=scenario,
         settings=settings or [],
         periods_s=numbers(periods, float, "--te", "0.05,0.1"),
-        losses=numbers(loss, float, "--loss", "0,0.1"),
+        losses=numbers(loss, fraction, "--loss", "0,0.1 or 0,10%"),
         seeds=seeds,
         cycles=cycles,
     )

@@ -38,6 +38,15 @@ OutOption = Annotated[
 JsonOption = Annotated[bool, typer.Option("--json", help="Print only the result, as JSON.")]
 
 
+def fraction(text: str) -> float:
+    """Parse a number such as 0.2, or a percentage such as 20%. Raises ValueError."""
+    number = text.strip()
+    if not number.endswith("%"):
+        return float(number)
+    # Shifting the decimal point makes 1.1% the same float as 0.011; a division would not.
+    return float(f"{number.removesuffix('%').rstrip()}e-2")
+
+
 def numbers(text: str, read: Callable[[str], Value], option: str, example: str) -> list[Value]:
     """Read an option of several numbers, each once. Raises `typer.BadParameter`."""
     try:

@@ -9,14 +9,11 @@ Rule 3: folder and files are ours and nobody else can write to them (0700, 0600)
 """
 
 import errno
-import fcntl
 import json
-import os
-import stat
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import IO, Any
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -24,7 +21,14 @@ from deploy.failure import FailedError
 from protocol.process.addresses import Address, address_trouble, addresses, is_free
 from protocol.process.credentials import forget_credentials, prepare_credentials
 from protocol.process.exit_codes import ExitCode
-from protocol.process.rig_folder import rig_folder
+from protocol.process.rig_folder import (
+    describe_rig,
+    folder_locked,
+    locked_rig_file,
+    open_rig_file,
+    rig_folder,
+    try_lock,
+)
 from protocol.robot.scenario import Scenario
 from protocol.wire.wiring import Rig, rig_of
 
@@ -34,8 +38,6 @@ PORT_MAX = 65_535
 PLACE_FILE = "rig.json"
 """In a folder of keys: where their robot is."""
 REMEDY = "set XDG_RUNTIME_DIR to a folder that you own"
-
-_OPEN = os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 
 
 class NoPortsError(Exception):
@@ -94,34 +96,20 @@ def claim_ports(
     addresses of this machine, None for all; `fixed`: the rig's base port will do, or none. Raises
     `NoPortsError`.
     """
-    with _remedied(), _alone():
+    with _remedied(), folder_locked():
         everybody = range(rig.boards + 1)
         base_port = _free_base_port(rig, everybody if here is None else here, fixed=fixed)
         place = rig._replace(base_port=base_port)
         prepare_credentials(place)  # Who sees the robot can talk to it.
         path = folder() / f"{base_port}.json"
-        about = {"name": rig.name, "host": rig.host, "base_port": base_port}
-        about |= {"ports": rig.boards + 1, "pid": os.getpid()}
-        about |= {"security": rig.security, "keys": rig.keys}
-        file = _held(path, {**about, "scenario": name, "run": str(run_folder.resolve())})
+        file = locked_rig_file(path, describe_rig(place, name, run_folder))
     with file:
         try:
             yield base_port
         finally:
-            with _alone():
+            with _remedied(), folder_locked():
                 path.unlink(missing_ok=True)
                 forget_credentials(place)
-
-
-@contextmanager
-def _alone() -> Iterator[None]:
-    """Keep other launchers from choosing ports meanwhile."""
-    descriptor = os.open(folder(), os.O_RDONLY)
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX)
-        yield
-    finally:
-        os.close(descriptor)
 
 
 def boards_elsewhere(scenario: Scenario) -> list[tuple[str, str]]:
@@ -162,8 +150,8 @@ def _free_base_port(rig: Rig, here: Sequence[int], *, fixed: bool) -> int:
 def _ports_of_rigs() -> Iterator[int]:
     """Ports of all robots that run, whether they have opened them yet or not."""
     for path in folder().glob("*.json"):
-        with suppress(OSError), _opened(path) as file:
-            if _lock(file.fileno()):
+        with suppress(OSError), open_rig_file(path) as file:
+            if try_lock(file.fileno()):
                 continue
             base_port, count = int(path.stem), PORTS_APART
             with suppress(ValueError, KeyError):  # Else another version's: it says less.
@@ -175,41 +163,7 @@ def running() -> list[dict[str, Any]]:
     """What each rig file says: where a robot is, what it runs, and who may talk to it."""
     found = []
     for path in sorted(folder().glob("*.json")):
-        with suppress(OSError, ValueError), _opened(path) as file:
-            if not _lock(file.fileno()):  # Somebody holds it, so it means something.
+        with suppress(OSError, ValueError), open_rig_file(path) as file:
+            if not try_lock(file.fileno()):  # Somebody holds it, so it means something.
                 found.append(json.load(file))
     return found
-
-
-def _held(path: Path, about: dict[str, Any]) -> IO[str]:
-    """A new file that says this, locked; whatever had its name before is gone. Raises OSError."""
-    unfinished = path.with_name(f"{path.name}.{os.getpid()}")
-    unfinished.unlink(missing_ok=True)
-    file = os.fdopen(os.open(unfinished, _OPEN | os.O_CREAT | os.O_EXCL, 0o600), "r+")
-    try:
-        assert _lock(file.fileno()), "no other process can have locked a new file"
-        json.dump(about, file)
-        file.flush()
-        unfinished.replace(path)
-    except BaseException:
-        file.close()
-        unfinished.unlink(missing_ok=True)
-        raise
-    return file
-
-
-def _opened(path: Path) -> IO[str]:
-    """Open a rig file of ours. Raises OSError for what is none: a link, a pipe, somebody else's."""
-    file = os.fdopen(os.open(path, _OPEN), "r+")
-    about = os.fstat(file.fileno())
-    if not stat.S_ISREG(about.st_mode) or about.st_uid != os.geteuid():
-        file.close()
-        raise OSError(errno.EPERM, "not a regular file owned by this user", str(path))
-    return file
-
-
-def _lock(descriptor: int) -> bool:
-    with suppress(BlockingIOError):
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        return True
-    return False

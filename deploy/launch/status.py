@@ -14,7 +14,8 @@ def status_shown(now: dict[str, Any]) -> Iterator[Table | str]:
     """What the plant says of its robot, as tables and lines."""
     seconds = now["tick"] * now["tick_s"]
     waits = f"; waits for {', '.join(now['waits_for'])}" if now["waits_for"] else ""
-    yield f"tick {now['tick']} ({seconds:.3f} s){waits}"
+    paused = "; paused, continue with decmesh resume or decmesh step" if now["held"] else ""
+    yield f"tick {now['tick']} ({seconds:.3f} s){waits}{paused}"
     yield from now["to_do"]
     if len(now["sides"]) > 1:
         yield f"partitioned: {' | '.join(', '.join(side) for side in now['sides'])}"

@@ -4,6 +4,7 @@ from pathlib import Path
 
 from deploy.failure import FailedError
 from deploy.launch.processes import SPOOL
+from deploy.launch.run import SUMMARY
 from deploy.recording.files import MCAP, recording_file
 from protocol.process.exit_codes import ExitCode
 
@@ -27,3 +28,11 @@ def places(path: Path, folder: Path | None = None) -> tuple[Path, Path]:
         line = f"{folder} already contains a recording; choose another --out"
         raise FailedError(ExitCode.NO_OUTPUT, line)
     return source, target
+
+
+def summary_place(recording: Path) -> Path:
+    """Choose the summary file for a recovered recording; another recording's summary is kept."""
+    usual = recording.with_name(SUMMARY)
+    if recording.name == MCAP or not usual.exists():
+        return usual
+    return recording.with_name(f"{recording.stem}.{SUMMARY}")

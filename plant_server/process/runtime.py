@@ -7,10 +7,12 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import NamedTuple
 
+import zenoh
+
 from plant_server.process.board_processes import BoardProcesses
 from plant_server.process.console import Console
 from plant_server.process.lockstep_loop import PlantLockstepLoop
-from plant_server.process.network import PlantNetwork
+from plant_server.process.network import Event, PlantNetwork
 from plant_server.process.realtime_loop import PlantRealtimeLoop
 from plant_server.session.config import plant_config
 from plant_server.session.endings import BoardLosses
@@ -57,6 +59,29 @@ class PlantOptions(NamedTuple):
     """A user's own configuration of Zenoh."""
 
 
+class StoppableBoards(BoardProcesses):
+    """Board processes whose event handling ends the run at a client's request.
+
+    Every wait of the plant handles events, so this works while the run is paused, waits for a
+    frozen board or has not begun.
+    """
+
+    _stopping = False
+
+    def handle(self, event: "zenoh.Sample | Event") -> None:
+        """Handle an event. Raises `StoppedError` once, after the reply to a stop order."""
+        super().handle(event)
+        if self.control.stop_requested and not self._stopping:
+            self._stopping = True
+            self.console.tell("a control client has stopped the run")
+            raise StoppedError
+
+    def say_goodbye(self, reason: str, patience_s: float) -> None:
+        """Announce the end of the run; a stop order has no effect from here on."""
+        self._stopping = True
+        super().say_goodbye(reason, patience_s)
+
+
 class PlantRuntime:
     """One plant process, from its place on the network to the end of the run."""
 
@@ -78,9 +103,10 @@ class PlantRuntime:
         except StoppedError:
             self.boards.say_goodbye(STOPPED, HURRIED_S)
             raise
-        cut_short = None
+        cut_short, timed_faults = None, self.boards.control.timed_faults
         try:
             while not self.plant.over:
+                timed_faults.before_tick()
                 self.loop.play()
         except StoppedError:
             cut_short = STOPPED
@@ -135,7 +161,7 @@ def assemble(
     pace = options.pace or scenario.run.pace
     if config.cadence is None:
         lockstep = Lockstep(plant)
-        boards = BoardProcesses(network, enrolment, lockstep, console, recorder, plugs, heard)
+        boards = StoppableBoards(network, enrolment, lockstep, console, recorder, plugs, heard)
         held_at_tick = 0 if options.hold else None
         paced = Pace(tick_s=config.run.tick_s, pace=pace, held_at_tick=held_at_tick)
         boards.watch.pace = paced
@@ -143,6 +169,6 @@ def assemble(
         loop = PlantLockstepLoop(lockstep, boards, patience_s=patience_s, pace=paced)
         return PlantRuntime(boards, loop)
     running = FreeRunning(plant)
-    boards = BoardProcesses(network, enrolment, running, console, recorder, plugs, heard)
+    boards = StoppableBoards(network, enrolment, running, console, recorder, plugs, heard)
     realtime = Pace(tick_s=config.run.tick_s, pace=pace or 1.0)
     return PlantRuntime(boards, PlantRealtimeLoop(running, boards, pace=realtime))

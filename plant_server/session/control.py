@@ -19,12 +19,14 @@ from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
 from plant_server.session.status import newest_events, status
 from plant_server.session.step_check import check_body
+from plant_server.session.timed_faults import TimedFaults
 from plant_server.session.watch import PlantWatch
 from protocol.robot.body_changes import BodyCommand, LoadError, refitted
 from protocol.robot.events import (
     Command,
     Disturbance,
     EventError,
+    LinkChange,
     LinkCommand,
     Plug,
     Plugging,
@@ -39,9 +41,17 @@ from protocol.robot.events import (
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import ALL
 from protocol.wire.frames import ProtocolError
-from protocol.wire.terminals import EVENTS, GO_ON, STATUS, PaceOrder, decode_terminal_request
+from protocol.wire.terminals import (
+    EVENTS,
+    GO_ON,
+    STATUS,
+    PaceOrder,
+    StopOrder,
+    TimedOrder,
+    decode_terminal_request,
+)
 
-PACE = PaceOrder.__struct_config__.tag
+PACE, STOP, TIMED = (order.__struct_config__.tag for order in (PaceOrder, StopOrder, TimedOrder))
 ANSWERS_MAX = 256
 """Commands whose answers are kept: more than terminals have under way at once."""
 
@@ -52,6 +62,10 @@ class Control:
     def __init__(self, driver: Lockstep | FreeRunning, watch: PlantWatch) -> None:
         self.driver = driver
         self.watch = watch
+        self.timed_faults = TimedFaults(driver.plant)
+        """The runtime calls its `before_tick`."""
+        self.stop_requested = False
+        """A client has asked to end the run; the runtime does so after sending the reply."""
         self._answers: OrderedDict[bytes, bytes] = OrderedDict()
         """By the request, which has a number of its own: the newest commands'."""
 
@@ -80,17 +94,38 @@ class Control:
         return reply
 
     def _obey(self, request: str) -> dict[str, Any]:
-        """Put a command on the agenda, or say why not."""
-        watch, plant = self.watch, self.driver.plant
+        """Execute an order or schedule a command; the reply gives the reason for a rejection."""
         try:
             values = json.loads(request)
-            if isinstance(values, list) and values[:1] == [PACE]:
+            tag = values[0] if isinstance(values, list) and values else None
+            if tag == PACE:
                 return self._keep_pace(msgspec.convert(values, PaceOrder))
-            command = command_of(values)
-            check_event(command, watch.joints, plant.roster.near)
-            reply: dict[str, Any] = {"tick": schedule(plant, watch, command, plant.tick + 1)}
+            if tag == STOP:
+                msgspec.convert(values, StopOrder)
+                self.stop_requested = True
+                return {"tick": self.driver.plant.tick}
+            if tag == TIMED:
+                return self._schedule_timed(msgspec.convert(values, TimedOrder))
+            return self._schedule(command_of(values))
         except (ValueError, TypeError) as error:
             return {"refused": str(error)}
+
+    def _schedule_timed(self, order: TimedOrder) -> dict[str, Any]:
+        command = command_of(order.command)
+        if not isinstance(command, LinkChange | Unplug):
+            raise EventError(f"{order.command[0]} cannot be timed; expected link or unplug")
+        reply = self._schedule(command)
+        self.timed_faults.limit(command, reply["tick"], order.ticks)
+        return {**reply, "until_tick": reply["tick"] + order.ticks}
+
+    def _schedule(self, command: Command) -> dict[str, Any]:
+        """Put a command on the agenda for the next tick. Raises `EventError`."""
+        watch, plant = self.watch, self.driver.plant
+        check_event(command, watch.joints, plant.roster.near)
+        if isinstance(command, Plugging):
+            _check_effect(plant, watch, command, plant.tick + 1)
+            self.timed_faults.cancel_plug(command.board)
+        reply: dict[str, Any] = {"tick": schedule(plant, watch, command, plant.tick + 1)}
         late, to_do = watch.late, None
         if isinstance(command, Plugging):
             pulled = isinstance(command, Unplug)

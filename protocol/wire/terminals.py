@@ -4,11 +4,12 @@ Rule: asking again is harmless. Whoever gets no answer sends the same bytes agai
       has carried the request out already gives the same answer again.
 """
 
-from typing import Annotated, NamedTuple
+from typing import Annotated, Any, NamedTuple
 
 import msgspec
 from msgspec import Meta, Struct
 
+from protocol.robot.events import LAST_TICKS_MAX
 from protocol.wire.fields import field
 from protocol.wire.frames import VERSION, ProtocolError, Reason, opened, seal, unseal
 
@@ -31,6 +32,21 @@ class PaceOrder(
     """Seconds of the body in a second of the wall, at most; None: as before."""
     hold_after_ticks: Annotated[int, Meta(ge=GO_ON, le=10**9)] | None = None
     """Stand still after so many more ticks; `GO_ON`: do not; None: as before."""
+
+
+class TimedOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag="for"):
+    """Apply a `link` or `unplug` command, and restore the earlier state after a number of ticks.
+
+    The plant records the command and the one that ends it as ordinary events.
+    """
+
+    ticks: Annotated[int, Meta(ge=1, le=LAST_TICKS_MAX)]
+    command: list[Any]
+    """The command as `[tag, field, ...]`."""
+
+
+class StopOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag="stop"):
+    """End the run after its last completed tick, with the termination reason `stopped`."""
 
 
 class TerminalRequest(NamedTuple):

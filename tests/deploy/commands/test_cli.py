@@ -118,7 +118,7 @@ def test_every_command_has_its_facts_for_programs(words: tuple[str, ...]) -> Non
         (["tilt", "prts", "cycle=3", "--by", "1deg"], "Invalid value: cycle: Extra inputs are not"),
         (["translate", "ramp", "--by", "5"], "'5' is not a valid length"),
         (["wrench", "prts"], "a wrench needs --forward, --up or --moment"),
-        (["loss", "2"], "less than or equal to 1; see decmesh loss --help"),
+        (["loss", "2"], "0% to 100%; see decmesh loss --help"),
         (["study", "loss", "--duration", "5"], "decmesh study loss: Invalid value: '5'"),
     ],
 )

@@ -265,6 +265,7 @@ def test_a_whole_spool_becomes_a_whole_file(tmp_path: Path, whole: Path) -> None
     path = spooled(of, tmp_path / "run")
     facts = json.loads(typed("recover", path, "--json").stdout)
     assert facts == {
+        "summary": str(path.with_name("summary.json")),
         "file": str(path.with_suffix(".mcap")),
         "ticks": 500,
         "complete": True,

@@ -1,0 +1,102 @@
+"""Faults that a control client injects for a limited simulated time (`--for`). Pure.
+
+Rule 1: a fault ends with an ordinary command on the agenda, so the recording replays without this
+        module.
+Rule 2: timed faults stack. When one ends, its link parameter returns to the value of the latest one
+        still active, or else to the value before the first.
+Rule 3: a permanent command overrides the timed faults on the parameters or the board that it sets.
+Rule 4: restoring a link never displaces another command; it takes the first free tick.
+"""
+
+from math import inf
+from typing import NamedTuple
+
+from plant_server.session.plant import Plant
+from protocol.robot.events import LinkChange, LinkCommand, LinkRepair, Plug, Unplug, concerns
+
+Pair = tuple[int, int]
+
+
+class Layer(NamedTuple):
+    """The value of a link parameter, and the tick in which it expires."""
+
+    value: float
+    until_tick: float
+
+
+class TimedFaults:
+    """The timed faults of one plant."""
+
+    def __init__(self, plant: Plant) -> None:
+        self._plant = plant
+        self._queued: list[tuple[LinkChange, int]] = []
+        """Link changes that are still on the agenda, with their durations in ticks."""
+        self._layers: dict[tuple[Pair, str], list[Layer]] = {}
+        """By link and parameter: the original value, then the timed values in order."""
+        self._expiry_tick = inf
+        self._plug_ticks: dict[int, int] = {}
+
+    def limit(self, command: LinkChange | Unplug, tick: int, ticks: int) -> None:
+        """Undo a command, which is on the agenda for `tick`, after `ticks` ticks."""
+        if isinstance(command, LinkChange):
+            self._queued.append((command, ticks))
+        else:
+            self._plug_ticks[command.board] = tick + ticks
+            self._plant.agenda.add(tick + ticks, Plug(command.board))
+
+    def cancel_plug(self, board: int) -> None:
+        """Cancel the end of a timed unplug, and keep the plug events of the scenario."""
+        plant = self._plant
+        if self._plug_ticks.pop(board, -inf) <= plant.tick:
+            return
+        plant.agenda.cancel(Plug(board))
+        for tick, command in plant.config.events:
+            if tick > plant.tick and command == Plug(board):
+                plant.agenda.add(tick, command)
+
+    def before_tick(self) -> None:
+        """Track the command of the next tick or, if it has none, restore expired links."""
+        if not (self._queued or self._layers):
+            return
+        agenda, tick = self._plant.agenda, self._plant.tick
+        if agenda.turn(tick) > tick:
+            due, *_ = agenda.order_with(tick, LinkRepair(()))
+            if isinstance(due, LinkCommand):
+                self._track(due, tick)
+        elif tick >= self._expiry_tick:
+            self._restore(tick)
+
+    def _track(self, command: LinkCommand, tick: int) -> None:
+        links = self._plant.roster.links
+        ticks = next((ticks for queued, ticks in self._queued if queued is command), None)
+        if ticks is None or isinstance(command, LinkRepair):
+            for pair, name in list(self._layers):
+                replaced = isinstance(command, LinkRepair) or name in command.changes
+                if replaced and concerns(command, *pair):
+                    del self._layers[pair, name]
+            return
+        self._queued = [entry for entry in self._queued if entry[0] is not command]
+        self._expiry_tick = min(self._expiry_tick, tick + ticks)
+        for pair in (pair for pair in links if concerns(command, *pair)):
+            for name, value in command.changes.items():
+                original = Layer(getattr(links[pair], name), inf)
+                layers = self._layers.setdefault((pair, name), [original])
+                layers.append(Layer(value, tick + ticks))
+
+    def _restore(self, tick: int) -> None:
+        """Schedule one link change; links that need other values follow in the next ticks."""
+        links = self._plant.roster.links
+        needed: dict[Pair, dict[str, float]] = {}
+        for (pair, name), layers in list(self._layers.items()):
+            layers[:] = [layer for layer in layers if layer.until_tick > tick]
+            if layers[-1].value != getattr(links[pair], name):
+                needed.setdefault(pair, {})[name] = layers[-1].value
+            elif len(layers) == 1:
+                del self._layers[pair, name]
+        if not needed:
+            ends = (layer.until_tick for layers in self._layers.values() for layer in layers)
+            self._expiry_tick = min(ends, default=inf)
+            return
+        changes = next(iter(needed.values()))
+        pairs = tuple(pair for pair in needed if needed[pair] == changes)
+        self._plant.agenda.add(tick, LinkChange(() if len(pairs) == len(links) else pairs, changes))

@@ -1,0 +1,93 @@
+"""Timed faults restore the earlier state, and only an operator can stop a run."""
+
+import json
+from zlib import decompress
+
+import pytest
+
+from plant_server.session.control import Control
+from plant_server.session.watch import PlantWatch
+from protocol.robot.events import LinkChange, LinkRepair, Plug, Push, Unplug, values_of
+from protocol.wire.terminals import StopOrder, TimedOrder, encode_terminal_request
+from tests.plant_server.plant import JOINTS, KNEE, finish, opened, plant
+
+UP, DOWN = (0, 1), (1, 0)
+
+
+def controlled():
+    return Control(plant(), PlantWatch(list(JOINTS)))
+
+
+def send(control, order, *, may_command=True):
+    payload = encode_terminal_request(json.dumps(values_of(order)), control.driver.plant.tick)
+    return json.loads(decompress(control.answer(payload, may_command=may_command)))
+
+
+def loss(value, *pairs):
+    return LinkChange(pairs, {"loss": value})
+
+
+def timed(command, ticks):
+    return TimedOrder(ticks, values_of(command))
+
+
+def losses(orders, ticks=9):
+    """Send each order one tick before its key; return the loss on UP and DOWN from tick 1 on."""
+    control, seen = controlled(), []
+    for tick in range(ticks + 1):
+        control.timed_faults.before_tick()
+        opened(control.driver)
+        if tick + 1 in orders:
+            assert send(control, orders[tick + 1])["tick"] == tick + 1
+        finish(control.driver)
+        seen.append([control.driver.plant.roster.links[pair].loss for pair in (UP, DOWN)])
+    return [list(column) for column in zip(*seen[1:], strict=True)]
+
+
+@pytest.mark.parametrize(
+    ("orders", "expected"),
+    [
+        ({1: loss(0.1), 3: timed(loss(1), 3)}, [0.1, 0.1, 1, 1, 1, 0.1, 0.1, 0.1, 0.1]),
+        ({1: timed(loss(0.5), 3), 2: timed(loss(1), 5)}, [0.5, 1, 1, 1, 1, 1, 0, 0, 0]),
+        ({1: timed(loss(0.5), 6), 2: timed(loss(1), 2)}, [0.5, 1, 1, 0.5, 0.5, 0.5, 0, 0, 0]),
+        ({1: timed(loss(1), 4), 3: loss(0.5)}, [1, 1, *[0.5] * 7]),
+        ({1: loss(0.1), 2: timed(loss(1), 4), 4: LinkRepair(())}, [0.1, 1, 1, *[0] * 6]),
+        ({1: timed(loss(1), 3), 2: LinkChange((), {"delay_ticks": 2})}, [1, 1, 1, *[0] * 6]),
+        ({1: timed(loss(1), 3), 4: Push(2, 1.0, 1)}, [1, 1, 1, 1, *[0] * 5]),
+    ],
+    ids=["earlier", "overlap", "nested", "permanent", "heal", "other parameter", "busy tick"],
+)
+def test_a_timed_fault_restores_the_link(orders, expected):
+    assert losses(orders) == [expected, expected]
+
+
+def test_each_link_returns_to_its_own_value():
+    up, down = losses({1: loss(0.1, UP), 2: timed(loss(1), 2)})
+    assert (up[2], down[2], up[-1], down[-1]) == (1, 1, 0.1, 0)
+
+
+def test_a_timed_unplug_schedules_a_plug_that_an_earlier_plug_cancels():
+    control = controlled()
+    body = control.driver.plant
+    assert send(control, timed(Unplug(KNEE), 5)) == {"tick": 1, "until_tick": 6}
+    assert body.agenda.due(1) == Unplug(KNEE)
+    assert body.agenda.due(5) is None
+    assert body.agenda.holds(Plug(KNEE))
+    body.remove(KNEE, "unplugged", midway=False)
+    assert send(control, Plug(KNEE)) == {"tick": 1}
+    assert [body.agenda.due(tick) for tick in (1, 6)] == [Plug(KNEE), None]
+
+
+@pytest.mark.parametrize("order", [timed(Push(2, 1.0, 1), 5), timed(loss(1), 0), TimedOrder(1, [])])
+def test_an_invalid_timed_order_schedules_nothing(order):
+    control = controlled()
+    assert "refused" in send(control, order)
+    assert control.driver.plant.agenda.due(100) is None
+
+
+def test_a_read_only_client_cannot_stop_the_run():
+    control = controlled()
+    assert "read-only" in send(control, StopOrder(), may_command=False)["refused"]
+    assert not control.stop_requested
+    assert send(control, StopOrder()) == {"tick": 0}
+    assert control.stop_requested
