@@ -22,7 +22,7 @@ from deploy.launch import rigs
 from deploy.scenario_file.event_tables import directed_pairs
 from deploy.scenario_file.ticks import MeaningError
 from protocol.process.addresses import is_loopback, name_trouble
-from protocol.process.credentials import refusal, with_terminal_credentials
+from protocol.process.credentials import silence_trouble, with_terminal_credentials
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import Command, Pairs, Plug, values_of
 from protocol.robot.scenario import Security
@@ -39,7 +39,7 @@ from protocol.wire.terminals import (
 from protocol.wire.wiring import Rig, terminal_session
 
 ANSWER_WITHIN_S = 5.0
-ASK_AGAIN_S = 1.0
+ASK_AGAIN_S = 2.0
 FOLLOW_EVERY_S = 0.05
 OPERATOR_FILE = f"{OPERATOR}.pem"
 LATE_S_MAX = 5.0
@@ -218,8 +218,7 @@ class Terminal:
                     raise LiveError(ExitCode.REFUSED, answer["refused"])
                 return answer
             time.sleep(FOLLOW_EVERY_S)  # Where nobody is there, that is known at once.
-        where = self.rig.endpoint(0)
-        line = refusal(self.rig, self.role) or f"the plant at {where} does not respond"
+        line = silence_trouble(self.rig, self.role)
         if not looks:
             line += "; the command may still take effect"
         raise LiveError(ExitCode.PEER_LOST, line)

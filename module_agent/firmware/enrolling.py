@@ -24,6 +24,8 @@ from protocol.wire.frames import VERSION
 UNANSWERED_S = 2.0
 UNANSWERED_S_MAX = 60.0
 """So long is waited for an answer; twice as long each time, for the plant may not be started."""
+HANDSHAKE_ROUND_TRIPS = 8
+"""Added to the timeout: TCP, TLS, Zenoh's handshake and the first reply take six."""
 PAUSE_S = 1.0
 """Who has not asked for so long begins to wait anew: it had other things to do, or was stopped."""
 
@@ -50,6 +52,8 @@ class Enrolling:
         """The last run that this board took part in."""
         self.sees_plant = False
         """Whether the plant's token is there, in this session."""
+        self.round_trip_s = 0.0
+        """To the plant, if known."""
         self._unanswered_since_s: float | None = None
         self._asked_s = 0.0
         self._patience_s = UNANSWERED_S
@@ -57,9 +61,10 @@ class Enrolling:
     def request(self, incarnation: int, *, boot: int, links_up: list[bool], now_s: float) -> bytes:
         """What to ask. Raises `UnansweredError` if there has been no answer for too long."""
         paused, self._asked_s = now_s - self._asked_s > PAUSE_S, now_s
+        timeout_s = self._patience_s + HANDSHAKE_ROUND_TRIPS * self.round_trip_s
         if self._unanswered_since_s is None or paused or self.sees_plant:
             self._unanswered_since_s = now_s
-        elif now_s - self._unanswered_since_s > self._patience_s:
+        elif now_s - self._unanswered_since_s > timeout_s:
             self._unanswered_since_s = None
             self._patience_s = min(2.0 * self._patience_s, UNANSWERED_S_MAX)
             raise UnansweredError

@@ -15,6 +15,8 @@ from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolling import Enrolling, FinishedError
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.process.network import END, MATCHING, REPLY, BoardNetwork, Event
+from protocol.process.addresses import Reach, reach
+from protocol.process.credentials import likely_cause
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.states import State, entered
 from protocol.wire.enrolment import EnrolmentReply
@@ -24,7 +26,11 @@ from protocol.wire.wiring import Rig
 
 ASK_EVERY_S = 0.1
 """How often a board that is not ticking yet asks the plant to be let in."""
+REPLY_WITHIN_S = 5.0
+"""Zenoh discards a later reply, so this must exceed the round-trip time."""
 PLANT_BACK_WITHIN_S = 5.0
+VERDICT_WITHIN_S = 15.0
+"""The plant probes a joint's holder before it rejects another board."""
 TELL_AFTER_S = 2.0
 """A wait shorter than this is not worth a line."""
 
@@ -81,6 +87,8 @@ class Membership:
         """And in the one before."""
         self.waiting_since_s = time.monotonic()
         self._give_up_s = math.inf
+        self._reach: Reach | None = None
+        """The state of the plant's port when the last wait for its return expired."""
         self._last_line = ""
         self.storms = Storms()
         self._waiting_state = State.BOOT
@@ -112,13 +120,14 @@ class Membership:
 
         Raises `UnansweredError` when there has been no answer for long.
         """
+        self.enrolling.round_trip_s = self.network.round_trip_s
         request = self.enrolling.request(
             0 if self.board is None else self.board.incarnation,
             boot=self.network.boot,
             links_up=self.network.links_up(),
             now_s=time.monotonic(),
         )
-        self.network.ask(request, ASK_EVERY_S)
+        self.network.ask(request, REPLY_WITHIN_S)
 
     def say(self, actuation: Actuation) -> None:
         """Send what a tick says."""
@@ -148,7 +157,7 @@ class Membership:
         else:
             self.enrolling.sees_plant = False
             self.enrol_again(f"the plant is gone; waiting {PLANT_BACK_WITHIN_S:g} s for another")
-            self._give_up_s = time.monotonic() + PLANT_BACK_WITHIN_S
+            self._give_up_s, self._reach = time.monotonic() + PLANT_BACK_WITHIN_S, None
 
     def enrol_again(self, why: str) -> None:
         """Begin anew: what this board has seen so far means nothing any more."""
@@ -168,17 +177,32 @@ class Membership:
             self.ask()
         now_s = time.monotonic()
         if self.board is None and now_s > self._give_up_s:
-            raise FinishedError(ExitCode.PEER_LOST, "the plant did not come back")
-        if now_s - self.waiting_since_s < TELL_AFTER_S:
+            self._wait_longer_or_exit()
+        probing = self.trouble is not None and self.enrolling.sees_plant
+        if now_s - self.waiting_since_s < (VERDICT_WITHIN_S if probing else TELL_AFTER_S):
             return
         if self.trouble is not None:
             raise FinishedError(ExitCode.NO_NETWORK, self.trouble)
         if self.board is None and self._give_up_s == math.inf:
-            where = self.rig.endpoint(0)
-            self.tell(f"waiting for the plant of rig {self.rig.name!r} at {where}")
-        elif not self.ticking:
+            line = f"waiting for the plant of rig {self.rig.name!r} at {self.rig.endpoint(0)}"
+            cause = likely_cause(self.rig.security)
+            if cause is not None and not self.enrolling.sees_plant:
+                line += f"; if it is running and reachable, {cause}"
+            self.tell(line)
+        elif self.board is not None and not self.ticking:
             others = ", ".join(self.network.links_down()) or "the other boards"
             self.tell(f"enrolled; waiting for {others}")
+
+    def _wait_longer_or_exit(self) -> None:
+        """Outlast a network outage, but not the plant. Raises `FinishedError`."""
+        plant = self.rig.address(0)
+        before, self._reach = self._reach, reach(plant.host, plant.port)
+        # An open port gets one more period: the outage may have ended a moment ago.
+        if self._reach is Reach.CLOSED or self._reach is before is Reach.OPEN:
+            raise FinishedError(ExitCode.PEER_LOST, "the plant did not come back")
+        if self._reach is Reach.UNREACHABLE:
+            self.tell(f"the plant's host {plant.host} is unreachable; waiting for the network")
+        self._give_up_s = time.monotonic() + PLANT_BACK_WITHIN_S
 
     def report_stall(self, board: Firmware, tick: int, sender: int) -> None:
         """Tell the plant whose frame is not there; it decides what to do about it (S6)."""

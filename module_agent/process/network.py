@@ -16,6 +16,7 @@ import zenoh
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.firmware.timing import BoardTiming
+from protocol.process.connections import Connections
 from protocol.process.fingerprint import BOARD_FUNCTIONS, libm_fingerprint
 from protocol.process.intake import SAMPLES_MAX, Intake
 from protocol.wire import keys
@@ -112,6 +113,9 @@ class BoardNetwork:
         self, session: zenoh.Session, inbox: Inbox, config: BoardConfig, *, rig: str, boot: int
     ) -> None:
         self.session = session
+        self.connections: Connections | None = None
+        """The session's TCP connections, if they are supervised."""
+        self._session_id = str(session.zid())
         self.boot = boot
         """Names this start of the firmware."""
         self.inbox = inbox
@@ -180,10 +184,22 @@ class BoardNetwork:
         self._stalled.put(payload)
 
     def ask(self, request: bytes, timeout_s: float) -> None:
-        """Ask the plant to be let in; its answer comes as an event."""
+        """Send an enrolment request; the reply arrives as an event.
+
+        The attachment tells the plant which connection to probe if another board claims the joint.
+        """
         self.session.get(
-            self._enrol_selector, self._left(REPLY), payload=request, timeout=timeout_s
+            self._enrol_selector,
+            self._left(REPLY),
+            payload=request,
+            attachment=self._session_id,
+            timeout=timeout_s,
         )
+
+    @property
+    def round_trip_s(self) -> float:
+        """The round-trip time to the plant; 0 if unknown."""
+        return 0.0 if self.connections is None else self.connections.round_trip_s
 
     def links_down(self) -> list[str]:
         """Neighbours that would not hear what is said to them."""

@@ -14,6 +14,7 @@ from module_agent.process.lockstep import BoardLockstepLoop
 from module_agent.process.network import BoardNetwork, LockstepInbox
 from module_agent.process.own_time import BoardOwnTimeLoop, OwnTimeInbox
 from protocol.process.addresses import network_trouble
+from protocol.process.connections import Connections
 from protocol.process.credentials import refusal, with_credentials
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stopping import ignore_signals, restarted_when_stuck
@@ -30,15 +31,18 @@ def serve(config: BoardConfig, rig: Rig) -> int:
     """
     sandbox.check(config)
     set_runtime_threads()
+    lower = [rig.address(1 + other).port for other in config.neighbours if other < config.index]
+    connections = Connections(rig.address(1 + config.index).port, rig.address(0).port, lower)
     try:
-        _live(config, rig)
+        with connections.supervised():
+            _live(config, rig, connections)
     except FinishedError as finished:
         if finished.code != ExitCode.OK:
             print(f"{config.joint}: {one_line(str(finished))}", file=sys.stderr)
         return finished.code
 
 
-def _live(config: BoardConfig, rig: Rig) -> NoReturn:
+def _live(config: BoardConfig, rig: Rig, connections: Connections) -> NoReturn:
     """Play the board's part, in one session after another if the plant does not answer."""
     boot = int.from_bytes(os.urandom(8), "little") >> 1
     loop: BoardLockstepLoop | BoardOwnTimeLoop | None = None
@@ -48,6 +52,7 @@ def _live(config: BoardConfig, rig: Rig) -> NoReturn:
         with session:
             try:
                 loop = _placed(loop, session, config, rig, boot=boot, trouble=trouble)
+                loop.member.network.connections = connections
                 loop.run()
             except UnansweredError:
                 trouble = refusal(rig, config.joint)

@@ -11,6 +11,7 @@ from queue import Empty, SimpleQueue
 import zenoh
 
 from plant_server.process.console import Console
+from plant_server.process.holders import Holders
 from plant_server.process.network import ALIVE, CONTROL, ENROL, FAULT, STALLED, Event, PlantNetwork
 from plant_server.session.control import Control
 from plant_server.session.enrolment import Enrolment
@@ -19,6 +20,7 @@ from plant_server.session.lockstep import Lockstep
 from plant_server.session.plugs import Plugs, What
 from plant_server.session.watch import ENROLMENT_REQUESTS, PlantWatch
 from plant_server.spool.recorder import Recorder
+from protocol.process.credentials import likely_cause
 from protocol.wire import keys
 from protocol.wire.enrolment import (
     EnrolmentRequest,
@@ -39,6 +41,8 @@ from protocol.wire.frames import (
 
 TELL_AFTER_S = 0.5
 """A wait shorter than this is not worth a line."""
+HINT_AFTER_S = 10.0
+"""Zenoh does not report rejected peers, so a long wait names credentials as a likely cause."""
 LOOK_EVERY_S = 0.02
 
 
@@ -70,6 +74,7 @@ class BoardProcesses:
         self._starts = [0] * len(self.joints)
         """How many processes of each joint the launcher was asked to start."""
         self._ending = False
+        self._holders = Holders(network.peers)
         self._newcomers: set[int] = set()
         network.events.could_use = self._could_use
 
@@ -82,9 +87,14 @@ class BoardProcesses:
         started_s = time.monotonic()
         while not self.connected(board):
             self._handle_next()
-            if time.monotonic() - started_s > TELL_AFTER_S:
-                links = f"the links of {self.joints[board]}"
-                self.console.tell(f"waiting for {', '.join(self.enrolment.absent) or links}")
+            waited_s = time.monotonic() - started_s
+            if waited_s > TELL_AFTER_S:
+                absent = ", ".join(self.enrolment.absent)
+                line = f"waiting for {absent or f'the links of {self.joints[board]}'}"
+                cause = likely_cause(self.network.security)
+                if absent and cause is not None and waited_s > HINT_AFTER_S:
+                    line += f"; if a board is running but does not enrol, {cause}"
+                self.console.tell(line)
 
     def admit(self, board: int) -> None:
         """Give a joint to the board that is enrolled for it."""
@@ -238,12 +248,18 @@ class BoardProcesses:
                 self.watch.count(ENROLMENT_REQUESTS, error.reason)
                 return
             reply = self.enrolment.decide(request)
+            taken = reply.verdict == EnrolmentVerdict.JOINT_TAKEN
+            if taken and not self._holders.defends(request.joint, time.monotonic()):
+                return  # The board repeats its request.
             if reply.verdict != EnrolmentVerdict.ACCEPTED:
                 known = request.joint if request.joint in self.joints else None
                 line = f"rejected a board for {request.joint}: {reply.reason}"
                 self.console.tell_seldom((known, reply.verdict), line)
             else:
                 board = self.joints.index(request.joint)
+                named = query.attachment
+                session = None if named is None else named.to_bytes().decode(errors="replace")
+                self._holders.enrolled(request.joint, session)
                 if self.recorder is not None:
                     self.recorder.keep_fingerprint(board, str(query.parameters))
                 if not self.driver.plant.roster.present(board):
@@ -285,6 +301,7 @@ class BoardProcesses:
         board = self.joints.index(joint)
         if not self.enrolment.gone(board, boot):
             return
+        self._holders.released(joint)
         self._newcomers.discard(board)
         if self.plugs.starting(board):
             self.plugs.left.add(board)

@@ -11,6 +11,8 @@ from typing import Any
 
 import zenoh
 
+from plant_server.process.holders import Peer
+from protocol.process.connections import Connections
 from protocol.process.intake import BACKLOG_MAX, Intake
 from protocol.wire import keys
 from protocol.wire.enrolment import decode_request
@@ -48,6 +50,10 @@ class PlantNetwork:
         self.rig = rig.name
         self._joints = frozenset(joints)
         self._session = session
+        self.security = rig.security
+        self.connections = Connections(rig.address(0).port)
+        self._links: dict[tuple[str, int], tuple[str, str | None]] = {}
+        self._listener = session.info.declare_link_events_listener(_callback(self._link_changed))
         backlog_max = max(BACKLOG_MAX, 4 * len(joints))
         self.events = Intake(self._board_of, backlog_max=backlog_max)
         """Torque frames as they come, everything else with its kind."""
@@ -63,7 +69,6 @@ class PlantNetwork:
         self._reports = {key: deque[zenoh.Sample](maxlen=most) for key in self._report_keys}
         self._observations = [self._publisher(keys.observation(name, joint)) for joint in joints]
         self._end = self._publisher(keys.end(name))
-        alive = session.liveliness()
         put = zenoh.handlers.Callback(self.events.put, indirect=False)
         self._declared = [
             *[session.declare_subscriber(key, put) for key in self.torque_keys],
@@ -87,6 +92,13 @@ class PlantNetwork:
                 for joint in joints
                 if traces
             ],
+            *self._declare_services(),
+        ]
+
+    def _declare_services(self) -> list[Any]:
+        """Declare queryables and liveliness. The plant's token comes last: it signals readiness."""
+        session, alive, name = self._session, self._session.liveliness(), self.rig
+        return [
             session.declare_queryable(keys.ANY_ENROL, _callback(self._asked_to_enrol)),
             session.declare_queryable(keys.control(name), _callback(self._commanded)),
             session.declare_queryable(keys.status(name), _callback(self._commanded)),
@@ -104,6 +116,15 @@ class PlantNetwork:
             board
         ]  # The stub calls its status a bool; it is an object.
         return bool(publisher.matching_status.matching)
+
+    def peers(self) -> list[Peer]:
+        """Return the peers that are connected over TCP or TLS."""
+        links = self._links.copy()
+        peers = []
+        for one in self.connections.scan():
+            session, certificate = links.pop((one.peer_host, one.peer_port), (None, None))
+            peers.append(Peer(session, certificate, one))
+        return peers + [Peer(session, certificate, None) for session, certificate in links.values()]
 
     def reports(self) -> Iterator[tuple[int, type[Report], bytes]]:
         """Boards, and the reports that have come from them since the last look, with their kind."""
@@ -126,6 +147,22 @@ class PlantNetwork:
         if sample.kind == zenoh.SampleKind.DELETE:  # Who comes asks for more.
             joint, _boot = keys.board_of(str(sample.key_expr))
             self.events.leave((ALIVE, self._known(joint)), (ALIVE, sample))
+
+    def _link_changed(self, event: zenoh.LinkEvent) -> None:
+        """Track session and certificate name by peer address.
+
+        Links older than the listener are missed: `info.links()` panics with `lowlatency`.
+        """
+        link = event.link
+        transport, _, address = link.dst.partition("/")
+        if transport not in ("tcp", "tls"):
+            return
+        host, _, port = address.partition("?")[0].rpartition(":")
+        peer = host.strip("[]").partition("%")[0], int(port)
+        if event.kind == zenoh.SampleKind.PUT:
+            self._links[peer] = str(link.zid), link.auth_identifier
+        else:
+            self._links.pop(peer, None)
 
     def _commanded(self, query: zenoh.Query) -> None:
         self.events.leave(CONTROL, (CONTROL, query), query=True)

@@ -94,7 +94,8 @@ class PlantRuntime:
 
     def run(self) -> Outcome:
         """Wait for every board, then tick to the end. Returns how the run ended."""
-        with self.boards.network.events.watched():
+        network = self.boards.network
+        with network.events.watched(), network.connections.supervised():
             return self._run()
 
     def _run(self) -> Outcome:

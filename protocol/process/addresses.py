@@ -5,10 +5,33 @@ A host is a name, an IPv4 address, or an IPv6 address with or without brackets.
 
 import errno
 import socket
+from enum import Enum, auto
 from ipaddress import ip_address
 
 Address = tuple[socket.AddressFamily, tuple[str, int] | tuple[str, int, int, int]]
 """A family, and an address of that family with the port 0."""
+
+
+CONNECT_WITHIN_S = 1.0
+
+
+class Reach(Enum):
+    """The result of connecting to a TCP port."""
+
+    OPEN = auto()
+    CLOSED = auto()
+    UNREACHABLE = auto()
+
+
+def reach(host: str, port: int) -> Reach:
+    """Connect to a port and disconnect at once."""
+    try:
+        socket.create_connection((host.strip("[]"), port), CONNECT_WITHIN_S).close()
+    except ConnectionRefusedError:
+        return Reach.CLOSED
+    except (OSError, UnicodeError):
+        return Reach.UNREACHABLE
+    return Reach.OPEN
 
 
 def addresses(host: str) -> list[Address]:

@@ -9,6 +9,7 @@ proved, and each process takes from another what that one may say (`wire.access`
 
 from typing import Any
 
+from protocol.process.addresses import Reach, reach
 from protocol.process.rig_folder import secret_file, shared_secret
 from protocol.robot.scenario import ScenarioError, Security
 from protocol.wire.access import Access, access_control
@@ -69,6 +70,31 @@ def refusal(rig: Rig, role: str) -> str | None:
 
     plant = rig.address(0)
     return certificates.peer_trouble(plant.host, plant.port, _keys(rig), role)
+
+
+def likely_cause(security: Security) -> str | None:
+    """Return a hint for a process that waits in vain for a peer; None without authentication."""
+    if security is Security.SECRET:
+        return "the likely cause is a different secret: use the same user and XDG_RUNTIME_DIR"
+    if security is Security.MTLS:
+        return "the likely cause is a wrong certificate: use one set from decmesh keys"
+    return None
+
+
+def silence_trouble(rig: Rig, role: str) -> str:
+    """Return one line on why the plant does not answer a control client."""
+    line = f"the plant at {rig.endpoint(0)} does not respond"
+    plant = rig.address(0)
+    if reach(plant.host, plant.port) is not Reach.OPEN:
+        return line
+    if rig.security is Security.MTLS:
+        return refusal(rig, role) or line
+    line += ", although its port is open; unless it is stopped, "
+    if rig.security is Security.OPEN:
+        return line + "it probably requires a certificate: give --rig the folder from decmesh keys"
+    file = secret_file(rig.base_port)
+    missing = "" if file.exists() else f" ({file} does not exist)"
+    return f"{line}{likely_cause(rig.security)}{missing}"
 
 
 def _with_certificate(session: dict[str, Any], rig: Rig, access: Access) -> dict[str, Any]:

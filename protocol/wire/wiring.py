@@ -16,6 +16,10 @@ LEASE_LOCKSTEP_MS = 3_600_000
 LEASE_REALTIME_MS = 400
 """A stopped process has lost its place when it has been silent for so long (S7)."""
 
+HANDSHAKE_TIMEOUT_MS = 10_000
+"""Mutual TLS takes four round trips. A timeout late in the handshake can also leave Zenoh with a
+connection that it never reads. `process.connections` handles the drawbacks of a long timeout."""
+
 SPARE_SESSIONS_PLANT = 16
 SPARE_SESSIONS_BOARD = 4
 
@@ -193,8 +197,8 @@ def _config(
         ],
         "transport": {
             "unicast": {
-                "open_timeout": 300,
-                "accept_timeout": 300,
+                "open_timeout": HANDSHAKE_TIMEOUT_MS,
+                "accept_timeout": HANDSHAKE_TIMEOUT_MS,
                 "max_links": 1,
                 "max_sessions": sessions_max,
                 "lowlatency": True,

@@ -23,7 +23,7 @@ LONG_S = 30.0
 class Place:
     """In place of a board's publishers: keeps what it says."""
 
-    boot, records = 1, False
+    boot, records, round_trip_s = 1, False, 0.0
 
     def __init__(self) -> None:
         self.said: list[Actuation] = []

@@ -1,0 +1,90 @@
+"""Probes the board that holds a joint when another board claims it (S2).
+
+The plant never takes a joint away here. It only resets a connection whose host is unreachable.
+If that was the holder's, its token disappears as if the process had died, and the claimant's next
+request is accepted.
+"""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from protocol.process.connections import PROBE_EVERY_S, SILENT_S, Connection, abort
+
+PROBE_S = PROBE_EVERY_S + 0.5
+"""The holder gets this long after a claim, in case the network has only just recovered."""
+CONFIRM_S = 0.3
+"""A holder's token disappears shortly after its connection; a rejection waits for that."""
+UNDECIDED_S = 2.0 * SILENT_S
+CLAIM_LAPSES_S = 2.0
+"""A claimant repeats its request every 100 ms."""
+
+
+class Peer(NamedTuple):
+    """A process that is connected to the plant."""
+
+    session: str | None
+    """Its Zenoh ID, if known."""
+    certificate: str | None
+    """The name in its certificate, with mutual TLS."""
+    connection: Connection | None
+    """None if it is closing, or cannot be inspected on this system."""
+
+
+@dataclass(slots=True)
+class _Claim:
+    since_s: float
+    repeated_s: float
+    answering_since_s: float | None = None
+
+
+class Holders:
+    """The sessions that hold the joints, and the claims against them."""
+
+    def __init__(
+        self,
+        peers: Callable[[], Sequence[Peer]],
+        reset: Callable[[Connection], None] = abort,
+    ) -> None:
+        self._peers = peers
+        self._reset = reset
+        self._sessions: dict[str, str | None] = {}
+        self._claims: dict[str, _Claim] = {}
+
+    def enrolled(self, joint: str, session: str | None) -> None:
+        """Note the session of a joint's holder; None if the board does not name it."""
+        self._sessions[joint] = session
+
+    def defends(self, joint: str, now_s: float) -> bool:
+        """Probe a joint's holder. Return True to reject the claim, False to leave it unanswered."""
+        claim = self._claims.get(joint)
+        if claim is None or now_s - claim.repeated_s > CLAIM_LAPSES_S:
+            claim = self._claims[joint] = _Claim(now_s, now_s)
+        claim.repeated_s = now_s
+        age_s = now_s - claim.since_s
+        connections = [peer.connection for peer in self._candidates(joint)]
+        known = [one for one in connections if one is not None]
+        if age_s >= PROBE_S:
+            for one in known:
+                if one.unreachable:
+                    self._reset(one)
+        if not known:
+            return age_s >= PROBE_S
+        if len(known) < len(connections) or any(one.silent_s > age_s for one in known):
+            claim.answering_since_s = None
+            return age_s >= UNDECIDED_S
+        if claim.answering_since_s is None:
+            claim.answering_since_s = now_s
+        return now_s - claim.answering_since_s >= CONFIRM_S
+
+    def released(self, joint: str) -> None:
+        """Forget a holder that has gone, so that its successor is probed afresh."""
+        self._sessions.pop(joint, None)
+        self._claims.pop(joint, None)
+
+    def _candidates(self, joint: str) -> list[Peer]:
+        """Return the peers that may be a joint's holder."""
+        peers = [peer for peer in self._peers() if peer.certificate in (None, joint)]
+        holders = {session: held for held, session in self._sessions.items() if session}
+        exact = [peer for peer in peers if holders.get(peer.session or "") == joint]
+        return exact or [peer for peer in peers if peer.session not in holders]
