@@ -23,8 +23,10 @@ from deploy.commands.terminal import (
     say,
 )
 from deploy.failure import FailedError
+from deploy.launch.cable_loss import CableLoss, parse_cable_losses
 from deploy.launch.disk_space import expected_size, size_notes, space_warnings
 from deploy.launch.folders import give_up_claims, new_folder
+from deploy.launch.namespaces import Hosts
 from deploy.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from deploy.progress import ticks_shown
 from plant_server.session.endings import RUN_ENDS
@@ -109,6 +111,17 @@ NamespacesOption = Annotated[
         ),
     ),
 ]
+CableLossOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--cable-loss",
+        metavar="[CABLE=]LOSS",
+        help=(
+            "With --namespaces: drop real IP packets, e.g. 5%, ankle-knee=20%, plant-hip=0.01 or "
+            "boards=5% (all cables between boards). Repeatable; needs nftables."
+        ),
+    ),
+]
 
 
 def paper(
@@ -172,6 +185,7 @@ def run(
     live: LiveOption = False,
     namespaces: NamespacesOption = False,
     zenoh_config: ZenohConfigOption = None,
+    cable_loss: CableLossOption = None,
 ) -> None:
     """Run a scenario, as separate processes over Zenoh or in a single process.
 
@@ -190,6 +204,7 @@ def run(
     _check_launch(
         twin=twin, by_hand=by_hand, namespaces=namespaces, clients=bool(zenoh_config or live)
     )
+    losses = _checked_losses(resolved, cable_loss or [], namespaces=namespaces)
     name = resolved.name
     options = [] if patience is None else ["--patience", patience]
     options += [] if zenoh_config is None else _checked_zenoh(resolved, zenoh_config)
@@ -205,6 +220,7 @@ def run(
             twin=twin,
             by_hand=by_hand,
             namespaces=namespaces,
+            cable_losses=losses,
             label=name,
             plant_options=options,
         )
@@ -240,6 +256,17 @@ def _checked_zenoh(scenario: Scenario, file: Path) -> list[str]:
 
     with_users_own(plant_session(rig_of(scenario)), file)
     return ["--zenoh-config", str(file.absolute())]
+
+
+def _checked_losses(
+    scenario: Scenario, settings: list[str], *, namespaces: bool
+) -> list[CableLoss]:
+    if settings and not namespaces:
+        raise typer.BadParameter(
+            "--cable-loss needs the virtual cables of --namespaces; add that option, or use a "
+            "[[link]] table for modelled loss"
+        )
+    return parse_cable_losses(Hosts(scenario), settings) if settings else []
 
 
 class _Ran(NamedTuple):
@@ -280,6 +307,7 @@ def _run(
     twin: bool,
     by_hand: bool = False,
     namespaces: bool = False,
+    cable_losses: Sequence[CableLoss] = (),
     label: str,
     plant_options: Sequence[str] = (),
 ) -> _Ran:
@@ -302,6 +330,7 @@ def _run(
                 twin=twin,
                 by_hand=by_hand,
                 namespaces=namespaces,
+                cable_losses=cable_losses,
                 watch=watch,
                 plant_options=plant_options,
             )

@@ -70,6 +70,10 @@ class Hosts:
         """Give the command that starts a process on its host."""
         return ["ip", "netns", "exec", self.host(process), *command]
 
+    def exist(self) -> bool:
+        """Whether all namespaces of this robot exist."""
+        return _namespaces() >= set(map(self.host, self.processes))
+
     def build(self) -> str:
         """Make hosts and cables; the first three numbers of all addresses. Raises `FailedError`."""
         _ip("-batch", "-", lines=[f"netns add {self.host(one)}" for one in self.processes])
@@ -154,8 +158,7 @@ def _check(hosts: Hosts) -> None:
             f"{len(hosts.processes) - 1} boards are too many for network namespaces; the limit is"
             f" {BOARDS_MAX - 1}",
         )
-    there = subprocess.run(["ip", "netns", "list"], capture_output=True, text=True, check=False)
-    taken = {line.split()[0] for line in there.stdout.splitlines() if line}
+    taken = _namespaces()
     for process in hosts.processes:
         if hosts.host(process) in taken:
             line = (
@@ -163,6 +166,11 @@ def _check(hosts: Hosts) -> None:
                 " change rig.name"
             )
             raise FailedError(ExitCode.NO_NETWORK, line)
+
+
+def _namespaces() -> set[str]:
+    listed = subprocess.run(["ip", "netns", "list"], capture_output=True, text=True, check=False)
+    return {line.split()[0] for line in listed.stdout.splitlines() if line}
 
 
 def _ip(*words: str, lines: Sequence[str] = ()) -> None:

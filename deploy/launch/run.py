@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from pathlib import Path
 
+from deploy.launch.cable_loss import CableLoss, apply_losses
 from deploy.launch.namespaces import hosts_of
 from deploy.launch.processes import SCENARIO, LaunchWatch, Processes, RunFailedError
 from deploy.launch.rigs import NoPortsError, boards_elsewhere, claim
@@ -19,13 +20,14 @@ def run(
     twin: bool,
     by_hand: bool = False,
     namespaces: bool = False,
+    cable_losses: Sequence[CableLoss] = (),
     watch: LaunchWatch,
     plant_options: Sequence[str] = (),
 ) -> int:
     """Run a scenario and leave its spool in `folder`; return the exit code of the run.
 
     `by_hand`: the plant alone is started, and it is said how to start a board. `namespaces`: each
-    process has a host of its own on this machine.
+    process has a host of its own on this machine, and `cable_losses` apply before any starts.
 
     Negative: the plant, or the twin, was killed. Raises `RunFailedError` when it could not be run
     to an end of its own.
@@ -34,12 +36,13 @@ def run(
         with Processes(scenario, folder, watch, twin=True) as processes:
             return processes.wait()
     if namespaces:
-        with (
-            hosts_of(scenario) as (apart, hosts),
-            claim(apart, folder, apart=True) as placed,
-            Processes(placed, folder, watch, plant_options, hosts=hosts) as processes,
-        ):
-            return processes.wait()
+        with hosts_of(scenario) as (apart, hosts):
+            apply_losses(hosts, cable_losses)
+            with (
+                claim(apart, folder, apart=True) as placed,
+                Processes(placed, folder, watch, plant_options, hosts=hosts) as processes,
+            ):
+                return processes.wait()
     away = boards_elsewhere(scenario)
     if away and not by_hand:
         joint, host = away[0]

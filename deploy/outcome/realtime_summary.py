@@ -1,6 +1,6 @@
 """How a run in realtime kept its time, summed up: the key `realtime` of `summary.json`."""
 
-from typing import TypedDict
+from typing import TypedDict, cast
 
 import numpy as np
 
@@ -56,7 +56,24 @@ class BoardKeys(DeadlineKeys, ElectionKeys):
     torque_stale_ticks: int
     """Ticks in which the torque command had expired and the plant applied 0 N m."""
     neighbour_age_ms: dict[str, Spread]
-    """Age of the latest link frame from each neighbour, while that neighbour was present."""
+    """Age of the latest link frame from each present neighbour, after real and modelled loss."""
+
+
+class SilentLinkKeys(TypedDict):
+    """An interval in which a board received no frame from a running neighbour."""
+
+    link: str
+    """Name of the link, e.g. `ankle-knee`."""
+    sender: str
+    """Joint whose frames did not arrive."""
+    receiver: str
+    """Joint that received nothing."""
+    from_s: float
+    """Time of the last frame before the interval."""
+    until_s: float
+    """End of the interval."""
+    recovered: bool
+    """Whether frames arrived again; false if the run ended or a board left first."""
 
 
 class RealtimeKeys(TypedDict):
@@ -74,6 +91,8 @@ class RealtimeKeys(TypedDict):
     """Wall time that the plant skipped because it lagged by more than 0.1 s."""
     boards: dict[str, BoardKeys]
     """Statistics of each board, by joint name."""
+    silent_links: list[SilentLinkKeys]
+    """Real link outages longer than 0.5 s and ten periods, one entry per direction."""
 
 
 def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:
@@ -97,6 +116,7 @@ def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:
         "behind_ms_max": times.behind_ms_max,
         "slipped_s": times.slipped_s,
         "boards": boards,
+        "silent_links": [cast("SilentLinkKeys", one._asdict()) for one in times.silent_links],
     }
 
 

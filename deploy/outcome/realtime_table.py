@@ -36,7 +36,7 @@ def realtime_table(realtime: dict[str, Any]) -> Group:
 
 
 def verdict(realtime: dict[str, Any]) -> str:
-    """Whether the host was quick enough, and by how much it was not."""
+    """Name the silent links, then state whether the host was fast enough."""
     boards = realtime["boards"]
     slow = {
         joint: board["missed_share"]
@@ -47,11 +47,22 @@ def verdict(realtime: dict[str, Any]) -> str:
     if realtime["slipped_s"]:
         troubles.append(f"the plant slipped {realtime['slipped_s']:.2f} s behind the wall clock")
     stale = sum(board["torque_stale_ticks"] for board in boards.values())
-    if stale:
-        troubles.append(f"a torque command had expired in {stale} ticks")
+    links = list(dict.fromkeys(entry["link"] for entry in realtime.get("silent_links", ())))
+    sentences = []
+    if links:
+        noun = "Link" if len(links) == 1 else "Links"
+        sentences.append(f"{noun} {', '.join(links)} went silent while the boards were running.")
     if troubles:
-        return f"The host was too slow for the configured rates: {'; '.join(troubles)}."
-    return "The host kept up with the configured rates."
+        lead = "Separately, the" if links else "The"
+        sentences.append(
+            f"{lead} host was too slow for the configured rates: {'; '.join(troubles)}."
+        )
+    else:
+        sentences.append("The host kept up with the configured rates.")
+    if stale:
+        cause = "" if troubles else ", after a short stall or a fault on a link to the plant"
+        sentences.append(f"A torque command had expired in {stale} ticks{cause}.")
+    return " ".join(sentences)
 
 
 def _spread(spread: dict[str, float | None]) -> str:

@@ -18,7 +18,7 @@ from deploy.outcome.foot_margin import FootMargin, foot_margin
 from deploy.outcome.growing_sway import growing_sway
 from deploy.outcome.sole_needed import SoleNeeded, sole_needed
 from deploy.recording.epochs import NOT_KNOWN, Epochs
-from deploy.recording.realtime_times import RealtimeTimes
+from deploy.recording.realtime_times import RealtimeTimes, SilentLink
 from deploy.recording.trajectory import Trajectory
 from plant_server.session.endings import DIED
 from plant_server.session.record import DIVERGED, FELL
@@ -54,6 +54,9 @@ class VerdictKind(StrEnum):
     """A free foot moved along the support by more than 2 % of its length."""
     FAILED_ELECTIONS = "failed-elections"
     """At least one election ended without agreement, or without exactly one winner."""
+    SILENT_LINK = "silent-link"
+    """In realtime, a link between two running boards delivered no frame for more than 0.5 s.
+    Modelled faults do not count."""
 
 
 class RunVerdict(NamedTuple):
@@ -133,6 +136,21 @@ def _deaths(evidence: RunEvidence) -> Iterator[RunVerdict]:
     for joint, tick, why in evidence.run.lost.deaths:
         message = f"{joint} {'died' if why == DIED else 'timed out'} {_at(evidence.run, tick)}"
         yield RunVerdict(VerdictKind.BOARD_DEATH.value, message, joint)
+
+
+def _silent_links(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    outages: dict[str, list[SilentLink]] = {}
+    for outage in evidence.realtime.silent_links if evidence.realtime else ():
+        outages.setdefault(outage.link, []).append(outage)
+    for link, found in outages.items():
+        longest = max(found, key=lambda one: one.until_s - one.from_s)
+        times = sum(one.receiver == longest.receiver for one in found)
+        ending = "recovered at" if longest.recovered else "was still silent at"
+        message = f"link {link} went silent at {longest.from_s:.2f} s"
+        message += f" and {ending} {longest.until_s:.2f} s"
+        if times > 1:
+            message += f" (the longest of {times} outages)"
+        yield RunVerdict(VerdictKind.SILENT_LINK.value, message)
 
 
 def _faults(evidence: RunEvidence) -> Iterator[RunVerdict]:
@@ -222,6 +240,7 @@ def _ticks(number: int) -> str:
 CHECKS: tuple[Callable[[RunEvidence], Iterable[RunVerdict]], ...] = (
     _ending,
     _deaths,
+    _silent_links,
     _faults,
     _sway,
     _chatter,

@@ -7,20 +7,22 @@ Rule 3: only what was after the release counts.
 """
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from deploy.columns import ColumnBuffer, Floats, Integers, blockwise
+from deploy.columns import ColumnBuffer, Flags, Floats, Integers, blocks, blockwise
 from deploy.recording.chunk import AHEAD_TICKS_MAX, RecordChunk
 from deploy.recording.epochs import epoch_numbers
+from deploy.recording.link_gaps import Arrivals, gaps
 from deploy.recording.trajectory import Trajectory
 from plant_server.spool.spool import PLANT
 from protocol.robot.events import Admission, Departure, FreshTorque, StaleTorque
+from protocol.robot.link_silence import link_name, silent_after_ticks
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import NO_TICK
 from protocol.wire.trace import Mark, TickTrace, Trace
@@ -51,8 +53,8 @@ class OwnTimeBoardTimes:
     observation_age_ms: Floats
     """Age of the observation that was used, (K,)."""
     neighbour_age_ms: dict[int, Floats]
-    """Of each neighbour, while it was there as far as the board knew: how long ago its newest frame
-    had been said."""
+    """For each neighbour, while it was on the roster: the age of the newest frame in use.
+    Frames dropped by modelled loss do not count."""
     torque_age_ms: Floats
     """How long ago the torque in force had been said, in each tick that has one."""
     torque_stale_ticks: int
@@ -72,6 +74,17 @@ class OwnTimeBoardTimes:
         return int(self.late.sum() + self.skipped.sum())
 
 
+class SilentLink(NamedTuple):
+    """An interval in which two boards were running, but one received nothing from the other."""
+
+    link: str
+    sender: str
+    receiver: str
+    from_s: float
+    until_s: float
+    recovered: bool
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RealtimeTimes:
     """A run."""
@@ -87,6 +100,7 @@ class RealtimeTimes:
     """How late the plant was for a tick, at worst; None: it did not get to say so."""
     slipped_s: float | None
     """Wall time that it gave up because it was too late."""
+    silent_links: tuple[SilentLink, ...] = ()
 
 
 class RealtimeBuilder:
@@ -99,6 +113,8 @@ class RealtimeBuilder:
         """When each board sent the frames that carry each tick."""
         self._torque_tick = ColumnBuffer(np.int64, boards)
         """The tick of the torque frame in force at each tick."""
+        self._unused = ColumnBuffer(np.int64, boards)
+        """For the frame that carries each tick, bit n: the board used no new frame of link n."""
         self._pace: dict[str, float] = {}
 
     def add(self, chunk: RecordChunk) -> None:
@@ -120,20 +136,33 @@ class RealtimeBuilder:
             kept = (turns.tick >= first) & (turns.tick < stop)
             self._turns[board].append(turns.table[kept])
             self._sent_ms.put(turns.tick[kept] - first, board, turns.sent_ms[kept])
+        for board, frames in enumerate(zip(*answers, strict=True)):
+            unused = {
+                frame.tick - first: sum(
+                    (not use.heard_mask) << n for n, use in enumerate(frame.links)
+                )
+                for frame in frames
+                if first <= frame.tick < stop
+            }
+            self._unused.put(np.array(list(unused), np.int64), board, list(unused.values()))
 
     def finish(self, run: Trajectory) -> RealtimeTimes:
         """Return the timing of the run whose chunks were added."""
         settings = run.scenario.realtime
         assert settings is not None
         sent_ms = self._sent_ms.finish(self._sent_ms.rows + 1)
-        analysis = _TimingAnalysis(run, sent_ms, self._torque_tick.finish(run.ticks))
+        unused = self._unused.finish(len(sent_ms))
+        analysis = _TimingAnalysis(run, sent_ms, self._torque_tick.finish(run.ticks), unused)
+        tables = [turns.finish() for turns in self._turns]
+        silent = [one for i, table in enumerate(tables) for one in analysis.silent_links(i, table)]
         return RealtimeTimes(
-            boards=[analysis.board(i, turns.finish()) for i, turns in enumerate(self._turns)],
+            boards=[analysis.board(i, table) for i, table in enumerate(tables)],
             policy=settings.missed,
             round_ms=settings.ticks_per_round * analysis.tick_ms,
             epochs=len(analysis.epochs) if run.scenario.election.enabled else None,
             behind_ms_max=self._pace.get("behind_ms_max"),
             slipped_s=self._pace.get("slipped_s"),
+            silent_links=tuple(sorted(silent, key=lambda one: one.from_s)),
         )
 
 
@@ -149,9 +178,16 @@ class _Turns:
     def __getitem__(self, name: str) -> Integers:
         return self.table[:, TURN_FIELDS.index(name)]
 
+    def newest_tick(self, link: int) -> Integers:
+        """Return the tick of the newest frame that had arrived on a link."""
+        return self.table[:, len(TURN_FIELDS) + link]
+
 
 class _TimingAnalysis:
-    def __init__(self, run: Trajectory, sent_ms: Floats, torque_tick: Integers) -> None:
+    def __init__(
+        self, run: Trajectory, sent_ms: Floats, torque_tick: Integers, unused: Integers
+    ) -> None:
+        self._unused = unused
         self._run, self._sent_ms, self._torque_tick = run, sent_ms, torque_tick
         self.tick_ms = run.tick_s * 1e3
         self.epochs = epoch_numbers(run) if run.scenario.election.enabled else range(0)
@@ -178,7 +214,7 @@ class _TimingAnalysis:
                 lambda turns: np.maximum(turns.woke_ms - turns["seen_tick"] * tick_ms, 0.0)
             ),
             neighbour_age_ms={
-                other: column(partial(self._neighbour_ages_ms, link, other))
+                other: column(self._neighbour_ages_ms(board, link))
                 for link, other in enumerate(scenario.near[board])
             },
             torque_age_ms=blockwise(self._run.ticks, partial(self._torque_ages_ms, board)),
@@ -188,6 +224,25 @@ class _TimingAnalysis:
             ),
         )
 
+    def silent_links(self, board: int, table: Integers) -> Iterator[SilentLink]:
+        """Yield the gaps in a board's links, except those that a stalled board explains."""
+        run, scenario = self._run, self._run.scenario
+        periods = [one.ticks_per_period or 1 for one in scenario.boards]
+        for link, other in enumerate(scenario.near[board]):
+            arrivals = (
+                Arrivals(turns.tick, turns.newest_tick(link), self._present(other, turns))
+                for turns in (_Turns(table[rows], scenario, board) for rows in blocks(len(table)))
+            )
+            sender, receiver = run.joints[other], run.joints[board]
+            for gap in gaps(arrivals, silent_after_ticks(periods, run.tick_s)):
+                ticks = gap.until_tick - gap.from_tick
+                sent_ms = self._sent_ms[gap.from_tick - run.start_tick :][:ticks, other]
+                sent = sum(int(np.isfinite(sent_ms[rows]).sum()) for rows in blocks(ticks))
+                if 2 * min(sent * periods[other], gap.iterations * periods[board]) >= ticks:
+                    name = link_name((other, sender), (board, receiver))
+                    from_s, until_s = (round(tick * run.tick_s, 6) for tick in gap[:2])
+                    yield SilentLink(name, sender, receiver, from_s, until_s, gap.recovered)
+
     def _ages_ms(self, now_ms: Any, sender: int, ticks: Integers) -> Floats:
         """Return the ages of a board's frames. Without a trace, a frame dates from its tick."""
         now_ms, ticks = now_ms[ticks != NO_TICK], ticks[ticks != NO_TICK]
@@ -196,13 +251,28 @@ class _TimingAnalysis:
         ages: Floats = now_ms - np.where(np.isnan(sent_ms), ticks * self.tick_ms, sent_ms)
         return np.maximum(ages, 0.0)  # Two estimates of one clock can differ slightly.
 
-    def _neighbour_ages_ms(self, link: int, other: int, turns: _Turns) -> Floats:
+    def _present(self, other: int, turns: _Turns) -> Flags:
         present = np.zeros(len(turns.table), bool)
         for tick, event in self._run.events:
             if isinstance(event, Admission | Departure) and event.board == other:
                 present[turns["seen_tick"] >= tick] = isinstance(event, Admission)
-        newest = turns.table[present, len(TURN_FIELDS) + link]
-        return self._ages_ms(turns.woke_ms[present], other, newest)
+        return present
+
+    def _neighbour_ages_ms(self, board: int, link: int) -> Callable[[_Turns], Floats]:
+        """Return a function that gives the frame ages of consecutive blocks of iterations."""
+        other, carried = self._run.scenario.near[board][link], NO_TICK
+
+        def ages_ms(turns: _Turns) -> Floats:
+            nonlocal carried
+            # The trace has the newest frame that arrived; the receipt shows whether it was used.
+            newest = np.r_[carried, turns.newest_tick(link)]
+            unused = self._unused[turns.tick - self._run.start_tick, board] >> link & 1
+            updated = np.r_[True, (unused == 0) | (newest[1:] == NO_TICK)]
+            in_use = newest[np.maximum.accumulate(np.arange(len(newest)) * updated)]
+            carried, present = int(in_use[-1]), self._present(other, turns)
+            return self._ages_ms(turns.woke_ms[present], other, in_use[1:][present])
+
+        return ages_ms
 
     def _torque_ages_ms(self, board: int, rows: slice) -> Floats:
         now_ms = (self._run.start_tick + np.arange(rows.start, rows.stop)) * self.tick_ms

@@ -214,6 +214,8 @@ class BoardOwnTimeLoop:
             member.network.report_trace(cycle.said(slot, self.inbox.now_ns()))
         for word in cycle.heard_frames():
             member.network.report_trace(word)
+        for report in cycle.link_reports():
+            member.tell(report)
         line = cycle.turned(self.inbox.now_ns(), time.thread_time_ns() - started_ns)
         if line is not None:
             member.tell(line)

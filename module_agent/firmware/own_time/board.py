@@ -94,6 +94,10 @@ class OwnTimeBoard:
         marks = NOTHING_MARKED if election is None else election.marks
         return SlotInputs(self.seen_tick, taken, marks)
 
+    def link_state(self, link: int) -> tuple[int, bool]:
+        """Return the tick of a link's newest frame, and whether its sender is on the roster."""
+        return self._mailboxes[link].taken.newest_tick, bool(self._there[link])
+
     def _collect_last_frames(self, roster: tuple[Neighbour, ...]) -> None:
         """Keep the last frames of neighbours that have left the roster."""
         there = tuple(neighbour.incarnation for neighbour in roster)

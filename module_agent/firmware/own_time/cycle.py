@@ -15,6 +15,7 @@ Rule: it has no clock. Whoever drives it brings the time, and does the waiting a
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.own_time.board import OwnTimeBoard
 from module_agent.firmware.own_time.deadline_reporter import DeadlineReporter, TurnAccount
+from module_agent.firmware.own_time.link_watch import LinkWatch
 from module_agent.firmware.own_time.pacing import LoopTurn, PeriodicLoop
 from protocol.wire.frames import encode
 from protocol.wire.trace import Mark, TickTrace
@@ -37,6 +38,7 @@ class Cycle:
         self.deadline_reporter = DeadlineReporter(
             period_ns=self.loop.period_ns, silent_ns_max=own_time.cadence.age_ticks_max * tick_ns
         )
+        self._watches = [LinkWatch(config, link) for link in range(len(config.neighbours))]
         self._observed_ns = 0
         self._writer = TraceWriter(
             run_id=board.board.run_id,
@@ -95,6 +97,16 @@ class Cycle:
         return self.deadline_reporter.turned(
             TurnAccount(now_ns, self._missed, late_ns, computing_ns, silent_ns)
         )
+
+    def link_reports(self) -> list[str]:
+        """Return a line for each link that has failed or recovered in this loop iteration."""
+        lines = []
+        for link, watch in enumerate(self._watches):
+            newest_tick, present = self.board.link_state(link)
+            line = watch.check(self.board.seen_tick, newest_tick, present=present)
+            if line is not None:
+                lines.append(line)
+        return lines
 
     def heard_frames(self) -> list[bytes]:
         """Frames for the plant: what was heard last of neighbours that are gone."""
