@@ -28,6 +28,7 @@ from protocol.process.edge import DESCRIPTORS_MIN, allow_descriptors, run_at_edg
 from protocol.process.exit_codes import ExitCode
 from protocol.process.resolving import load
 from protocol.process.rig_folder import describe_rig, registered
+from protocol.process.start_hints import deployed_board_command
 from protocol.process.stopping import (
     StoppedError,
     ignore_signals,
@@ -74,6 +75,9 @@ def main() -> int:
 
 def board_command(scenario: str, settings: Sequence[str], joint: str) -> str:
     """Give the command for the board of a joint that fits a plant started so, from any folder."""
+    deployed = deployed_board_command(joint)
+    if deployed is not None:
+        return deployed
     place = os.path.abspath(scenario) if Path(scenario).exists() else scenario  # noqa: PTH100 - a link stays what it is called
     words = ["python", "-m", "module_agent", joint, "--scenario", place]
     return shlex.join([*words, *(word for setting in settings for word in ("--set", setting))])

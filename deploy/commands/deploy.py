@@ -17,6 +17,7 @@ from deploy.commands.terminal import (
     say,
     writing,
 )
+from protocol.process.streams import one_line
 
 
 def deploy(
@@ -28,26 +29,37 @@ def deploy(
     """Write one deployment folder per process, to copy to its host.
 
     In each folder, ./start installs the dependencies and starts the process. A
-    systemd unit and a Containerfile are included, and compose.yaml runs all
-    processes in containers. If the scenario specifies no hosts, they are named
-    after the processes (plant, ankle, knee, …) and use TLS certificates.
+    systemd unit and a Containerfile are included; both run as a non-root user.
+    Custom controllers come with the modules and data files that they use.
+
+    If the scenario specifies no hosts, they are named after the processes
+    (plant, ankle, knee, …) and use TLS certificates, and compose.yaml runs all
+    processes in containers.
 
     Example: decmesh deploy paper --to robot
     """
-    from deploy.hosts import folders, parts  # noqa: PLC0415 - needed only now
+    from deploy.hosts import compose, folders, parts  # noqa: PLC0415 - needed only now
     from deploy.scenario_file.load import load  # noqa: PLC0415 - pydantic, needed only now
 
     placed = parts.placed(load(scenario, settings or []))
     keys = parts.keys_of(placed, now=datetime.now(UTC), valid_days=VALID_DAYS)
     with writing(folder, "--to"):
-        files = folders.write(placed, parts.parts(placed, keys), folder)
+        divided = parts.parts(placed, keys)
+        files = folders.write(placed, divided, folder)
+    warnings = list(dict.fromkeys(line for part in divided for line in part.warnings))
+    obstacle = compose.compose_obstacle(placed)
+    if obstacle is not None:
+        fix = "for containers, deploy a scenario without addresses"
+        warnings.append(f"compose.yaml was not written: {obstacle}; {fix}")
+    for line in warnings:
+        say(one_line(line))
     if not placed.run.math.portable:
         say(
             "hosts with different C libraries or processors may round differently;"
             " --set run.arithmetic=portable gives bit-identical results on all of them"
         )
     if as_json:
-        print_json({"files": files})
+        print_json({"files": files, "warnings": warnings})
         return
     print_files(files)
     out.print("Copy each folder to its host, and run ./start in it.", highlight=False)

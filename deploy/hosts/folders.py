@@ -1,7 +1,7 @@
 """A folder for each host of a robot: copied there, one command starts its process.
 
 plant/  ankle/  knee/  hip/        start, its files, our packages, requirements.txt
-compose.yaml                       the same in containers, with a network for each cable
+compose.yaml                       the same in containers, if the addresses allow it
 """
 
 import shutil
@@ -11,7 +11,9 @@ from importlib.resources import as_file, files
 from pathlib import Path
 
 from deploy.atomic_file import atomic_new
+from deploy.hosts.compose import compose_obstacle, containers
 from deploy.hosts.parts import PLANT, HostPart
+from protocol.process.start_hints import BOARD_COMMAND
 from protocol.robot.scenario import Scenario
 
 START = """#!/bin/sh
@@ -20,42 +22,53 @@ set -e
 cd "$(dirname "$0")"
 if ! [ -e .venv/ready ]; then
     python3 -m venv .venv
-    .venv/bin/pip install --quiet --disable-pip-version-check -r requirements.txt
+    .venv/bin/pip install --quiet --no-cache-dir --disable-pip-version-check -r requirements.txt
     touch .venv/ready
 fi
-exec .venv/bin/python {command} "$@"
+{export}exec .venv/bin/python {command} "$@"
 """
-SERVICE = """# Copy to /opt, then run: systemctl enable --now /opt/{name}/decmesh-{name}.service
+EXPORT = f"export {BOARD_COMMAND}='./start in the folder {{joint}} on its host'\n"
+SERVICE = """# Copy this folder to /opt, then run as root:
+#   useradd --system --user-group --home-dir /nonexistent decmesh
+#   chown -R decmesh: /opt/{name}
+#   systemctl enable --now /opt/{name}/decmesh-{name}.service
 [Unit]
 Description={about}
 Wants=network-online.target
 After=network-online.target
+StartLimitIntervalSec=0
 
 [Service]
+User=decmesh
+NoNewPrivileges=yes
 ExecStart=/opt/{name}/start
-
+{restart}
 [Install]
 WantedBy=multi-user.target
 """
+RESTART = "# A board exits at the end of each run.\nRestart=always\nRestartSec=1\n"
 CONTAINER = """FROM docker.io/library/python:{python}-slim
 WORKDIR /opt/{name}
 COPY requirements.txt .
 RUN pip install --no-cache-dir -r requirements.txt
-COPY . .
+RUN useradd --uid 10001 --user-group --create-home decmesh && mkdir runs && chown decmesh: . runs
+COPY --chown=decmesh:decmesh . .
+USER 10001
 CMD ["python", {words}]
 """
 NOT_COPIED = ("__pycache__", "*.so", "docs")
 
 
 def write(scenario: Scenario, parts: Iterable[HostPart], folder: Path) -> list[Path]:
-    """Write a folder for each part, and `compose.yaml`; return them. Raises OSError."""
+    """Write a folder for each part, and `compose.yaml` if it can work. Raises OSError."""
     folder.parent.mkdir(parents=True, exist_ok=True)
     with atomic_new(folder) as unfinished:
         unfinished.mkdir()
         written = [_write_part(part, scenario.rig.name, unfinished / part.name) for part in parts]
-        compose = unfinished / "compose.yaml"
-        compose.write_text(containers(scenario), encoding="utf-8")
-    return [folder / path.name for path in (*written, compose)]
+        if compose_obstacle(scenario) is None:
+            written.append(unfinished / "compose.yaml")
+            written[-1].write_text(containers(scenario), encoding="utf-8")
+    return [folder / path.name for path in written]
 
 
 def _copy_package(source: Path, target: Path) -> None:
@@ -75,6 +88,8 @@ def _write_part(part: HostPart, rig: str, folder: Path) -> Path:
         "command": part.command,
         "words": ", ".join(f'"{word}"' for word in part.command.split()),
         "python": "{}.{}".format(*sys.version_info),
+        "export": EXPORT if part.name == PLANT else "",
+        "restart": "" if part.name == PLANT else RESTART,
     }
     for package in part.packages:
         with as_file(files(package)) as source:
@@ -87,29 +102,9 @@ def _write_part(part: HostPart, rig: str, folder: Path) -> Path:
         "start": START,
         f"decmesh-{part.name}.service": SERVICE,
         "Containerfile": CONTAINER,
+        ".dockerignore": ".venv\nruns\n",
     }.items():
         (folder / name).write_text(template.format(**facts), encoding="utf-8")
     (folder / "start").chmod(0o755)
     (folder / "requirements.txt").write_text("\n".join(part.libraries) + "\n", encoding="utf-8")
     return folder
-
-
-def containers(scenario: Scenario) -> str:
-    """Write a compose file: a service for each process, a network for each cable."""
-    joints = scenario.joints
-    cables = [(PLANT, joint) for joint in joints]
-    cables += [
-        (joints[other], joint)
-        for board, joint in enumerate(joints)
-        for other in scenario.near[board]
-        if other < board
-    ]
-    lines = ["# docker compose up --build", "services:"]
-    for name in (PLANT, *joints):
-        own = ", ".join("-".join(cable) for cable in cables if name in cable)
-        lines += [f"  {name}:", f"    build: {{context: ./{name}, dockerfile: Containerfile}}"]
-        lines += [f"    networks: [{own}]"]
-        if name == PLANT:
-            lines += ["    volumes: [./runs:/opt/plant/runs]"]
-    lines += ["networks:", *(f"  {'-'.join(cable)}: {{internal: true}}" for cable in cables)]
-    return "\n".join(lines) + "\n"

@@ -5,17 +5,17 @@ controllers and our packages for boards. Only the plant's host, which records, h
 scenario, and the certificates of terminals.
 """
 
-import re
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime
-from importlib import metadata
 from pathlib import Path
 from typing import NamedTuple
 
 from msgspec import structs
 
 from deploy.failure import FailedError
+from deploy.hosts.custom_code import BOARD_PACKAGES, PACKAGES, CustomCode, module_place
+from deploy.hosts.libraries import pinned
 from deploy.launch import rigs
 from deploy.launch.certificates import holders, key_files
 from module_agent.firmware.config import BoardConfig, Source, board_config
@@ -30,10 +30,7 @@ from protocol.wire.wiring import rig_of
 PLANT = "plant"
 KEYS = "keys"
 ALL_ADDRESSES = "0.0.0.0"  # noqa: S104 - in a container, whose networks are the cables
-BOARD_PACKAGES = ("protocol", "module_agent", "decmesh")
 BOARD_LIBRARIES = ("eclipse-zenoh", "msgspec")
-PACKAGES = (*BOARD_PACKAGES, "plant_server", "deploy")
-_NAME = re.compile(r"[A-Za-z0-9._-]+")
 
 
 class HostPart(NamedTuple):
@@ -49,6 +46,8 @@ class HostPart(NamedTuple):
     """Of ours."""
     libraries: tuple[str, ...]
     """With their versions, as pip takes them."""
+    warnings: tuple[str, ...] = ()
+    """Imports and data files of custom code that could not be included."""
 
 
 def placed(scenario: Scenario) -> Scenario:
@@ -104,7 +103,7 @@ def parts(scenario: Scenario, keys: Mapping[str, bytes]) -> list[HostPart]:
             **_files(keys, [rigs.PLACE_FILE, *(pem_file("", role).name for role in ROLES)]),
         },
         packages=PACKAGES,
-        libraries=tuple(one for one in pinned("decmesh") if not one.startswith("decmesh=")),
+        libraries=pinned("decmesh"),
     )
     return [plant, *(_board(scenario, joint, keys) for joint in scenario.joints)]
 
@@ -118,7 +117,8 @@ def _files(keys: Mapping[str, bytes], names: Iterable[str]) -> dict[str, bytes]:
 def _board(scenario: Scenario, joint: str, keys: Mapping[str, bytes]) -> HostPart:
     config = board_config(scenario, joint)
     own_keys = _files(keys, [pem_file("", joint).name])
-    custom = {_place(one): Path(one.path).read_bytes() for one in _sources(config)}
+    custom = CustomCode(_sources(config))
+    libraries = ("decmesh",) if custom.needs_all_packages else BOARD_LIBRARIES
     config = replace(
         config,
         controller=config.controller and _moved(config.controller),
@@ -127,9 +127,14 @@ def _board(scenario: Scenario, joint: str, keys: Mapping[str, bytes]) -> HostPar
     return HostPart(
         name=joint,
         command="-m module_agent --configuration board.json",
-        files={"board.json": configuration.encode(config, rig_of(scenario)), **custom, **own_keys},
-        packages=BOARD_PACKAGES,
-        libraries=pinned(*BOARD_LIBRARIES),
+        files={
+            **custom.files,
+            "board.json": configuration.encode(config, rig_of(scenario)),
+            **own_keys,
+        },
+        packages=PACKAGES if custom.needs_all_packages else BOARD_PACKAGES,
+        libraries=pinned(*libraries, *custom.libraries),
+        warnings=tuple(custom.warnings),
     )
 
 
@@ -137,27 +142,5 @@ def _sources(config: BoardConfig) -> list[Source]:
     return [one for one in (config.controller, config.rule) if one is not None]
 
 
-def _place(source: Source) -> str:
-    """Where the file of a controller lies on its host: a module below `controllers`."""
-    return f"controllers/{source.reference.partition(':')[0].replace('.', '/')}.py"
-
-
 def _moved(source: Source) -> Source:
-    return source._replace(path=_place(source))
-
-
-def pinned(*names: str) -> tuple[str, ...]:
-    """Libraries and all that they need, in the versions that are installed here."""
-    found: dict[str, str] = {}
-    wanted = list(names)
-    while wanted:
-        name = wanted.pop()
-        try:
-            library = metadata.distribution(name)
-        except metadata.PackageNotFoundError:
-            continue  # For another system or another Python.
-        if library.name not in found:
-            found[library.name] = library.version
-            needs = [need for need in library.requires or () if "extra ==" not in need]
-            wanted += [match[0] for need in needs if (match := _NAME.match(need))]
-    return tuple(sorted(f"{name}=={version}" for name, version in found.items()))
+    return source._replace(path=module_place(source))

@@ -1,17 +1,21 @@
 """What each host of a robot gets: what it needs, and nothing that is another's."""
 
+import re
 from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 
 from deploy.failure import FailedError
-from deploy.hosts.folders import containers
-from deploy.hosts.parts import HostPart, keys_of, parts, pinned, placed
+from deploy.hosts import folders
+from deploy.hosts.compose import compose_obstacle, containers
+from deploy.hosts.libraries import pinned
+from deploy.hosts.parts import HostPart, keys_of, parts, placed
 from deploy.launch.certificates import key_files
 from deploy.scenario_file.load import load
 from module_agent.firmware.config import board_config
 from module_agent.process import configuration
+from plant_server.__main__ import board_command
 from protocol.robot.scenario import Scenario, ScenarioError
 
 HOSTS = ("rig.board_host=10.0.{n}.1", "rig.host=10.0.0.1", "rig.security=open")
@@ -122,6 +126,33 @@ def test_containers_share_a_network_only_where_there_is_a_cable() -> None:
     assert "  ankle:\n" in text
     assert "networks: [plant-ankle, ankle-knee]" in text
     assert "ankle-hip" not in text
+
+
+def test_many_cables_get_subnets_of_their_own(monkeypatch):
+    assert "subnet" not in containers(on_hosts())
+    monkeypatch.setattr("deploy.hosts.compose.AUTOMATIC_SUBNETS_MAX", 4)
+    assert len(set(re.findall(r"subnet: ([\d.]+/29)", containers(on_hosts())))) == 5
+
+
+def test_fixed_addresses_get_no_compose_file_and_boards_restart_without_root(tmp_path, monkeypatch):
+    scenario, robot = on_hosts(*HOSTS), tmp_path / "robot"
+    assert compose_obstacle(on_hosts()) is None
+    assert "10.0.0.1" in compose_obstacle(scenario)
+    folders.write(scenario, [part._replace(packages=()) for part in divided(scenario)], robot)
+    assert not (robot / "compose.yaml").exists()
+    unit = (robot / "knee" / "decmesh-knee.service").read_text().splitlines()
+    assert {"Restart=always", "User=decmesh"} <= set(unit)
+    assert "Restart=" not in (robot / "plant" / "decmesh-plant.service").read_text()
+    assert "\nUSER 10001\n" in (robot / "knee" / "Containerfile").read_text()
+    exported = re.search(r"export (\w+)='(.*)'", (robot / "plant" / "start").read_text())
+    monkeypatch.setenv(*exported.groups())
+    assert board_command("scenario.json", [], "knee").startswith("./start in the folder knee")
+
+
+def test_a_wheel_for_one_python_version_is_pinned_only_for_that_version():
+    pin, elsewhere = pinned("numpy")
+    assert re.fullmatch(r'numpy==[\d.]+; python_version == "3\.\d+"', pin)
+    assert re.fullmatch(r'numpy>=[\d.]+; python_version != "3\.\d+"', elsewhere)
 
 
 def test_libraries_are_pinned_with_all_that_they_need() -> None:
