@@ -11,7 +11,7 @@ from importlib import metadata
 
 OLDEST_MINOR = 11
 """The oldest supported Python is 3.11."""
-_REQUIREMENT = re.compile(r"(?P<name>[A-Za-z0-9._-]+)\s*(?:\[[^]]*\])?\s*(?P<range>[^;]*)")
+_REQUIREMENT = re.compile(r"(?P<library>[A-Za-z0-9._-]+)\s*(?:\[[^]]*\])?\s*(?P<range>[^;]*)")
 _UNIVERSAL_TAG = re.compile(r"Tag: (?:py3-none|cp3(?P<minor>\d+)-abi3)-")
 
 
@@ -58,7 +58,7 @@ def _closure(names: tuple[str, ...]) -> dict[str, metadata.Distribution]:
 def _needs(library: metadata.Distribution) -> list[tuple[str, str]]:
     """Return the name and version range of each dependency, except optional ones."""
     needs = (_REQUIREMENT.match(need) for need in library.requires or () if "extra ==" not in need)
-    return [(need["name"], need["range"].strip(" ()")) for need in needs if need]
+    return [(need["library"], need["range"].strip(" ()")) for need in needs if need]
 
 
 def _installs_everywhere(library: metadata.Distribution) -> bool:

@@ -114,9 +114,11 @@ class Control:
         command = command_of(order.command)
         if not isinstance(command, LinkChange | Unplug):
             raise EventError(f"{order.command[0]} cannot be timed; expected link or unplug")
+        plant = self.driver.plant
         reply = self._schedule(command)
-        self.timed_faults.limit(command, reply["tick"], order.ticks)
-        return {**reply, "until_tick": reply["tick"] + order.ticks}
+        tick = plant.agenda.turn(plant.tick + 1) - 1  # The command is the last of that tick.
+        self.timed_faults.limit(command, tick, order.ticks)
+        return {**reply, "until_tick": tick + order.ticks}
 
     def _schedule(self, command: Command) -> dict[str, Any]:
         """Put a command on the agenda for the next tick. Raises `EventError`."""
