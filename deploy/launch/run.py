@@ -8,6 +8,7 @@ from deploy.launch.namespaces import hosts_of
 from deploy.launch.processes import SCENARIO, LaunchWatch, Processes, RunFailedError
 from deploy.launch.rigs import NoPortsError, boards_elsewhere, claim
 from protocol.process.exit_codes import ExitCode
+from protocol.process.start_hints import deployed_board_command
 from protocol.robot.scenario import Scenario
 
 SUMMARY = "summary.json"
@@ -69,6 +70,9 @@ def how_to_begin(processes: Processes) -> str:
     joint, *others = processes.scenario.joints
     scenario = processes.folder / SCENARIO
     also = f", and likewise {', '.join(others)}" if others else ""
+    deployed = deployed_board_command(joint)
+    if deployed is not None:
+        return f"start the boards that are not running: {deployed}{also}"
     away = [f"{joint} at {host}" for joint, host in boards_elsewhere(processes.scenario)]
     copies = f"; copy that file for {', '.join(away)}" if away else ""
     return f"start the boards: python -m module_agent {joint} --scenario {scenario}{also}{copies}"

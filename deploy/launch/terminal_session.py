@@ -76,8 +76,8 @@ def find_rig(wanted: str | None) -> Rig:
     if not found:
         address = f"127.0.0.1:{wanted}" if wanted and wanted.isdigit() else "HOST:PORT"
         line = (
-            "found no robot started by decmesh run; for a plant started manually, use --rig"
-            f" {address}"
+            "no robot of this user is running on this machine; start one with decmesh run, or use"
+            f" --rig {address}"
         )
         raise LiveError(ExitCode.BAD_INPUT, line)
     known = ", ".join(f"{rig['base_port']} ({rig['scenario']}, {rig['run']})" for rig in found)

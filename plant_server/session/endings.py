@@ -34,7 +34,7 @@ RUN_ENDS = (
         STOPPED,
         "any",
         ExitCode.STOPPED,
-        "Interrupted by Ctrl-C or SIGTERM. The files contain the run up to that point.",
+        "Ended by `decmesh stop`, Ctrl-C or SIGTERM. The files contain the run up to that point.",
     ),
     RunEnd(
         CUT_OFF,
