@@ -46,6 +46,10 @@ OTHER_DOCUMENTS = {
     "answer": "an answer of a plant",
     "tree_of": "what a user has written",
     "event": "a table of that",
+    "tree": "the tables of a scenario file, before they are resolved",
+    "copy": "a copy of those tables",
+    "foot": "the free foot in a plant's status",
+    "entry": "a silent link in a summary",
     "_epochs": "messages of a recording",
 }
 """Names of JSON tables that have some keys in common with a scenario."""
