@@ -188,6 +188,8 @@ class BoardLockstepLoop:
         except AnsweredError:
             self.member.say_again()
         except ReplacedError as replaced:
+            if 0 < replaced.incarnation < board.incarnation:
+                return  # For the predecessor; it arrived while the plant was probing that one.
             if replaced.incarnation != 0:
                 line = "the plant has given this joint to another process"
                 raise FinishedError(ExitCode.REPLACED, line) from None

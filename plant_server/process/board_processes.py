@@ -74,7 +74,7 @@ class BoardProcesses:
         self._starts = [0] * len(self.joints)
         """How many processes of each joint the launcher was asked to start."""
         self._ending = False
-        self._holders = Holders(network.peers)
+        self.holders = Holders(network.peers)
         self._newcomers: set[int] = set()
         network.events.could_use = self._could_use
 
@@ -249,7 +249,7 @@ class BoardProcesses:
                 return
             reply = self.enrolment.decide(request)
             taken = reply.verdict == EnrolmentVerdict.JOINT_TAKEN
-            if taken and not self._holders.defends(request.joint, time.monotonic()):
+            if taken and not self.holders.defends(request.joint, request.boot, time.monotonic()):
                 return  # The board repeats its request.
             if reply.verdict != EnrolmentVerdict.ACCEPTED:
                 known = request.joint if request.joint in self.joints else None
@@ -259,7 +259,7 @@ class BoardProcesses:
                 board = self.joints.index(request.joint)
                 named = query.attachment
                 session = None if named is None else named.to_bytes().decode(errors="replace")
-                self._holders.enrolled(request.joint, session)
+                self.holders.enrolled(request.joint, session)
                 if self.recorder is not None:
                     self.recorder.keep_fingerprint(board, str(query.parameters))
                 if not self.driver.plant.roster.present(board):
@@ -301,7 +301,7 @@ class BoardProcesses:
         board = self.joints.index(joint)
         if not self.enrolment.gone(board, boot):
             return
-        self._holders.released(joint)
+        self.holders.released(joint)
         self._newcomers.discard(board)
         if self.plugs.starting(board):
             self.plugs.left.add(board)

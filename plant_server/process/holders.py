@@ -5,6 +5,7 @@ If that was the holder's, its token disappears as if the process had died, and t
 request is accepted.
 """
 
+import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -18,6 +19,9 @@ CONFIRM_S = 0.3
 UNDECIDED_S = 2.0 * SILENT_S
 CLAIM_LAPSES_S = 2.0
 """A claimant repeats its request every 100 ms."""
+CLAIMS_MAX = 1024
+SCAN_VALID_S = 0.05
+"""A flood of claims must not cause a scan of all connections each."""
 
 
 class Peer(NamedTuple):
@@ -49,20 +53,28 @@ class Holders:
         self._peers = peers
         self._reset = reset
         self._sessions: dict[str, str | None] = {}
-        self._claims: dict[str, _Claim] = {}
+        self._claims: dict[tuple[str, int], _Claim] = {}
+        """By joint and boot, least recently repeated first."""
+        self._scanned: tuple[float, Sequence[Peer]] = -math.inf, ()
 
     def enrolled(self, joint: str, session: str | None) -> None:
         """Note the session of a joint's holder; None if the board does not name it."""
         self._sessions[joint] = session
 
-    def defends(self, joint: str, now_s: float) -> bool:
+    def defends(self, joint: str, boot: int, now_s: float) -> bool:
         """Probe a joint's holder. Return True to reject the claim, False to leave it unanswered."""
-        claim = self._claims.get(joint)
+        claim = self._claims.pop((joint, boot), None)
         if claim is None or now_s - claim.repeated_s > CLAIM_LAPSES_S:
-            claim = self._claims[joint] = _Claim(now_s, now_s)
+            claim = _Claim(now_s, now_s)
         claim.repeated_s = now_s
+        self._claims[joint, boot] = claim
+        if len(self._claims) > CLAIMS_MAX:
+            del self._claims[next(iter(self._claims))]
+        if now_s - self._scanned[0] >= SCAN_VALID_S:
+            self._scanned = now_s, self._peers()
+        scanned_s, peers = self._scanned
         age_s = now_s - claim.since_s
-        connections = [peer.connection for peer in self._candidates(joint)]
+        connections = [peer.connection for peer in self._candidates(joint, peers)]
         known = [one for one in connections if one is not None]
         if age_s >= PROBE_S:
             for one in known:
@@ -70,21 +82,31 @@ class Holders:
                     self._reset(one)
         if not known:
             return age_s >= PROBE_S
-        if len(known) < len(connections) or any(one.silent_s > age_s for one in known):
+        if len(known) < len(connections) or any(
+            scanned_s - one.silent_s < claim.since_s for one in known
+        ):
             claim.answering_since_s = None
             return age_s >= UNDECIDED_S
         if claim.answering_since_s is None:
             claim.answering_since_s = now_s
         return now_s - claim.answering_since_s >= CONFIRM_S
 
+    def contested(self, joint: str, now_s: float) -> bool:
+        """Whether another board has claimed a joint recently."""
+        claims = (claim for (claimed, _), claim in self._claims.items() if claimed == joint)
+        return any(
+            now_s - claim.repeated_s <= CLAIM_LAPSES_S and now_s - claim.since_s < UNDECIDED_S
+            for claim in claims
+        )
+
     def released(self, joint: str) -> None:
         """Forget a holder that has gone, so that its successor is probed afresh."""
         self._sessions.pop(joint, None)
-        self._claims.pop(joint, None)
+        self._claims = {key: claim for key, claim in self._claims.items() if key[0] != joint}
 
-    def _candidates(self, joint: str) -> list[Peer]:
+    def _candidates(self, joint: str, peers: Sequence[Peer]) -> list[Peer]:
         """Return the peers that may be a joint's holder."""
-        peers = [peer for peer in self._peers() if peer.certificate in (None, joint)]
+        peers = [peer for peer in peers if peer.certificate in (None, joint)]
         holders = {session: held for held, session in self._sessions.items() if session}
         exact = [peer for peer in peers if holders.get(peer.session or "") == joint]
         return exact or [peer for peer in peers if peer.session not in holders]

@@ -184,7 +184,9 @@ class PlantLockstepLoop:
                 self._pull(board)
         if self._patience_s is None:
             for board in slow:
-                if board not in self._starved:
+                # A claimant would take its predecessor's observation for its own replacement.
+                contested = self.boards.holders.contested(joints[board], now_s)
+                if board not in self._starved and not contested:
                     self._network.observe(board, lockstep.observation(board))
             return
         for board in silence.longer_than(self._patience_s, slow, now_s):

@@ -7,7 +7,8 @@ exposes no socket options, so its sockets are found by port among the process's 
 
 Rule 1: every connection is probed once a second and survives an outage as long as the lease.
 Rule 2: a connection attempt is restarted before its SYN back-off grows.
-Rule 3: connections that never start a handshake cannot occupy all of Zenoh's handshake slots.
+Rule 3: a connection that sends nothing stays in the kernel, because each failed TLS handshake
+        pauses Zenoh's listener for 100 ms. One that stalls later is reset.
 Rule 4: where the kernel cannot limit its retransmission back-off (before Linux 6.15), a connection
         to a silent neighbour is redialled. That loses nothing: boards retransmit on reconnection.
 """
@@ -31,6 +32,7 @@ SILENT_S = 5.0
 """A host that has acknowledged nothing for this long is unreachable."""
 CONNECT_WITHIN_S = 1.5
 BACKED_OFF_S = 2.0
+DEFER_ACCEPT_S = 3600
 MUTE_AFTER_S = 0.2
 MUTE_S_MAX = 2.0
 """Closing a session waits for its pending handshakes."""
@@ -38,7 +40,7 @@ MUTE_MAX = 16
 """Zenoh has 100 handshake slots, and 64 for TLS."""
 
 _SO_PEERNAME, _TCP_RTO_MAX_MS = 28, 44  # Linux; the socket module lacks them.
-_ESTABLISHED, _SYN_SENT = 1, 2
+_ESTABLISHED, _SYN_SENT, _LISTEN = 1, 2, 10
 _TCP_INFO = struct.Struct("=BxBB4xI40xII8xI48xQ")
 """Of Linux's `tcp_info`: state, retransmits, probes, rto, last_data_recv, last_ack_recv, rtt and
 bytes_acked."""
@@ -90,6 +92,7 @@ class Connections:
             while not stop.wait(SCAN_EVERY_S):
                 self.supervise(time.monotonic())
 
+        self.supervise(time.monotonic())
         threading.Thread(target=run, name="connections", daemon=True).start()
         try:
             yield
@@ -119,7 +122,10 @@ class Connections:
                 abort(one)
 
     def scan(self) -> list[Connection]:
-        """Return the connections that are established or being established."""
+        """Return the connections that are established or being established.
+
+        A listener that is found on the way is configured for rule 3.
+        """
         found = []
         for descriptor, inode in _sockets():
             with suppress(OSError, struct.error), _borrowed(descriptor, inode) as borrowed:
@@ -133,6 +139,8 @@ class Connections:
             return None
         info = _TCP_INFO.unpack(tcp.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _TCP_INFO.size))
         state, retransmits, probes, rto_us, data_ms, ack_ms, rtt_us, bytes_acked = info
+        if state == _LISTEN and tcp.getsockname()[1] == self._own_port:
+            tcp.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, DEFER_ACCEPT_S)
         if state not in (_ESTABLISHED, _SYN_SENT):
             return None
         # Unlike getpeername, this also works while connecting. The port follows the family.

@@ -20,7 +20,7 @@ def claim(peers, sessions, for_s=3.0):
     for joint, session in sessions.items():
         holders.enrolled(joint, session)
     times = (step / 10 for step in range(round(for_s * 10)))
-    return next((now_s for now_s in times if holders.defends("knee", now_s)), None), reset
+    return next((now_s for now_s in times if holders.defends("knee", 7, now_s)), None), reset
 
 
 def test_a_holder_whose_host_answers_keeps_its_joint():
@@ -49,6 +49,15 @@ def test_a_board_that_does_not_name_its_session_is_found(hip, sessions):
     rejected_s, reset = claim([peer("k", 0.0), hip], sessions)
     assert rejected_s is not None
     assert not reset
+
+
+def test_an_answer_to_an_earlier_claim_does_not_reject_the_next():
+    peers = [peer("k", 0.0)]
+    holders = Holders(lambda: peers)
+    assert [holders.defends("knee", 7, now_s) for now_s in (0.0, 1.0)] == [False, True]
+    for silent_s in (0.5, 1.0, 1.5):
+        peers[:] = [peer("k", silent_s)]
+        assert not holders.defends("knee", 8, 1.0 + silent_s)
 
 
 def test_a_holder_that_cannot_be_probed_keeps_its_joint():
