@@ -182,3 +182,18 @@ def test_a_body_that_falls_and_one_that_diverges_are_results(
 def test_resolved_scenarios_are_what_enrolment_compares() -> None:
     assert load("paper").digest == load("paper", ["rig.base_port=20000"]).digest
     assert load("paper").digest != load("paper", ["run.seed=2"]).digest
+
+
+def test_a_different_secret_is_named_by_board_and_client(
+    make_rig: Callable[..., Rig], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    rig = make_rig()
+    plant = rig.plant()
+    eventually(lambda: "waiting for" in said(plant))
+    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path / "other"))
+    knee = rig.board("knee")
+    done = decmesh("status", "--rig", rig.address)
+    assert done.returncode == ExitCode.PEER_LOST
+    assert "XDG_RUNTIME_DIR" in done.stderr
+    eventually(lambda: "XDG_RUNTIME_DIR" in said(knee))
+    eventually(lambda: "XDG_RUNTIME_DIR" in said(plant))
