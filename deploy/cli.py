@@ -8,6 +8,7 @@ from typing import Annotated, Any, NoReturn
 import typer
 from typer.core import TyperGroup
 
+from deploy.commands import cable as cable_cli
 from deploy.commands import conform as conform_cli
 from deploy.commands import deploy as deploy_cli
 from deploy.commands import import_robot as import_cli
@@ -171,6 +172,7 @@ for panel, commands in (
 app.command("import", rich_help_panel=SCENARIOS)(import_cli.import_robot)  # No name in Python.
 for live_command in (
     *live_cli.ALL,
+    cable_cli.cable_loss,
     *live_stimulus_cli.ALL,
     *live_body_cli.ALL,
     *live_pace_cli.ALL,

@@ -38,6 +38,7 @@ from protocol.process.stopping import (
 )
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.access import plant_access
+from protocol.wire.datagrams import with_datagrams
 from protocol.wire.wiring import SPARE_SESSIONS_PLANT, plant_session, rig_of, set_runtime_threads
 
 
@@ -91,8 +92,11 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
     """
     rig = rig_of(scenario)
     allow_descriptors(DESCRIPTORS_MIN + rig.boards + SPARE_SESSIONS_PLANT)
-    set_runtime_threads()
+    if not rig.datagram:
+        set_runtime_threads()
     config = with_credentials(plant_session(rig), rig, plant_access(rig.name, scenario.joints))
+    if rig.datagram:
+        config = with_datagrams(config, keeps_stream=True)
     if options.zenoh_config is not None:
         config = with_users_own(config, options.zenoh_config)
     try:

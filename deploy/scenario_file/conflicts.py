@@ -55,6 +55,7 @@ def misfits(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
     if rig is not None and all(boards):
         everybody = [board for board in boards if board is not None]
         yield from _rig_misfits(rig, everybody)
+        yield from _transport_misfits(rig, run, everybody)
     if run is not None:
         yield from _run_misfits(run, election)
         yield from _engine_misfits(run, len(boards))
@@ -134,6 +135,23 @@ def _rig_misfits(rig: RigTable, boards: list[BoardTable]) -> Iterator[str]:
         yield from certificate_name_conflicts(board.joint for board in boards)
     if rig.security == "mtls" and rig.keys is None:
         yield "rig.keys: required with mtls; set it to the folder created by decmesh keys"
+
+
+def _transport_misfits(
+    rig: RigTable, run: RunTable | None, boards: list[BoardTable]
+) -> Iterator[str]:
+    if rig.transport != "datagram":
+        return
+    if run is not None and run.mode != "realtime":
+        yield (
+            'rig.transport: "datagram" cannot be used in lockstep, which needs every frame; set'
+            " run.mode=realtime or rig.transport=stream"
+        )
+    for joint in [board.joint for board in boards if board.command][:1]:
+        yield (
+            f'rig.transport: "datagram" needs built-in boards, but {joint} is an external program;'
+            " remove its command key or set rig.transport=stream"
+        )
 
 
 def _realtime_misfits(

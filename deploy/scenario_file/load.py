@@ -221,6 +221,7 @@ def _resolve(
             addresses=board_addresses(table.rig.board_host, table.board),
             security=Security(table.rig.security),
             keys=table.rig.keys,
+            transport=table.rig.transport,
             sources=_files(sources),
             commands={one.joint: tuple(one.command) for one in table.board if one.command},
         ),

@@ -126,6 +126,11 @@ class RigTable(StrictTable):
     """
     keys: Annotated[str, Field(min_length=1, max_length=4096)] | None = None
     """Folder created by `decmesh keys`, relative to this file. Required with "mtls"."""
+    transport: Literal["stream", "datagram"] = "stream"
+    """Transport of periodic frames: "stream" (TCP) retransmits, "datagram" (UDP) does not.
+
+    "datagram" needs realtime mode and built-in boards.
+    """
 
 
 class ElectionTable(StrictTable):

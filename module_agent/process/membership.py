@@ -185,6 +185,7 @@ class Membership:
             raise FinishedError(ExitCode.NO_NETWORK, self.trouble)
         if self.board is None and self._give_up_s == math.inf:
             line = f"waiting for the plant of rig {self.rig.name!r} at {self.rig.endpoint(0)}"
+            line += " (over UDP on that port)" if self.rig.datagram else ""
             cause = likely_cause(self.rig.security)
             if cause is not None and not self.enrolling.sees_plant:
                 line += f"; if it is running and reachable, {cause}"

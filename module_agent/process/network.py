@@ -110,7 +110,14 @@ class BoardNetwork:
     """Publishers and subscribers of one board."""
 
     def __init__(
-        self, session: zenoh.Session, inbox: Inbox, config: BoardConfig, *, rig: str, boot: int
+        self,
+        session: zenoh.Session,
+        inbox: Inbox,
+        config: BoardConfig,
+        *,
+        rig: str,
+        boot: int,
+        datagram: bool = False,
     ) -> None:
         self.session = session
         self.connections: Connections | None = None
@@ -123,7 +130,7 @@ class BoardNetwork:
         fingerprint = "" if config.math.portable else libm_fingerprint(BOARD_FUNCTIONS)
         self._enrol_selector = zenoh.Selector(keys.enrol(config.joint), fingerprint)
         joint, alive = config.joint, session.liveliness()
-        self._torque = publisher(session, keys.torque(rig, joint))
+        self._torque = publisher(session, keys.torque(rig, joint), datagram=datagram)
         self._stalled = publisher(session, keys.stalled(rig, joint))
         self._reports: dict[type, zenoh.Publisher] = {
             kind: publisher(session, keys.report(rig, joint, kind)) for kind in REPORTS
@@ -132,7 +139,7 @@ class BoardNetwork:
         tells = config.cadence is not None or config.foreign_links
         self._trace = publisher(session, keys.trace(rig, joint)) if tells else None
         self._links = [
-            publisher(session, keys.link(rig, joint, neighbour))
+            publisher(session, keys.link(rig, joint, neighbour), datagram=datagram)
             for neighbour in config.neighbour_joints
         ]
         self._puts = [(link, towards.put) for link, towards in enumerate(self._links)]
@@ -219,14 +226,17 @@ class BoardNetwork:
         return zenoh.handlers.Callback(lambda content: leave(kind, (kind, content)), indirect=False)
 
 
-def publisher(session: zenoh.Session, key: str) -> zenoh.Publisher:
-    """Declare what a board says every tick: at once, before anything else, and never dropped."""
+def publisher(session: zenoh.Session, key: str, *, datagram: bool = False) -> zenoh.Publisher:
+    """Declare a publisher that sends at once: reliably, or as datagrams that may be lost."""
     return session.declare_publisher(
         key,
         encoding=zenoh.Encoding.APPLICATION_OCTET_STREAM,
         express=True,
         priority=zenoh.Priority.REAL_TIME,
-        congestion_control=zenoh.CongestionControl.BLOCK,
+        congestion_control=(
+            zenoh.CongestionControl.DROP if datagram else zenoh.CongestionControl.BLOCK
+        ),
+        reliability=zenoh.Reliability.BEST_EFFORT if datagram else zenoh.Reliability.RELIABLE,
     )
 
 

@@ -27,7 +27,7 @@ from module_agent.firmware.enrolling import FinishedError
 from module_agent.firmware.firmware import AnsweredError, Firmware, ReplacedError
 from module_agent.firmware.own_time.cycle import Cycle
 from module_agent.process.membership import ASK_EVERY_S, Membership
-from module_agent.process.network import BoardNetwork, Event
+from module_agent.process.network import REPLY, BoardNetwork, Event
 from module_agent.process.watchdog import Watchdog
 from protocol.process.exit_codes import ExitCode
 from protocol.process.intake import Intake
@@ -40,6 +40,8 @@ IDLE_S = 0.005
 SILENT_NS = 1_000_000_000
 """After so long without an observation a board asks whether it is still in."""
 OBSERVATIONS_MAX = 1024
+DELIVERY_S = 3.0
+"""How long a board waits for the plant to receive its last trace."""
 PPM = 1e-6
 FRAMES_MAX = 16
 """Per link and turn: more is a storm, and the newest count."""
@@ -145,7 +147,22 @@ class BoardOwnTimeLoop:
         self.cycle = None
 
     def end(self) -> None:
-        """The rest is reported on the way out."""
+        """Deliver the rest of the trace before the session closes.
+
+        Closing a QUIC connection discards unacknowledged data, whereas TCP keeps sending it. The
+        reply to a request on the same stream proves that the plant has everything before it.
+        """
+        if not self.member.rig.datagram:
+            return
+        self._report_rest()
+        self.inbox.forget()
+        self.member.ask()
+        deadline_s = time.monotonic() + DELIVERY_S
+        while (wait_s := deadline_s - time.monotonic()) > 0.0:
+            with suppress(Empty):
+                event = self.inbox.events.get(timeout=wait_s)
+                if isinstance(event, tuple) and event[0] == REPLY:
+                    return
 
     def _loop(self) -> NoReturn:
         while True:

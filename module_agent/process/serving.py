@@ -20,6 +20,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.process.stopping import ignore_signals, restarted_when_stuck
 from protocol.process.streams import one_line
 from protocol.wire.access import board_access
+from protocol.wire.datagrams import with_datagrams
 from protocol.wire.wiring import Rig, board_session, set_runtime_threads
 
 
@@ -30,7 +31,8 @@ def serve(config: BoardConfig, rig: Rig) -> int:
     controller's file is not the one that the scenario means.
     """
     sandbox.check(config)
-    set_runtime_threads()
+    if not rig.datagram:
+        set_runtime_threads()
     lower = [rig.address(1 + other).port for other in config.neighbours if other < config.index]
     connections = Connections(rig.address(1 + config.index).port, rig.address(0).port, lower)
     try:
@@ -83,7 +85,9 @@ def _placed(
         return BoardLockstepLoop(network, inbox, config, rig, trouble=trouble)
     own_inbox = OwnTimeInbox(config)
     with restarted_when_stuck():
-        network = BoardNetwork(session, own_inbox, config, rig=rig.name, boot=boot)
+        network = BoardNetwork(
+            session, own_inbox, config, rig=rig.name, boot=boot, datagram=rig.datagram
+        )
     if isinstance(loop, BoardOwnTimeLoop):
         loop.move(network, own_inbox, trouble)
         return loop
@@ -104,4 +108,7 @@ def _join(config: BoardConfig, rig: Rig) -> tuple[zenoh.Session, str | None]:
 
 def _open(session: dict[str, Any], config: BoardConfig, rig: Rig) -> zenoh.Session:
     access = board_access(rig.name, config.joint, config.neighbour_joints)
-    return zenoh.open(zenoh.Config.from_json5(json.dumps(with_credentials(session, rig, access))))
+    session = with_credentials(session, rig, access)
+    if rig.datagram:
+        session = with_datagrams(session, keeps_stream=False)
+    return zenoh.open(zenoh.Config.from_json5(json.dumps(session)))

@@ -68,6 +68,8 @@ class PlantNetwork:
         most = min(REPORTS_MAX, max(SMALL_REPORTS_MAX, ALL_REPORTS_MAX // len(joints)))
         self._reports = {key: deque[zenoh.Sample](maxlen=most) for key in self._report_keys}
         self._observations = [self._publisher(keys.observation(name, joint)) for joint in joints]
+        self.datagram = rig.datagram
+        self._datagrams = self._datagram_publishers(joints) if rig.datagram else []
         self._end = self._publisher(keys.end(name))
         put = zenoh.handlers.Callback(self.events.put, indirect=False)
         self._declared = [
@@ -109,6 +111,10 @@ class PlantNetwork:
     def observe(self, board: int, payload: bytes) -> None:
         """Send a board its observation."""
         self._observations[board].put(payload)
+
+    def observe_by_datagram(self, board: int, payload: bytes) -> None:
+        """Send a board an observation that may be lost."""
+        self._datagrams[board].put(payload)
 
     def reaches(self, board: int) -> bool:
         """Whether an observation would be heard by a process of that board."""
@@ -187,6 +193,18 @@ class PlantNetwork:
             priority=zenoh.Priority.REAL_TIME,
             congestion_control=zenoh.CongestionControl.BLOCK,
         )
+
+    def _datagram_publishers(self, joints: list[str]) -> list[zenoh.Publisher]:
+        return [
+            self._session.declare_publisher(
+                keys.observation(self.rig, joint),
+                encoding=zenoh.Encoding.APPLICATION_OCTET_STREAM,
+                express=True,
+                congestion_control=zenoh.CongestionControl.DROP,
+                reliability=zenoh.Reliability.BEST_EFFORT,
+            )
+            for joint in joints
+        ]
 
 
 def _callback(tell: Callable[[Any], None]) -> "zenoh.handlers.Callback[Any]":

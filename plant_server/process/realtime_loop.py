@@ -11,6 +11,7 @@ from contextlib import suppress
 from queue import Empty
 
 from plant_server.process.board_processes import BoardProcesses
+from plant_server.session.command_delivery import CommandDelivery
 from plant_server.session.free_running import FreeRunning
 from plant_server.session.pace import Pace
 from plant_server.session.record import TickWallTimes
@@ -33,6 +34,7 @@ class PlantRealtimeLoop:
         self._recorder = boards.recorder
         self._pace = pace
         self._complained_s = 0.0
+        self._commands = CommandDelivery() if self._network.datagram else None
 
     def play(self) -> None:
         """Play one tick, and what comes before it."""
@@ -70,6 +72,7 @@ class PlantRealtimeLoop:
             case Plug(board) if not plant.roster.present(board):
                 boards.start(board)
         if boards.plugs.waited_for:
+            self._remove_killed()
             boards.look_at_plugs()
         boards.admit_newcomers()
 
@@ -79,7 +82,7 @@ class PlantRealtimeLoop:
             self.released_s = time.monotonic()
         opened_ns = time.monotonic_ns()
         for board, payload in running.open():
-            self._network.observe(board, payload)
+            self._observe(board, payload)
         walls = TickWallTimes(opened_ns, tuple(boards.answered_ns), time.monotonic_ns())
         boards.answered_ns = [0] * len(boards.joints)
         with undisturbed:  # A body that is half way to the next tick is no ending.
@@ -92,6 +95,23 @@ class PlantRealtimeLoop:
                 self._complain(event.board)
         boards.look_for_storms()
         boards.console.show(record.tick, self.released_s)
+
+    def _observe(self, board: int, payload: bytes) -> None:
+        seen_tick = self.running.tallies[board].seen_tick
+        if self._commands is None or self._commands.needs_stream(board, payload, seen_tick):
+            self._network.observe(board, payload)
+        else:
+            self._network.observe_by_datagram(board, payload)
+
+    def _remove_killed(self) -> None:
+        """Remove an unplugged board once its torque expires, as UDP has no connection reset."""
+        boards, running = self.boards, self.running
+        if self._network.datagram and boards.plugs.launched:
+            for board in range(running.plant.size):
+                if boards.plugs.ending(board) and running.stale[board]:
+                    boards.enrolment.dismiss(board)
+                    boards.plugs.end(board)
+                    running.remove(board, "unplugged")
 
     def _complain(self, board: int) -> None:
         now_s = time.monotonic()

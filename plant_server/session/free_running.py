@@ -25,7 +25,7 @@ from plant_server.session.plant import Plant
 from plant_server.session.record import TickRecord
 from plant_server.session.telemetry import Failure
 from protocol.robot.events import FreshTorque, StaleTorque, Why
-from protocol.wire.frames import ProtocolError, Reason, TorqueFrame
+from protocol.wire.frames import NO_TICK, ProtocolError, Reason, TorqueFrame
 from protocol.wire.trace import Mark, Trace
 
 
@@ -38,6 +38,8 @@ class RealtimeAccount:
     """Periods whose torque was late, or never came."""
     late_us_max: int = 0
     """How late it woke up, at worst."""
+    seen_tick: int = NO_TICK
+    """The latest observation that it has used."""
 
 
 class FreeRunning:
@@ -53,7 +55,8 @@ class FreeRunning:
         """From when on the torque in force of each board ages."""
         self.tallies = [RealtimeAccount() for _ in range(plant.size)]
         self._in_force: list[bytes] = [b""] * plant.size
-        self._stale = [False] * plant.size
+        self.stale = [False] * plant.size
+        """Whether the latest torque of each board has expired."""
 
     def remove(self, board: int, why: Why) -> None:
         """Take a board off the roster, and its torque out of force."""
@@ -109,6 +112,7 @@ class FreeRunning:
         for tick in frame.lived:
             tally.periods += 1 + tick.skipped
             tally.missed += tick.skipped + bool(tick.marks & Mark.LATE)
+            tally.seen_tick = max(tally.seen_tick, tick.seen_tick)
             tally.late_us_max = max(tally.late_us_max, tick.late_us)
         return True
 
@@ -126,11 +130,11 @@ class FreeRunning:
         """The torque frame in force, unless it is too old."""
         plant = self.plant
         if plant.latest[board] is None:
-            self._stale[board] = False
+            self.stale[board] = False
             return b""
         stale = plant.tick - self.said_ticks[board] > self.cadence.age_ticks_max
-        if stale != self._stale[board]:
-            self._stale[board] = stale
+        if stale != self.stale[board]:
+            self.stale[board] = stale
             plant.events.append(StaleTorque(board) if stale else FreshTorque(board))
         if not stale:
             return self._in_force[board]

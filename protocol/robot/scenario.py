@@ -178,6 +178,8 @@ class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     """File of each module from outside, on this machine."""
     commands: dict[Name, Annotated[tuple[Text, ...], Meta(min_length=1, max_length=256)]] = {}
     """Of boards that are other people's programs: what to start, by joint."""
+    transport: Annotated[Literal["stream", "datagram"], ADDED] = "stream"
+    """How periodic frames travel in realtime (`protocol.wire.datagrams`)."""
 
 
 class AirSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -78,6 +78,8 @@ class Rig(NamedTuple):
     """Who may take part."""
     keys: str | None = None
     """Folder with the certificates that this machine needs, if it needs any."""
+    datagram: bool = False
+    """Whether periodic frames travel as datagrams (`protocol.wire.datagrams`)."""
 
     def address(self, process: int) -> ProcessAddress:
         """Where a process lives."""
@@ -109,6 +111,7 @@ def rig_of(scenario: Scenario) -> Rig:
         own_addresses=own,
         security=rig.security,
         keys=rig.keys,
+        datagram=rig.transport == "datagram",
     )
 
 

@@ -16,6 +16,7 @@ from tests.bench import (
     commands,
     growth,
     in_c,
+    loss,
     ours,
     path,
     plant,
@@ -51,13 +52,14 @@ GROUPS = {
     "live": watched.group,
     "path": path.group,
     "realtime": realtime.group,
+    "loss": loss.group,
     "reading": reading.group,
     "commands": commands.times,
     "peaks": commands.memory,
     "knobs": turning.ours,
     "knobs-bare": turning.bare,
 }
-ON_REQUEST = {"peaks", "knobs", "knobs-bare"}
+ON_REQUEST = {"peaks", "loss", "knobs", "knobs-bare"}
 """Groups that are measured only when they are named."""
 
 

@@ -22,6 +22,7 @@ from protocol.process.certificates import pem_file
 from protocol.process.credentials import forget_credentials, with_credentials
 from protocol.wire import keys
 from protocol.wire.access import Access, board_access, plant_access
+from protocol.wire.datagrams import with_datagrams
 from protocol.wire.wiring import Rig, board_session, plant_session, rig_of, terminal_session
 from tests.docs.documents import CHAPTERS, section
 from tests.system.rig import eventually
@@ -86,7 +87,9 @@ def table() -> dict[str, dict[str, str]]:
     return {who: {row[0]: row[i] for row in rows} for i, who in enumerate(header) if i}
 
 
-def opened(config: dict[str, Any]) -> zenoh.Session:
+def opened(config: dict[str, Any], rig: Rig) -> zenoh.Session:
+    if rig.datagram:
+        config = with_datagrams(config, keeps_stream=False)
     return zenoh.open(zenoh.Config.from_json5(json.dumps(config)))
 
 
@@ -123,7 +126,7 @@ class Robot:
         self.knee.put(keys.link("robot", "knee", "hip"), SAID)
 
     def _joined(self, stack: ExitStack, config: dict[str, Any], access: Access) -> zenoh.Session:
-        return stack.enter_context(opened(with_credentials(config, self.rig, access)))
+        return stack.enter_context(opened(with_credentials(config, self.rig, access), self.rig))
 
     def _hear(self, content: zenoh.Sample | zenoh.Query) -> None:
         if content.payload is not None and content.payload.to_bytes() == FORGED:
@@ -131,8 +134,10 @@ class Robot:
 
 
 @contextmanager
-def robot(security: str, folder: Path) -> Iterator[Robot]:
-    settings = [f"rig.security={security}"]
+def robot(security: str, transport: str, folder: Path) -> Iterator[Robot]:
+    settings = [f"rig.security={security}", f"rig.transport={transport}"]
+    if transport == "datagram":
+        settings.append("run.mode=realtime")
     if security == "mtls":
         settings.append(f"rig.keys={make_keys(folder / 'keys')}")
     with rigs.claim(load("paper", settings), folder) as placed, ExitStack() as stack:
@@ -157,15 +162,18 @@ def rogue_session(rogue: Rogue, rig: Rig, folder: Path) -> zenoh.Session:
             own = str(pem_file(known, rogue.certificate))
             tls |= {"enable_mtls": True, "connect_certificate": own, "connect_private_key": own}
         config["transport"]["link"] |= {"protocols": ["tls"], "tls": tls}
-    return opened(config)
+    return opened(config, rig)
 
 
+@pytest.mark.parametrize("transport", ["stream", "datagram"])
 @pytest.mark.parametrize("who", ROGUES)
-def test_a_rogue_can_do_what_the_table_says_and_nothing_else(who: str, tmp_path: Path) -> None:
+def test_a_rogue_can_do_what_the_table_says_and_nothing_else(
+    who: str, transport: str, tmp_path: Path
+) -> None:
     rogue, told = ROGUES[who], table()[who]
     assert set(told) == set(ATTACKS)
     with (
-        robot(rogue.security, tmp_path) as victim,
+        robot(rogue.security, transport, tmp_path) as victim,
         rogue_session(rogue, victim.rig, tmp_path) as session,
     ):
         overheard = set[str]()
@@ -174,6 +182,12 @@ def test_a_rogue_can_do_what_the_table_says_and_nothing_else(who: str, tmp_path:
             if sample.payload.to_bytes() == SAID:  # Else it is the rogue's own.
                 overheard.add(str(sample.key_expr))
 
+        reliability = zenoh.Reliability.BEST_EFFORT  # A stream carries it reliably all the same.
+        forgers = {
+            attack.key: session.declare_publisher(attack.key, reliability=reliability)
+            for attack in ATTACKS.values()
+            if attack.how == PUT
+        }
         _listening = [
             session.declare_subscriber(attack.key, listen)
             for attack in ATTACKS.values()
@@ -185,6 +199,7 @@ def test_a_rogue_can_do_what_the_table_says_and_nothing_else(who: str, tmp_path:
             for attack in ATTACKS.values():
                 if attack.how == PUT:
                     session.put(attack.key, FORGED)
+                    forgers[attack.key].put(FORGED)
                 elif attack.how == QUERY:
                     session.get(attack.key, zenoh.handlers.RingChannel(1), payload=FORGED)
             time.sleep(0.01)

@@ -37,6 +37,8 @@ _EVENTS = ("link", "heal", "reference", "push", "sensor", "unplug", "plug")
 
 def check_supported(scenario: Scenario) -> None:
     """Raise `ScenarioError` for the first feature that 02fa7b8 could not express."""
+    if scenario.rig.transport == "datagram":
+        raise ScenarioError('a wire-1 board does not support rig.transport = "datagram"; remove it')
     values = json.loads(meaning(scenario))
     kinds = (event.command.__struct_config__.tag for event in scenario.events)
     events = (f"the event {kind}" for kind in kinds if kind not in _EVENTS)

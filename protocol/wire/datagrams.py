@@ -1,0 +1,50 @@
+"""The datagram transport: one QUIC connection per cable, with a stream and datagrams.
+
+Observations, torques and link frames travel as datagrams. A lost one is not retransmitted and
+delays no later frame. Everything else uses the stream: Zenoh's handshake and declarations,
+enrolment, faults, traces and the end of the run. Sessions therefore come up under loss. The stream
+recovers within tens of milliseconds, because the periodic datagrams keep acknowledgements flowing.
+
+Zenoh calls such a link `quic` with mutual TLS, and `udp` with `rel=1` without it.
+"""
+
+from copy import deepcopy
+from typing import Any
+
+LOCATORS = {"tcp": "udp/{}?rel=1;mixed_rel=1", "tls": "quic/{}?mixed_rel=1"}
+"""The replacement for each stream protocol."""
+LEASE_MS = 1000
+"""UDP has no connection reset, so this is also the time to detect a killed process."""
+KEEP_ALIVES = 20
+"""Per lease. They are also lost, and on an idle link they drive QUIC's loss detection."""
+HANDSHAKE_MS = 4000
+"""QUIC retransmits its first packet after 1 s and again after 3 s."""
+QUEUED_FRAMES = 16
+"""Zenoh's maximum. With its default of 2, a busy host drops frames before they are sent."""
+
+
+def with_datagrams(session: dict[str, Any], *, keeps_stream: bool) -> dict[str, Any]:
+    """Convert a Zenoh configuration, including its credentials, to the datagram transport.
+
+    With `keeps_stream`, the process also listens on TCP or TLS, as the plant does for clients.
+    """
+    config = deepcopy(session)
+    listen, connect = config["listen"], config["connect"]
+    kept = listen["endpoints"] if keeps_stream else []
+    listen["endpoints"] = [*kept, *map(_converted, listen["endpoints"])]
+    connect["endpoints"] = [*map(_converted, connect["endpoints"])]
+    unicast, link = config["transport"]["unicast"], config["transport"]["link"]
+    unicast["lowlatency"] = False  # That mode has one link per peer and no datagrams.
+    unicast["open_timeout"] = unicast["accept_timeout"] = HANDSHAKE_MS
+    link["protocols"] = [*link["protocols"], "quic" if "tls" in link else "udp"]
+    link["tx"] |= {"lease": LEASE_MS, "keep_alive": KEEP_ALIVES}
+    link["tx"]["queue"] = {
+        "size": {"data": QUEUED_FRAMES},
+        "congestion_control": {"block": {"wait_before_close": 1000 * LEASE_MS}},
+    }
+    return config
+
+
+def _converted(endpoint: str) -> str:
+    protocol, _, address = endpoint.partition("/")
+    return LOCATORS[protocol].format(address)

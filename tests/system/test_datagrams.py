@@ -1,0 +1,69 @@
+"""Realtime over datagrams: real processes, real packet loss, commands and replay."""
+
+import json
+import shutil
+import signal
+
+import pytest
+
+from protocol.process.exit_codes import ExitCode
+from tests.commands import decmesh
+from tests.system.rig import PATIENCE_S, eventually
+from tests.system.test_namespaces import rig, running, tick  # noqa: F401 - rig is a fixture
+from tests.system.test_realtime import HEAVY
+
+SETTINGS = ("run.mode=realtime", "rig.transport=datagram", "run.tick_ms=2", "realtime.rate_hz=100")
+
+
+def options(*settings):
+    return [f"--set={setting}" for setting in (*SETTINGS, *settings)]
+
+
+def wait_ticks(folder, ticks):
+    until = tick(folder) + ticks
+    eventually(lambda: tick(folder) > until)
+
+
+@pytest.mark.skipif(shutil.which("nft") is None, reason="needs nftables")
+def test_a_lossy_robot_starts_takes_commands_reports_an_outage_and_replays(tmp_path, rig):  # noqa: F811
+    folder = tmp_path / "run"
+    with running(
+        folder, rig, *options(*HEAVY, "run.duration_s=600"), "--cable-loss", "20%"
+    ) as launcher:
+        for degrees in range(8):  # As datagrams, one of these would be lost in five runs of six.
+            assert decmesh("reference", "hip", f"0.{degrees}deg", "--rig", folder).returncode == 0
+        assert decmesh("cable-loss", "100%", "knee-ankle", "--rig", folder).returncode == 0
+        wait_ticks(folder, 500)
+        assert decmesh("cable-loss", "0", "--rig", folder).returncode == 0
+        assert launcher.stderr is not None
+        assert any("ankle-knee recovered" in line for line in launcher.stderr)
+        wait_ticks(folder, 100)
+        launcher.send_signal(signal.SIGINT)
+        launcher.communicate(timeout=PATIENCE_S)
+    summary = json.loads((folder / "summary.json").read_bytes())
+    outages = summary["realtime"]["silent_links"]
+    assert any(one["link"] == "ankle-knee" and one["recovered"] for one in outages)
+    assert "silent-link" in [verdict["kind"] for verdict in summary["verdicts"]]
+    assert decmesh("replay", folder).stdout.startswith(
+        ("identical", "partly verified, no mismatch")
+    )
+
+
+def test_processes_started_by_hand_complete_a_run(make_rig):
+    robot = make_rig(*SETTINGS, "run.duration_s=0.5")
+    boards = [robot.board(joint) for joint in reversed(robot.scenario.joints)]
+    processes = [*boards, robot.plant()]
+    assert [process.wait(PATIENCE_S) for process in processes] == [0, 0, 0, 0]
+
+
+@pytest.mark.parametrize("setting", ["run.mode=lockstep", 'board.knee.command=["true"]'])
+def test_datagrams_need_realtime_and_built_in_boards(setting):
+    done = decmesh("run", "paper", *options(setting))
+    assert done.returncode == ExitCode.BAD_INPUT
+    assert "rig.transport" in done.stderr
+
+
+def test_cable_loss_needs_namespaces():
+    done = decmesh("run", "paper", "--cable-loss", "5%")
+    assert done.returncode == ExitCode.BAD_INPUT
+    assert "--namespaces" in done.stderr
