@@ -55,6 +55,7 @@ class FreeRunning:
         """From when on the torque in force of each board ages."""
         self.tallies = [RealtimeAccount() for _ in range(plant.size)]
         self._in_force: list[bytes] = [b""] * plant.size
+        self._expired_unseen: set[int] = set()
         self.stale = [False] * plant.size
         """Whether the latest torque of each board has expired."""
 
@@ -62,6 +63,7 @@ class FreeRunning:
         """Take a board off the roster, and its torque out of force."""
         if self.plant.roster.present(board):
             self.plant.remove(board, why, midway=False)
+            self._expired_unseen.discard(board)
 
     def open(self) -> Iterator[tuple[int, bytes]]:
         """Start the tick: what each board senses whose period begins with it."""
@@ -88,6 +90,11 @@ class FreeRunning:
         plant.actuators.ask(board, frame.torque_nm)
         plant.latest[board] = frame
         return True
+
+    def assume_expired(self, board: int) -> None:
+        """For replay: a board's first torque frame had expired on arrival, so no record has it."""
+        if self.plant.latest[board] is None:
+            self._expired_unseen.add(board)
 
     def could_use(self, board: int, payload: bytes) -> bool:
         """Whether a torque frame is newer than what is in force; of what is none, count it."""
@@ -129,10 +136,11 @@ class FreeRunning:
     def _usable_answer(self, board: int) -> bytes:
         """The torque frame in force, unless it is too old."""
         plant = self.plant
-        if plant.latest[board] is None:
+        unseen = plant.latest[board] is None
+        if unseen and board not in self._expired_unseen:
             self.stale[board] = False
             return b""
-        stale = plant.tick - self.said_ticks[board] > self.cadence.age_ticks_max
+        stale = unseen or plant.tick - self.said_ticks[board] > self.cadence.age_ticks_max
         if stale != self.stale[board]:
             self.stale[board] = stale
             plant.events.append(StaleTorque(board) if stale else FreshTorque(board))

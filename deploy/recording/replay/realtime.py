@@ -38,6 +38,7 @@ from protocol.robot.events import (
     Event,
     Midway,
     Scheduled,
+    StaleTorque,
     check_event,
 )
 from protocol.robot.scenario import run_id
@@ -124,6 +125,8 @@ class PlantReplay:
             plant.admit(event.board, event.incarnation)
         elif isinstance(event, Departure):
             self.running.remove(event.board, event.why)
+        elif isinstance(event, StaleTorque):
+            self.running.assume_expired(event.board)
         elif isinstance(event, Midway | Consequence):
             pass  # Nobody is waited for, so that nothing comes midway; the rest comes by itself.
         else:

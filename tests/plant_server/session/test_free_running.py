@@ -222,3 +222,19 @@ def test_motors_sensors_and_passive_joints_are_as_in_lockstep() -> None:
         play(running)
     (told,) = [decode(Observation, payload) for board, payload in running.open() if board == 0]
     assert told.readings.joint_rad == running.plant.body.angles_rad[0] + radians(1.0)
+
+
+def test_a_first_frame_that_expired_on_arrival_can_be_replayed() -> None:
+    live, replayed = made(), made()
+    for running in (live, replayed):
+        for _ in range(40):
+            play(running)
+    live.answer(0, torque(0, live.plant.tick - 30, 1.0, state=State.SYNCING))
+    replayed.assume_expired(0)
+    records = [(play(live)[1], play(replayed)[1]) for _ in range(3)]
+    for running in (live, replayed):
+        running.answer(0, torque(0, running.plant.tick, 1.0))
+    records.append((play(live)[1], play(replayed)[1]))
+    assert StaleTorque(0) in records[0][0].events
+    assert FreshTorque(0) in records[-1][0].events
+    assert all(first == second for first, second in records)
