@@ -15,7 +15,7 @@ from tests.deploy import recordings
 KEYS = {
     "scenario", "papers", "seed", "mode", "controller", "ending", "ticks", "simulated_s", "wall_s",
     "ticks_per_s", "state_sha256", "logical_sha256", "indices", "energy_j", "com_path",
-    "consensus", "realtime", "deaths", "faults", "degraded", "foot", "chatter", "versions",
+    "consensus", "realtime", "deaths", "faults", "degraded", "foot", "chatter", "sole_needed", "verdicts", "versions",
 }  # fmt: skip
 
 
