@@ -15,7 +15,8 @@ from tests.deploy import recordings
 KEYS = {
     "scenario", "papers", "seed", "mode", "controller", "ending", "ticks", "simulated_s", "wall_s",
     "ticks_per_s", "state_sha256", "logical_sha256", "indices", "energy_j", "com_path",
-    "consensus", "realtime", "deaths", "faults", "degraded", "foot", "chatter", "sole_needed", "verdicts", "versions",
+    "consensus", "realtime", "deaths", "faults", "degraded", "foot", "chatter", "versions",
+    "sole_needed", "verdicts",
 }  # fmt: skip
 
 
