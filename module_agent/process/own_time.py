@@ -139,7 +139,8 @@ class BoardOwnTimeLoop:
         return self.cycle.board.board
 
     def begin(self, board: Firmware) -> None:
-        """Nothing was left over: observations are looked at turn by turn."""
+        """Discard earlier observations: they may be addressed to this joint's previous board."""
+        self.inbox.arrived.clear()
 
     def leave(self) -> None:
         """Tell the rest of what was played, and forget the loop."""
