@@ -9,9 +9,10 @@ from module_agent.process import configuration
 from module_agent.process.serving import serve
 from protocol.process.edge import run_among_controllers
 from protocol.process.exit_codes import ExitCode, refused
-from protocol.process.resolving import load
+from protocol.process.resolving import load, load_module
 from protocol.process.stopping import StoppedError, stop_at_end_of_input, stop_on_signals
-from protocol.robot.scenario import ScenarioError
+from protocol.robot.modules import Module, ModuleError
+from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.enrolment import EnrolmentVerdict
 from protocol.wire.wiring import Rig, rig_of
 
@@ -32,7 +33,7 @@ def main() -> int:
     except UnknownJointError as error:
         print(error, file=sys.stderr)
         return refused(EnrolmentVerdict.UNKNOWN_JOINT)
-    except ScenarioError as error:
+    except (ScenarioError, ModuleError) as error:
         print(error, file=sys.stderr)
         return ExitCode.BAD_INPUT
     except StoppedError:
@@ -49,7 +50,20 @@ def _own_part(arguments: argparse.Namespace) -> tuple[BoardConfig, Rig]:
     if arguments.joint not in scenario.joints:
         known = ", ".join(scenario.joints)
         raise UnknownJointError(f"{arguments.joint}: unknown joint; the body has {known}")
-    return board_config(scenario, arguments.joint), rig_of(scenario)
+    module = _module(scenario, arguments.joint, arguments.module)
+    return board_config(scenario, arguments.joint, module), rig_of(scenario)
+
+
+def _module(scenario: Scenario, joint: str, source: str | None) -> Module | None:
+    """Read the module that a socket needs. Raises `ModuleError`."""
+    is_socket = scenario.joints.index(joint) in scenario.sockets
+    if source is None:
+        if is_socket:
+            raise ModuleError(f"{joint} is a socket; add --module FILE")
+        return None
+    if not is_socket:
+        raise ModuleError(f"{joint} is not a socket; omit --module")
+    return load_module(source, scenario.run.tick_s * 1e3)
 
 
 def _arguments() -> argparse.Namespace:
@@ -70,6 +84,11 @@ def _arguments() -> argparse.Namespace:
         help="file written by decmesh deploy; replaces the joint and --scenario",
     )
     parser.add_argument(
+        "--module",
+        metavar="FILE",
+        help="module file or built-in module to attach to the socket; needs --scenario",
+    )
+    parser.add_argument(
         "--set",
         action="append",
         default=[],
@@ -82,6 +101,8 @@ def _arguments() -> argparse.Namespace:
     arguments = parser.parse_args()
     if (arguments.joint is None) == (arguments.configuration is None):
         parser.error("specify a joint and --scenario, or --configuration")
+    if arguments.module is not None and arguments.configuration is not None:
+        parser.error("--module needs a socket and --scenario instead of --configuration")
     return arguments
 
 

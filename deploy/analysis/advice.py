@@ -7,6 +7,7 @@ switching is then combined with changes that help the elections. Disabling them 
 """
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from math import inf, sqrt
 
 import numpy as np
@@ -17,6 +18,7 @@ from deploy.analysis.frequency_response import stable
 from deploy.analysis.gains import load_stiffness_nm_rad, upright_gains, with_upright_gains
 from deploy.analysis.stability import Bounds, Stability, stability
 from deploy.analysis.switched import LARGE_STATES, switched_stability
+from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario, ScenarioError
 
 Overrides = tuple[str, ...]
@@ -40,10 +42,15 @@ WORK_MAX = 1000.0
 def stability_with_advice(scenario: Scenario, apply: Apply) -> Stability:
     """Analyse a scenario and, if it is unstable, search for overrides that stabilise it."""
     found = stability(scenario)
+    scenario, apply = fixed_robot(scenario), partial(_without_sockets, apply)
     if False not in (found.stable, found.stable_with_elections, _stable_once_fixed(found, apply)):
         return found
     with np.errstate(all="ignore"):
         return found._replace(advice=_Search(scenario, apply).run(found))
+
+
+def _without_sockets(apply: Apply, overrides: Sequence[str]) -> Scenario:
+    return fixed_robot(apply(overrides))
 
 
 def _stable_once_fixed(found: Stability, apply: Apply) -> bool | None:

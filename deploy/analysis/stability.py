@@ -23,6 +23,7 @@ from deploy.analysis.gains import load_stiffness_nm_rad, with_upright_gains
 from deploy.analysis.margins import JointEdges, joint_edges
 from deploy.analysis.switched import switched_stability
 from deploy.columns import Floats
+from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from protocol.robot.scenario import Scenario
 
 TRIED_MAX = 8
@@ -63,6 +64,15 @@ class DerivedGains(NamedTuple):
     kd_nm_s_rad: tuple[float, ...]
 
 
+class ModuleStability(NamedTuple):
+    """The verdicts of `Stability` for one set of attached modules."""
+
+    modules: dict[str, str]
+    """Module names by socket."""
+    stable: bool | None
+    stable_with_elections: bool | None
+
+
 class Stability(NamedTuple):
     """Result of the stability analysis. Check both `stable` and `stable_with_elections`."""
 
@@ -89,17 +99,31 @@ class Stability(NamedTuple):
     """Whether the links let the elections end with one winner; None without elections."""
     advice: tuple[str, ...] = ()
     """If unstable: overrides, as for `--set`, that were verified to be valid and stable."""
+    with_modules: tuple[ModuleStability, ...] = ()
+    """Verdicts with the modules that events attach. All other fields assume empty sockets."""
 
 
 def stability(scenario: Scenario) -> Stability:
     """Analyse a scenario's loop, both with a fixed set of enabled boards and with elections."""
+    with_modules, scenario = _with_modules(scenario), fixed_robot(scenario)
     switched = switched_stability(scenario)
     return _linear_stability(scenario)._replace(
         stable_with_elections=switched.stable,
         elections_basis=switched.basis,
         elections_growth_per_s=switched.growth_per_s,
         agreement=agreement(scenario),
+        with_modules=with_modules,
     )
+
+
+def _with_modules(scenario: Scenario) -> tuple[ModuleStability, ...]:
+    found = []
+    for modules in scheduled_modules(scenario):
+        robot = fixed_robot(scenario, modules)
+        names = {scenario.joints[socket]: module.name for socket, module in modules.items()}
+        verdicts = _linear_stability(robot).stable, switched_stability(robot).stable
+        found.append(ModuleStability(names, *verdicts))
+    return tuple(found)
 
 
 def _linear_stability(scenario: Scenario) -> Stability:

@@ -63,6 +63,8 @@ def failures(scenario: Scenario, found: Stability) -> list[str]:
         failed.append("not stable with elections")
     if found.agreement is not None and found.agreement.fails:
         failed.append("elections fail")
+    if any(False in (one.stable, one.stable_with_elections) for one in found.with_modules):
+        failed.append("not stable with a module")
     return failed
 
 
@@ -206,3 +208,14 @@ def _time(time_s: float | None) -> str:
 
 def _number(value: float) -> str:
     return f"{value:.3g}" if value < THOUSAND else f"{value:,.0f}"
+
+
+def module_lines(found: Stability) -> list[str]:
+    """Return one verdict for each set of modules that the scenario attaches."""
+    verdicts = {True: "stable", False: "unstable", None: "not analysed"}
+    return [
+        f"With {', '.join(f'{name} in {socket}' for socket, name in one.modules.items())}:"
+        f" {verdicts[one.stable]} without switching,"
+        f" {verdicts[one.stable_with_elections]} with elections."
+        for one in found.with_modules
+    ]

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 from rich.table import Table
 
+from deploy.commands.live_module import ModuleOption, attachment
 from deploy.commands.terminal import JsonOption, answer, fraction, out, print_json
 from deploy.launch.status import status_shown
 from deploy.scenario_file.fault_amount import amount_of
@@ -240,14 +241,24 @@ def unplug(
     _of_joint(joint, events.Unplug, rig, duration, as_json=as_json)
 
 
-def plug(joint: JointArgument, rig: RigOption = None, as_json: JsonOption = False) -> None:
-    """Plug a new board into a joint that has none.
+def plug(
+    joint: JointArgument,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+    module: ModuleOption = None,
+) -> None:
+    """Plug a new board into a joint that has none, or a module into a free socket.
 
     If the boards were started manually, prints the command to start one.
 
     Example: decmesh plug knee
     """
-    _of_joint(joint, events.Plug, rig, as_json=as_json)
+
+    def command(status: dict[str, Any], live: Any) -> Command:
+        board = live.index_of(joint, [board["joint"] for board in status["boards"]], "joint")
+        return events.Plug(board) if module is None else attachment(board, module, status)
+
+    do(command, rig, as_json=as_json)
 
 
 def status(

@@ -12,6 +12,7 @@ from deploy.launch.rigs import boards_elsewhere
 from protocol.process.addresses import address_trouble, name_trouble
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import printable_json
+from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario, ScenarioError, canonical
 from protocol.wire.wiring import rig_of
 
@@ -127,7 +128,8 @@ def _print_report(
         warnings.append(f"{joint} has host {host}: {trouble}")
     backends, size = _backends(found), expected_size(found)
     warnings += space_warnings(size, RUNS)
-    warnings += words.election_warnings(found, loop)
+    robot = fixed_robot(found)
+    warnings += words.election_warnings(robot, loop)
     if as_json:
         about: dict[str, Any] = {"boards": found.joints, "digest": found.digest.hex()}
         about |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}
@@ -150,9 +152,9 @@ def _print_report(
     ):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
     if loop.joints:
-        print_table(words.margins_table(found, loop))
-    verdicts = words.verdict(found, loop), words.elections_verdict(found, loop)
-    for line in (*verdicts, *words.advice_lines(loop)):
+        print_table(words.margins_table(robot, loop))
+    verdicts = words.verdict(robot, loop), words.elections_verdict(robot, loop)
+    for line in (*verdicts, *words.module_lines(loop), *words.advice_lines(loop)):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
 
 
@@ -160,7 +162,8 @@ def _backends(scenario: Scenario) -> "dict[str, BackendChoice]":
     from module_agent.backend import BackendChoice, choose_backend  # noqa: PLC0415 - as above
     from module_agent.firmware.config import board_config  # noqa: PLC0415 - as above
 
-    built_in = {joint: choose_backend(board_config(scenario, joint)) for joint in scenario.joints}
+    joints = scenario.joints[: len(scenario.built_in)]  # A socket's backend depends on its module.
+    built_in = {joint: choose_backend(board_config(scenario, joint)) for joint in joints}
     external = BackendChoice("external", "the scenario specifies a command")
     return built_in | dict.fromkeys(scenario.rig.commands, external)
 

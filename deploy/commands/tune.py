@@ -78,6 +78,9 @@ def _tunable(name: str, settings: list[str]) -> "WrittenScenario":
         scenario = resolved(source, settings)  # This writes the settings into `source.tree`.
     except RecursionError as error:
         raise ScenarioError(f"{name}: tables or arrays are nested too deeply") from error
+    if scenario.sockets:
+        line = f"{name}: socket: tuning does not support sockets; remove them and their events"
+        raise FailedError(ExitCode.BAD_INPUT, line)
     if scenario.realtime is not None:
         line = f"{name}: tuning does not support realtime mode; add --set run.mode=lockstep"
         raise FailedError(ExitCode.BAD_INPUT, line)

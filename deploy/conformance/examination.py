@@ -46,7 +46,9 @@ def run_clauses(robot: ScriptedRobot, ticks: int) -> list[Clause]:
 def _plain(scenario: Scenario, robot: ScriptedRobot) -> bool:
     """Whether a board can play its part in a scenario by what stands in its file."""
     joint = robot.joint
-    return joint in scenario.joints and bool(board_file(scenario, joint).plain)
+    return joint in scenario.joints[: len(scenario.built_in)] and bool(
+        board_file(scenario, joint).plain
+    )
 
 
 class Examination:

@@ -114,6 +114,7 @@ def _type(about: Schema) -> str:
     match about:
         case {"anyOf": [one, *others]}:  # Another one may be null: not given.
             words = [_choices(other) for other in others if "const" in other]
+            words += ["table" for other in others if other.get("type") == "object"]
             return ", or ".join([_type(one), *words])
         case {"type": "array", "items": items}:
             return f"list of {_type(items)}"

@@ -6,6 +6,7 @@ from deploy.outcome.chatter import Chatter
 from deploy.outcome.com_path import ComPath
 from deploy.outcome.foot_margin import FootMargin
 from deploy.outcome.indices import Elections, Energy, Indices
+from deploy.outcome.plugs import PlugTiming
 from deploy.outcome.realtime_summary import BoardKeys, RealtimeKeys
 from deploy.outcome.sole_needed import SoleNeeded
 from deploy.outcome.summary import SummaryKeys
@@ -18,6 +19,7 @@ PARTS: dict[str, type] = {
     "energy_j": Energy,
     "com_path": ComPath,
     "consensus": Elections,
+    "plugs.0": PlugTiming,
     "chatter.0": Chatter,
     "foot": FootMargin,
     "sole_needed": SoleNeeded,

@@ -87,6 +87,9 @@ def parts(scenario: Scenario, keys: Mapping[str, bytes]) -> list[HostPart]:
 
     Raises `FailedError` for a board that is not ours, OSError for the file of a controller.
     """
+    if scenario.sockets:
+        line = "socket: cannot package a robot with sockets; start its processes by hand instead"
+        raise FailedError(ExitCode.BAD_INPUT, line)
     if scenario.rig.commands:
         line = (
             f"cannot package the external board program of {min(scenario.rig.commands)}; remove"

@@ -10,6 +10,7 @@ From the plant, on its standard output:
     TICK WALL_S       how far the run is
     kill JOINT        end the board of a joint
     start JOINT       start another one; the N-th of its joint, counted from 0
+    start JOINT LINE  the same for a socket, with its module (`protocol.robot.modules`)
 
 To the plant, on its standard input:
 
@@ -92,8 +93,10 @@ class Processes:
         self._lead = TWIN if twin else PLANT
         self._numbers = dict.fromkeys(self._boards, 0)
         """Which process of its joint the present one is."""
-        self._reported: set[str] = set()
+        self._reported = {scenario.joints[socket] for socket in scenario.sockets}
         """Joints of whose present process the plant knows that it has ended."""
+        self._modules: dict[str, str] = {}
+        """The line of each socket's latest module."""
         self._last_words: dict[str, str] = {}
         self._under_way = False
         self._look_s = 0.0
@@ -105,7 +108,8 @@ class Processes:
             file.write(canonical(self.scenario))
         module = "deploy.launch.twin_process" if self._lead == TWIN else "plant_server"
         options = ["--spool", str(self.folder / SPOOL), "--progress", *self.plant_options]
-        commands = {joint: self._command(joint) for joint in self._boards}  # All, or none starts.
+        first = self._boards[: len(self.scenario.built_in)]
+        commands = {joint: self._command(joint) for joint in first}  # All, or none starts.
         scenario = self.folder / SCENARIO
         self._start(self._lead, our_command(module, *options, scenario=scenario))
         for joint, command in commands.items():
@@ -170,9 +174,10 @@ class Processes:
     def _command(self, joint: str) -> list[str]:
         """How to start the board of a joint. Raises `RunFailedError`."""
         try:
-            return board_command(self.scenario, joint, file=self.folder / SCENARIO)
+            command = board_command(self.scenario, joint, file=self.folder / SCENARIO)
         except NoProgramError as error:
             raise RunFailedError(ExitCode.BAD_INPUT, str(error)) from error
+        return [*command, "--module", self._modules[joint]] if joint in self._modules else command
 
     def _start(self, name: str, command: Sequence[str]) -> None:
         if self._hosts is not None:
@@ -201,11 +206,14 @@ class Processes:
 
     def _obey(self, line: str) -> None:
         """Do what the plant says: how far it is, or which board to end or to start."""
-        word, argument = line.split()
+        word, argument, *module = line.split()
         if word == "kill":
             self._reported.add(argument)  # It knows.
-            self.children.named[argument].process.kill()
+            if argument in self.children.named:  # The user may have started a module.
+                self.children.named[argument].process.kill()
         elif word == "start":
+            if module:
+                self._modules[argument] = module[0]
             self._start_anew(argument)
         else:
             self.watch.on_tick(int(word))
@@ -215,11 +223,11 @@ class Processes:
         """Put a new process in the place of one that is gone, or that the plant has given up."""
         self._numbers[joint] += 1
         self._reported.discard(joint)
-        old = self.children.named[joint].process
-        old.kill()  # It may be frozen.
         try:
-            old.wait(STOP_PATIENCE_S)
-            self.children.forget(joint)
+            if old := self.children.named.get(joint):
+                old.process.kill()  # It may be frozen.
+                old.process.wait(STOP_PATIENCE_S)
+                self.children.forget(joint)
             self._last_words.pop(joint, None)
             self._start(joint, self._command(joint))
         except (OSError, subprocess.TimeoutExpired) as error:

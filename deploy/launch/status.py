@@ -60,6 +60,8 @@ def _boards(boards: list[dict[str, Any]]) -> Table:
 
 def _troubles(board: dict[str, Any]) -> Iterator[str]:
     """What a board counts that is not 0, and what has failed on it."""
+    if board.get("socket"):
+        yield "empty socket" if board["module"] is None else f"module {board['module']}"
     counted = [f"{name} {count}" for name, count in board["counters"].items() if count]
     if counted:
         yield ", ".join(counted)

@@ -25,11 +25,13 @@ from protocol.process.addresses import is_loopback, name_trouble
 from protocol.process.credentials import silence_trouble, with_terminal_credentials
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import Command, Pairs, Plug, values_of
+from protocol.robot.modules import Attach
 from protocol.robot.scenario import Security
 from protocol.wire import keys
 from protocol.wire.access import ONLOOKER, OPERATOR, terminal_access
 from protocol.wire.frames import FRAME_BYTES_MAX
 from protocol.wire.terminals import (
+    ATTACH_BYTES_MAX,
     EVENTS,
     NUMBER_MAX,
     STATUS,
@@ -164,14 +166,15 @@ class Terminal:
         `LiveError` if it cannot be carried out.
         """
         request = json.dumps(values_of(command), separators=(",", ":"))
-        if len(encode_terminal_request(request, NUMBER_MAX)) > FRAME_BYTES_MAX:
+        limit = ATTACH_BYTES_MAX if isinstance(command, Attach) else FRAME_BYTES_MAX
+        if len(encode_terminal_request(request, NUMBER_MAX)) > limit:
             line = (
-                f"the command exceeds the frame limit of {FRAME_BYTES_MAX} bytes; put it into a"
+                f"the command exceeds the frame limit of {limit} bytes; put it into a"
                 " scenario as an event"
             )
             raise LiveError(ExitCode.BAD_INPUT, line)
         answer = self._ask(request)
-        if isinstance(command, Plug) and "to_do" not in answer:
+        if isinstance(command, Plug | Attach) and "to_do" not in answer:
             self._follow(command.board)
         return answer
 

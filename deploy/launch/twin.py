@@ -74,7 +74,7 @@ class Twin(Generic[F]):
         self.thinking = 0
         """The board that was asked last, for whoever wonders who does not come back."""
         if not empty:
-            for board in range(len(scenario.joints)):
+            for board in scenario.built_in:
                 self.plug(board)
 
     def run(self) -> Iterator[TickRecord]:
@@ -151,7 +151,10 @@ class Twin(Generic[F]):
 
     def assembled(self, board: int, incarnation: int) -> F:
         """A board of a joint, as if it were its `incarnation`-th."""
-        return self._factory(self._configs[board], self.lockstep.plant.run_id, incarnation)
+        config, plant = self._configs[board], self.lockstep.plant
+        if module := plant.sockets.modules.get(board):
+            config = board_config(self.scenario, config.joint, module)
+        return self._factory(config, plant.run_id, incarnation)
 
     def admit(self, firmware: F) -> None:
         """Give a joint to a board."""

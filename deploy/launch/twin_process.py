@@ -74,7 +74,7 @@ def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> 
     with SpoolWriter(spool_file, scenario, facts("twin", scenario), tell) as spool:
         try:
             with Watchdog(lambda: plant.tick * plant.size + twin.thinking, stuck), no_collector():
-                for board in range(plant.size):
+                for board in scenario.built_in:
                     twin.plug(board)
                 while not plant.over:
                     if plant.tick == 0:

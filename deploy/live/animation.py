@@ -35,6 +35,7 @@ from deploy.outcome.drawing import (
 )
 from deploy.outcome.figures import STYLE, encoded
 from deploy.recording.arrays import Recording
+from deploy.recording.changing_body import bodies
 from deploy.recording.mcap.viewers import BOARD_COLOURS
 from deploy.recording.trajectory import Trajectory
 from protocol.robot.states import State
@@ -67,7 +68,9 @@ class Film:
         plots = [self.figure.add_subplot(grid[row, 1]) for row in (1, 2)]
         self._plot(plots)
         self._now = [axes.axvline(0.0, color=INK, linewidth=1.0) for axes in plots]
-        self._reach_m = 1.08 * sum(board.link.length_m for board in run.scenario.boards)
+        self._reach_m = 1.08 * max(
+            sum(board.link.length_m for board in boards) for _, boards in bodies(run)
+        )
         self.show(0)
         self.figure.draw_without_rendering()
         self.figure.set_layout_engine("none")  # Nothing moves but the robot.

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterator
+from functools import cached_property
 from itertools import groupby
 from math import degrees
 
@@ -30,6 +31,7 @@ from deploy.outcome.decimation import (
     min_max,
 )
 from deploy.recording.arrays import Recording
+from deploy.recording.changing_body import Boards, bodies
 from deploy.recording.link_counts import missed_share
 from deploy.recording.posture import com_m, joint_positions_m
 from deploy.recording.trajectory import Trajectory
@@ -37,6 +39,7 @@ from deploy.recording.words import election_in_words, faults_in_words
 from deploy.report.sections.happenings import happenings, link_faults, timeline
 from plant_server.body.foot_state import FootState
 from protocol.robot.events import ReferenceChange
+from protocol.robot.modules import Attach, decode_module
 from protocol.robot.states import State
 from protocol.robot.structure import all_pairs
 
@@ -114,13 +117,18 @@ class RecordedRun:
             words = election_in_words(epochs.number[place], who)
             yield EventView(int(epochs.latch_tick[place]), words, ELECTION)
 
+    @cached_property
+    def _bodies(self) -> list[tuple[int, Boards]]:
+        return list(bodies(self.run))
+
     def at(self, tick: int) -> RobotView:
         """How it was at the start of a tick; after the last, how it ended."""
         run = self.run
         release_pages()  # Playback would otherwise make the whole recording resident.
         tick = min(max(tick, run.start_tick), run.end_tick)
         row = tick - run.start_tick
-        boards, orientations_rad = run.scenario.boards, run.rows(slice(row, row)).orientations_rad
+        boards = [boards for since, boards in self._bodies if since <= row][-1]
+        orientations_rad = run.rows(slice(row, row)).orientations_rad
         tilt_rad, forward_m = (0.0, 0.0) if run.support is None else run.support[row, [0, 2]]
         ankle_m, foot = [forward_m, 0.0], None
         if run.foot is not None and boards[0].foot is not None:
@@ -195,6 +203,9 @@ def _references_rad(run: Trajectory) -> Floats:
     for tick, event in run.events:
         if isinstance(event, ReferenceChange):
             found[max(tick - run.start_tick, 0) :, event.board] = event.reference_rad
+        elif isinstance(event, Attach):
+            reference_rad = decode_module(event.module).reference_rad
+            found[max(tick - run.start_tick, 0) :, event.board] = reference_rad
     return found
 
 

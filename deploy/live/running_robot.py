@@ -251,7 +251,9 @@ def _board(status: dict[str, Any], board: dict[str, Any]) -> BoardView:
     ]
     if board["fault"]:
         notes.append(f"fault {board['fault']['code']}: {board['fault']['name']}")
-    if board["plugging"]:
+    if board.get("socket"):
+        notes.append("empty socket" if board["module"] is None else f"module {board['module']}")
+    if board["plugging"] and not board.get("incarnation"):
         notes.append("being plugged in")
     if board["plug_failure"]:
         notes.append(f"could not be plugged in: {board['plug_failure']}")

@@ -23,6 +23,7 @@ from numpy.typing import NDArray
 from deploy.analysis.gains import load_stiffness_nm_rad
 from deploy.column_statistics import finite_values
 from deploy.columns import ColumnBuffer, Floats, Integers, blocks
+from deploy.recording.changing_body import bodies
 from deploy.recording.trajectory import Trajectory
 
 SWINGS = 30
@@ -56,7 +57,10 @@ class Chatter(NamedTuple):
 
 def chatter(trajectory: Trajectory) -> list[Chatter]:
     """Find the joints that chatter, from the ground up."""
-    loads_nm_rad = load_stiffness_nm_rad(trajectory.scenario.boards)
+    loads_nm_rad = list(load_stiffness_nm_rad(trajectory.scenario.boards))
+    for socket in trajectory.scenario.sockets:  # Judge it by its heaviest module.
+        loads = (load_stiffness_nm_rad(boards)[socket] for _, boards in bodies(trajectory))
+        loads_nm_rad[socket] = max(loads)
     found = (_chatter(trajectory, i, SWING_LEAN * load) for i, load in enumerate(loads_nm_rad))
     return [joint for joint in found if joint is not None]
 

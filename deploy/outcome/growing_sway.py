@@ -115,7 +115,7 @@ def _references_rad(run: Trajectory, time_s: float) -> list[float]:
     for tick, event in run.events:
         if isinstance(event, ReferenceChange) and tick * run.tick_s <= time_s:
             references_rad[event.board] = event.reference_rad
-    return references_rad
+    return references_rad[: len(run.scenario.built_in)]
 
 
 def _peaks_rad(columns: Sequence[Floats], references_rad: Sequence[float], size: int) -> Floats:

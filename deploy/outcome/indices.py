@@ -152,6 +152,8 @@ def variables_of(scenario: Scenario, orientations_rad: Floats) -> list[Variable]
 def _variables(scenario: Scenario, measured: Callable[[Measure], Floats]) -> list[Variable]:
     variables: dict[str, Variable] = {}
     for i, board in reversed(list(enumerate(scenario.boards))):
+        if board.socket:  # Its controlled variable changes with the module.
+            continue
         values_rad = measured(partial(_controlled_rad, board=i))
         name = _name(board.controls, board.joint, scenario.link_names[i], i)
         if name in variables:

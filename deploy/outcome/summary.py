@@ -13,6 +13,7 @@ from deploy.atomic_file import atomic_file
 from deploy.outcome.com_path import com_path
 from deploy.outcome.indices import all_indices, counted, energy
 from deploy.outcome.papers import is_papers
+from deploy.outcome.plugs import plug_timings
 from deploy.outcome.realtime_summary import RealtimeKeys, realtime_summary
 from deploy.outcome.verdicts import RunEvidence, verdicts
 from deploy.recording.epochs import Epochs
@@ -69,6 +70,8 @@ class SummaryKeys(TypedDict):
     `silent`)."""
     faults: list[dict[str, Any]]
     """Boards whose controller or election failed: joint, tick, code, text."""
+    plugs: list[dict[str, Any]]
+    """Boards and modules plugged in during the run, with their start-up times."""
     chatter: list[dict[str, Any]]
     """Joints with a sustained, regular torque oscillation."""
     degraded: list[dict[str, Any]]
@@ -117,6 +120,7 @@ def summary(
         "realtime": None if realtime is None else realtime_summary(realtime, trajectory.joints),
         "deaths": [death._asdict() for death in lost.deaths],
         "faults": [fault._asdict() for fault in lost.faults],
+        "plugs": [plug._asdict() for plug in plug_timings(trajectory, epochs)],
         "chatter": [found._asdict() for found in evidence.chatter],
         "degraded": evidence.degraded,
         "foot": evidence.foot and evidence.foot._asdict(),

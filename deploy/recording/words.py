@@ -40,6 +40,7 @@ from protocol.robot.events import (
     Unplug,
     Wrench,
 )
+from protocol.robot.modules import PLACEHOLDER, Attach, ModuleRejection, decode_module
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import ALL, OK
 from protocol.robot.stimuli import Points, Prts, RaisedCosine, Ramp, Sines, Stimulus
@@ -47,7 +48,7 @@ from protocol.robot.structure import all_pairs
 
 ALL_LINKS, APART, NO_BOARD = "all links", "partitioned", "no board"
 Pair = tuple[int, int]
-Trouble = BoardFault | Departure | MidwayDeparture | Excuse | StaleTorque
+Trouble = BoardFault | Departure | MidwayDeparture | Excuse | StaleTorque | ModuleRejection
 """What nobody has ordered, and somebody should know of."""
 OfBoard = (
     Ready
@@ -58,6 +59,7 @@ OfBoard = (
     | BoardFault
     | StaleTorque
     | FreshTorque
+    | ModuleRejection
 )
 """What happens to one board, but for commands."""
 
@@ -104,7 +106,7 @@ class Wording:
             return f"the support begins to {self.moved(event)}"
         if isinstance(event, Excuse | Sides | Tipping):
             return self._of_robot(event)
-        if isinstance(event, ReferenceChange | SensorFault | Plugging):
+        if isinstance(event, ReferenceChange | SensorFault | Plugging | Attach):
             return f"{self.joints[event.board]}: {self._of_command(event)}"
         return f"{self.joints[event.board]}: {_of_board(event)}"
 
@@ -139,6 +141,8 @@ class Wording:
                 return f"{abs(mass_kg):g} kg {done}, {at_m:g} m from its joint"
             case Swap(_, mass_kg):
                 return f"replaced by a segment of {mass_kg:g} kg"
+            case Refit() if event.sheet == PLACEHOLDER:
+                return f"module detached; energy change {event.energy_j:+.3g} J"
             case Refit(_, mass_kg, _, com_m, _, energy_j):
                 now = f"now {mass_kg:.4g} kg, centre of mass {com_m:.3g} m from its joint"
                 return f"{now}; energy change {energy_j:+.3g} J"
@@ -169,7 +173,7 @@ class Wording:
             case _:
                 assert_never(event)
 
-    def _of_command(self, event: ReferenceChange | SensorFault | Plugging) -> str:
+    def _of_command(self, event: ReferenceChange | SensorFault | Plugging | Attach) -> str:
         match event:
             case ReferenceChange(_, reference_rad):
                 return f"reference {math.degrees(reference_rad):g}°"
@@ -180,6 +184,9 @@ class Wording:
                 return "unplug requested"
             case Plug():
                 return "plug requested"
+            case Attach(_, line):
+                module = decode_module(line)
+                return f"module {module.name} plugged in, which controls {module.controls}"
             case _:
                 assert_never(event)
 
@@ -205,6 +212,8 @@ def _of_board(event: OfBoard) -> str:
             words = f"joint stopped, dissipating {energy_j:.3g} J"
         case BoardFault(_, code, text):
             words = f"fault {code} ({code.title}): {'; '.join(text.splitlines())}"
+        case ModuleRejection(_, text):
+            words = f"module rejected: {text}"
         case StaleTorque():
             words = "torque command expired; applying 0 N m"
         case FreshTorque():

@@ -284,28 +284,33 @@ def hardware_misfits(i: int, board: BoardHardware, body: BodyNames) -> Iterator[
     """What is wrong between the values of board i's hardware, each as `path: reason`."""
     path = f"board.{i}"
     yield from _clock_misfits(f"{path}.clock", board.clock, body)
+    yield from sensor_misfits(f"{path}.sensors", board)
+    yield from _estimator_misfits(path, board, body)
+    if board.foot is not None and i > 0:
+        yield f"{path}.foot: only the lowest board can have a foot; move the table to board.0"
+
+
+def sensor_misfits(path: str, board: BoardHardware) -> Iterator[str]:
+    """Yield the keys of the sensor table at `path` that do not apply to the board."""
     sensors = board.sensors
     for key in sorted(sensors.model_fields_set):
         if key.startswith("imu_") and getattr(sensors, key) and not board.imu:
-            yield f"{path}.sensors.{key}: this board has no IMU; set imu = true or remove the key"
+            yield f"{path}.{key}: this board has no IMU; set imu = true or remove the key"
         if key.startswith("foot_") and getattr(sensors, key) and not board.force_plate:
             yield (
-                f"{path}.sensors.{key}: this board has no force plate; set force_plate = true or"
+                f"{path}.{key}: this board has no force plate; set force_plate = true or"
                 " remove the key"
             )
     if sensors.joint_rate == "encoder" and sensors.joint_rate_noise_deg_s_per_sqrt_hz:
         yield (
-            f"{path}.sensors.joint_rate_noise_deg_s_per_sqrt_hz: does not apply to an encoder; set"
+            f"{path}.joint_rate_noise_deg_s_per_sqrt_hz: does not apply to an encoder; set"
             ' joint_rate = "gyroscope" or remove the key'
         )
     if sensors.joint_rate == "gyroscope" and sensors.joint_rate_filter_ms:
         yield (
-            f"{path}.sensors.joint_rate_filter_ms: does not apply to a gyroscope; set joint_rate ="
+            f"{path}.joint_rate_filter_ms: does not apply to a gyroscope; set joint_rate ="
             ' "encoder" or remove the key'
         )
-    yield from _estimator_misfits(path, board, body)
-    if board.foot is not None and i > 0:
-        yield f"{path}.foot: only the lowest board can have a foot; move the table to board.0"
 
 
 def _estimator_misfits(path: str, board: BoardHardware, body: BodyNames) -> Iterator[str]:

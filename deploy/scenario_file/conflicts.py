@@ -5,6 +5,7 @@ Rule: each is `path: reason`; what could not be read at all is reported elsewher
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from math import cos, radians
 from operator import itemgetter
 from pathlib import Path
@@ -21,13 +22,16 @@ from deploy.scenario_file.event_tables import (
     commands,
     standing_links,
 )
+from deploy.scenario_file.module_file import read_module
 from deploy.scenario_file.parents import parent_misfits, standing_in, structure_from
 from deploy.scenario_file.realtime_tables import Rounds, realtime_misfits
+from deploy.scenario_file.sockets import socket_misfits, with_sockets
 from deploy.scenario_file.tables import (
     BoardTable,
     ElectionTable,
     RigTable,
     RunTable,
+    SocketTable,
     StrictTable,
 )
 from deploy.scenario_file.ticks import MeaningError, whole_ticks
@@ -52,17 +56,18 @@ def misfits(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
     entries = tree.get("board")
     boards = [_if_valid(BoardTable, entry) for entry in entries] if _is_list(entries) else []
     rig = _if_valid(RigTable, tree.get("rig", {}))
+    there_are = [board for board in boards if board is not None]
+    socket_errors, with_all_sockets = _sockets(tree, boards, run or RunTable())
+    yield from socket_errors
     if rig is not None and all(boards):
-        everybody = [board for board in boards if board is not None]
-        yield from _rig_misfits(rig, everybody)
-        yield from _transport_misfits(rig, run, everybody)
+        yield from _rig_misfits(rig, with_all_sockets or there_are)
+        yield from _transport_misfits(rig, run, there_are)
     if run is not None:
         yield from _run_misfits(run, election)
         yield from _engine_misfits(run, len(boards))
         for i, board in enumerate(boards):
             if board is not None:
                 yield from hardware_misfits(i, board, body_of(run, [], folders))
-    there_are = [board for board in boards if board is not None]
     yield from _structure_misfits(tree, boards, run, election)
     if election is not None:
         yield from _air_misfits(election)
@@ -70,11 +75,26 @@ def misfits(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
         there = [(i, board) for i, board in enumerate(boards) if board is not None]
         yield from _realtime_misfits(tree.get("realtime", {}), run, election, there)
     yield from _joint_misfits(entries if _is_list(entries) else [])
-    if run is not None and len(there_are) == len(boards):
+    if run is not None and with_all_sockets is not None:
         reach = 1 if election is None else election.reach
-        yield from _event_misfits(tree, body_of(run, there_are, folders, reach=reach))
+        sockets = len(with_all_sockets) - len(boards)
+        body = body_of(run, with_all_sockets, folders, reach=reach, sockets=sockets)
+        yield from _event_misfits(tree, body)
     yield from _posture_misfits(there_are, run or RunTable())
     yield from _stop_misfits(there_are)
+
+
+def _sockets(
+    tree: dict[str, Any], boards: list[BoardTable | None], run: RunTable
+) -> tuple[list[str], list[BoardTable] | None]:
+    """Return the errors of the sockets, and boards plus sockets if all of them are valid."""
+    entries = tree.get("socket")
+    tables = [_if_valid(SocketTable, entry) for entry in entries] if _is_list(entries) else []
+    if not (all(boards) and all(tables)):
+        return [], None
+    valid, sockets = list(filter(None, boards)), list(filter(None, tables))
+    errors = list(socket_misfits(sockets, valid, run)) if sockets else []
+    return errors, None if errors else with_sockets(valid, sockets)
 
 
 def _structure_misfits(
@@ -234,7 +254,7 @@ def _load_misfits(events: list[tuple[int, int, Command]], body: BodyNames) -> It
     """Loads that cannot be taken off, as nobody has put them on; each with tick and place."""
     links: Sequence[Link] = body.links
     for _tick, i, command in sorted(events, key=itemgetter(0)):
-        if isinstance(command, BodyCommand):
+        if isinstance(command, BodyCommand) and command.link not in body.sockets:
             try:
                 links = refitted(links, command)
             except LoadError as error:
@@ -242,9 +262,14 @@ def _load_misfits(events: list[tuple[int, int, Command]], body: BodyNames) -> It
 
 
 def body_of(
-    run: RunTable, boards: list[BoardTable], folders: Sequence[Path], *, reach: int = 1
+    run: RunTable,
+    boards: list[BoardTable],
+    folders: Sequence[Path],
+    *,
+    reach: int = 1,
+    sockets: int = 0,
 ) -> BodyNames:
-    """What names and times in events stand for."""
+    """What names and times in events stand for; the last `sockets` boards are sockets."""
     return BodyNames(
         joints=[board.joint for board in boards],
         near=structure_from(boards).within(reach),
@@ -255,6 +280,8 @@ def body_of(
         ticks=whole_ticks(run.duration_s * 1e3, run.tick_ms) or 0,
         folders=folders,
         arithmetic=run.arithmetic,
+        sockets=range(len(boards) - sockets, len(boards)),
+        read_module=partial(read_module, tick_ms=run.tick_ms, folders=folders),
     )
 
 

@@ -11,9 +11,9 @@ to the second's are meant.
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Callable, Container, Sequence
 from pathlib import Path
-from typing import Annotated, Literal, NamedTuple, Self, assert_never
+from typing import Annotated, Any, Literal, NamedTuple, Self, assert_never
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
@@ -26,6 +26,7 @@ from protocol.robot import events
 from protocol.robot.body_changes import Load, Swap, said_of
 from protocol.robot.events import DELAY_TICKS_MAX, PERFECT, Command, EventError, Pairs
 from protocol.robot.hardware import Link
+from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.scenario import LinkFaults
 from protocol.robot.sensors import ALL, Faultable, FaultKind
 from protocol.robot.structure import Near, all_pairs
@@ -193,13 +194,15 @@ class LoadTable(EventTable):
 
 
 class PlugTable(EventTable):
-    """Unplug a board (kill its process), or plug in a new one."""
+    """Unplug a board (kill its process), or plug in a new one. A socket takes a module."""
 
     do: Literal["unplug", "plug"]
     joint: str
     """Joint of the affected board."""
     link: LinkSheetTable | None = None
     """Replacement segment installed with the board. Default: keep the current segment."""
+    module: str | dict[str, Any] | None = None
+    """Module for an empty socket: a file, a built-in module's name, or the file's keys."""
 
     @model_validator(mode="after")
     def _brought(self) -> Self:
@@ -207,6 +210,8 @@ class PlugTable(EventTable):
             raise ValueError(
                 "link (a replacement segment) is not allowed with unplug; move it to the plug event"
             )
+        if self.module is not None and (self.do == "unplug" or self.link is not None):
+            raise ValueError("module is not allowed with unplug or with link; remove one of them")
         return self
 
 
@@ -256,6 +261,9 @@ class BodyNames(NamedTuple):
     folders: Sequence[Path]
     """Where files may lie that it names."""
     arithmetic: ArithmeticName = "libm"
+    sockets: Container[int] = ()
+    read_module: Callable[[str | dict[str, Any]], str] | None = None
+    """Resolves the `module` key of a plug event; None if there can be no modules."""
 
 
 def directed_pairs(link: str, joints: Sequence[str], near: Near, *, one_way: bool) -> Pairs:
@@ -379,16 +387,33 @@ def _command(event: Commanding, body: BodyNames) -> Command:
         case LoadTable():
             command = _load(event, body)
         case PlugTable():
-            board = _index(event.joint, body.joints, "joint")
-            command = events.Plug(board) if event.do == "plug" else events.Unplug(board)
+            command = _plugging(event, body)
         case _:
             assert_never(event)
     return command
 
 
+def _plugging(event: PlugTable, body: BodyNames) -> events.Plugging | Attach:
+    board = _index(event.joint, body.joints, "joint")
+    if event.module is None:
+        return events.Plug(board) if event.do == "plug" else events.Unplug(board)
+    if board not in body.sockets or body.read_module is None:
+        raise MeaningError(f"module: {event.joint} is not a socket; declare one with [[socket]]")
+    try:
+        return Attach(board, body.read_module(event.module))
+    except ModuleError as error:
+        raise MeaningError(f"module: {error}") from error
+
+
+def _point_m(event: WrenchTable | LoadTable, link: int, body: BodyNames) -> float:
+    if event.point_m is None and link in body.sockets:
+        raise MeaningError(f"point_m: required for the socket {event.segment}, whose module varies")
+    return body.links[link].com_m if event.point_m is None else event.point_m
+
+
 def _wrench(event: WrenchTable, body: BodyNames) -> events.Wrench:
     link = _index(event.segment, body.segments, "segment")
-    at_m = body.links[link].com_m if event.point_m is None else event.point_m
+    at_m = _point_m(event, link, body)
     as_it_is = Amplitude(1.0, None)
     _, stimulus = sized(event.stimulus, as_it_is, unit="", folders=body.folders)
     acting = float(event.forward_n), float(event.up_n), float(event.moment_nm)
@@ -399,7 +424,7 @@ def _wrench(event: WrenchTable, body: BodyNames) -> events.Wrench:
 
 def _load(event: LoadTable, body: BodyNames) -> Load:
     link = _index(event.segment, body.segments, "segment")
-    at_m = body.links[link].com_m if event.point_m is None else event.point_m
+    at_m = _point_m(event, link, body)
     mass_kg = event.mass_kg if event.do == "load" else -event.mass_kg
     return Load(link, float(mass_kg), float(at_m), float(event.inertia_kg_m2))
 

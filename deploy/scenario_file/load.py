@@ -7,18 +7,16 @@ may say is in `deploy.scenario_file.tables`.
 
 import json
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, Literal, get_args
+from typing import Any
 
 from msgspec import to_builtins
 from msgspec.structs import replace
-from pydantic import BaseModel, ValidationError
+from pydantic import ValidationError
 
 from deploy.scenario_file import controllers
 from deploy.scenario_file.addresses import (
-    HOST_OF_EACH_PATTERN,
-    HOST_PATTERN,
     board_addresses,
     settle_keys,
 )
@@ -31,30 +29,31 @@ from deploy.scenario_file.board_tables import (
     sensor_sheet,
     stop_sheet,
 )
+from deploy.scenario_file.complaints import complaints_of
 from deploy.scenario_file.conflicts import body_of, misfits
-from deploy.scenario_file.event_tables import LINK_PATTERN, commands, merged_links
-from deploy.scenario_file.formats import FIRST_FORMAT
+from deploy.scenario_file.event_tables import commands, merged_links
 from deploy.scenario_file.parents import structure_from
 from deploy.scenario_file.programs import settle
 from deploy.scenario_file.reading import WrittenScenario, written
 from deploy.scenario_file.realtime_tables import resolve_realtime
-from deploy.scenario_file.settings import change, hint
+from deploy.scenario_file.settings import change
+from deploy.scenario_file.sockets import with_sockets
 from deploy.scenario_file.tables import (
     AUTO,
-    NAME_PATTERN,
     BoardTable,
     ElectionTable,
     RunTable,
     ScenarioTable,
-    ServoTable,
+    servo_gains,
 )
 from deploy.scenario_file.ticks import whole_ticks
 from module_agent.firmware.config import Source
 from module_agent.firmware.superposition import FULL
 from plant_server.session.engines import check_engine
+from plant_server.session.socket_rules import check_socket_events
 from plant_server.session.step_check import check_steps, with_enough_steps
 from protocol.process import resolving
-from protocol.robot.hardware import BOARDS_MAX, ServoGains, UnattendedJoint
+from protocol.robot.hardware import BOARDS_MAX, UnattendedJoint
 from protocol.robot.scenario import (
     AirSettings,
     BoardSettings,
@@ -117,7 +116,7 @@ def resolved(
     try:
         scenario = ScenarioTable.model_validate(tree)
     except ValidationError as error:
-        complaints += (f"{path}: {line}" for line in _complaints(error))
+        complaints += (f"{path}: {line}" for line in complaints_of(error, ScenarioTable))
     complaints += (f"{path}: {line}" for line in (*misfits(tree, folders), *named.complaints))
     if complaints:
         more = len(complaints) - COMPLAINTS_MAX
@@ -139,7 +138,12 @@ def resolved(
         check_engine(found.run)
     except ScenarioError as error:
         raise ScenarioError(f"{path}: {error}") from error
-    return _in_steps(path, scenario, found)
+    found = _in_steps(path, scenario, found)
+    try:
+        check_socket_events(found)
+    except ScenarioError as error:
+        raise ScenarioError(f"{path}: {error}") from error
+    return found
 
 
 def _check_size(path: Path, tree: dict[str, Any]) -> None:
@@ -149,55 +153,15 @@ def _check_size(path: Path, tree: dict[str, Any]) -> None:
         raise ScenarioError(f"{path}: board: {len(boards)} boards exceed the limit of {BOARDS_MAX}")
 
 
-WRITTEN = {
-    LINK_PATTERN: "is not a valid link; expected e.g. ankle-knee, or all",
-    NAME_PATTERN: "is not a valid name; use up to 16 of a-z, 0-9 and _, with a letter first",
-    HOST_PATTERN: "is not a valid address; use a name, 10.0.0.1 or [fd00::1], without a port",
-    HOST_OF_EACH_PATTERN: "is not a valid address; expected e.g. 10.0.{n}.1 or {joint}.local",
-}
-"""What is wrong with a text that does not match a pattern."""
-
-
-def _complaints(error: ValidationError) -> Iterator[str]:
-    for issue in error.errors():
-        path = ".".join(map(str, issue["loc"]))
-        message = issue["msg"].removeprefix("Value error, ")
-        if issue["type"] == "extra_forbidden":
-            *parents, key = issue["loc"]
-            message = f"unknown key; {hint(str(key), _keys_at(parents))}"
-        elif issue["type"] == "string_pattern_mismatch":
-            message = f"{issue['input']!r} {WRITTEN.get(issue['ctx']['pattern'], 'is invalid')}"
-        yield f"{path}: {message[0].lower()}{message[1:]}"
-
-
-def _keys_at(path: Sequence[str | int]) -> list[str]:
-    """Keys of the table that a path leads to, such as `board.0.servo` or `event.0.cut`."""
-    tables: list[type[BaseModel]] = [ScenarioTable]
-    for key in path:
-        fields = [table.model_fields[str(key)] for table in tables if key in table.model_fields]
-        if fields:
-            tables = [inner for field in fields for inner in _tables_in(field.annotation)]
-        elif isinstance(key, str):  # It tells which of several tables this one is.
-            tables = [table for table in tables if _is_called(table, key)]
-    return list(dict.fromkeys(key for table in tables for key in table.model_fields))
-
-
-def _tables_in(kind: Any) -> list[type[BaseModel]]:
-    """Tables that a type is made of: itself, or those of a list or a choice."""
-    if isinstance(kind, type) and issubclass(kind, BaseModel):
-        return [kind]
-    return [table for inner in get_args(kind) for table in _tables_in(inner)]
-
-
-def _is_called(table: type[BaseModel], name: str) -> bool:
-    return any(name in get_args(field.annotation) for field in table.model_fields.values())
-
-
 def _resolve(
     name: str, table: ScenarioTable, sources: dict[str, Source], folders: Sequence[Path]
 ) -> Scenario:
     """Fill everything in, in SI units and ticks."""
-    body = body_of(table.run, table.board, folders, reach=table.election.reach)
+    built_in = len(table.board)
+    table = table.model_copy(update={"board": with_sockets(table.board, table.socket)})
+    body = body_of(
+        table.run, table.board, folders, reach=table.election.reach, sockets=len(table.socket)
+    )
     link_faults = merged_links(table.link, body)
     events = [entry for event in table.event for entry in commands(event, link_faults, body)]
     realtime, periods = _realtime(table)
@@ -207,8 +171,9 @@ def _resolve(
             zip(table.board, periods, structure_from(table.board).parents, strict=True)
         )
     ]
+    boards[built_in:] = [replace(one, socket=True, controller=None) for one in boards[built_in:]]
     if table.run.engine == "mujoco" and boards[0].foot is None:
-        boards[0] = replace(boards[0], foot=plausible_sole(boards))
+        boards[0] = replace(boards[0], foot=plausible_sole(boards[:built_in]))
     return Scenario(
         name=name,
         description=table.description,
@@ -330,7 +295,7 @@ def _board(
         imu=board.imu,
         force_plate=board.force_plate,
         controller=_outside(controller, sources),
-        servo=_gains(board.servo, table.format),
+        servo=servo_gains(board.servo, table.format),
         unattended=UnattendedJoint(
             unattended.how, unattended.stiffness_nm_rad, unattended.damping_nm_s_rad
         ),
@@ -343,25 +308,4 @@ def _board(
         foot=foot_sheet(board.foot),
         ticks_per_period=ticks_per_period,
         estimators=estimator_sheet(board.estimators, table.run.tick_ms),
-    )
-
-
-def _gains(servo: ServoTable, file_format: int) -> ServoGains:
-    kp_nm_rad = 1.0 if servo.kp_nm_rad is None else servo.kp_nm_rad
-    kd_nm_s_rad, load_nm_rad = servo.kd_nm_s_rad, servo.load_stiffness_nm_rad
-    if file_format == FIRST_FORMAT:
-        load_nm_rad = kp_nm_rad
-    hears = load_nm_rad is None and servo.gravity_weight > 0.0
-    heard: Literal["nothing", "load", "gains"] = "load" if hears else "nothing"
-    return ServoGains(
-        kp_nm_rad=kp_nm_rad,
-        kd_nm_s_rad=servo.kd_s * kp_nm_rad if kd_nm_s_rad is None else kd_nm_s_rad,
-        ki_nm_rad_s=servo.ki_per_s * kp_nm_rad,
-        g_servo=servo.g_servo,
-        gravity_weight=servo.gravity_weight,
-        torque_limit_nm=servo.torque_limit_nm,
-        derives_error=servo.derivative == "error",
-        starts_empty=servo.delay_line == "empty",
-        load_stiffness_nm_rad=None if load_nm_rad == kp_nm_rad else load_nm_rad,
-        heard="gains" if servo.kp_nm_rad is None else heard,
     )

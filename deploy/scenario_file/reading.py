@@ -60,7 +60,7 @@ def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
     folders.append(path.parent)
     try:
         # Editors of one system put a byte order mark in front of what they save.
-        tree = tomllib.loads(_text(path))
+        tree = tomllib.loads(toml_text(path))
     except (OSError, UnicodeDecodeError) as error:
         raise ScenarioError(f"{path}: cannot be read: {error}") from error
     except ValueError as error:  # Also of a number with digits by the thousand.
@@ -89,7 +89,8 @@ def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
     return extended(_read(found, folders), tree)
 
 
-def _text(path: Path) -> str:
+def toml_text(path: Path) -> str:
+    """Read a TOML file of bounded size. Raises `ScenarioError`, OSError or ValueError."""
     with path.open("rb") as file:
         content = file.read(FILE_BYTES_MAX + 1)
     if len(content) > FILE_BYTES_MAX:

@@ -10,6 +10,7 @@ from importlib.resources import files
 from protocol.robot.scenario import Scenario
 
 SUMMARIES = {
+    "add-module": "A head is plugged into a free socket, then detached and replaced by a mast.",
     "backpack": "A 15 kg backpack is added to a standing body; automatic gains adapt to the load.",
     "bad-sensors": "Sensor faults in sequence: stuck, garbage, off, slow, delayed, intermittent.",
     "blackout": "The ankle-knee link is cut in both directions for 1 s during the movement.",

@@ -27,12 +27,12 @@ from deploy.scenario_file.event_tables import (
     AnyEvent,
     StandingLink,
 )
-from deploy.scenario_file.formats import supported_format
+from deploy.scenario_file.formats import FIRST_FORMAT, supported_format
 from deploy.scenario_file.link_tables import BodyLinkTable
 from deploy.scenario_file.programs import checked
 from deploy.scenario_file.realtime_tables import Rate, RealtimeTable
 from protocol.arithmetic.functions import ArithmeticName
-from protocol.robot.hardware import BOARDS_MAX
+from protocol.robot.hardware import BOARDS_MAX, ServoGains
 from protocol.robot.scenario import FRICTION_MAX, FRICTION_MIN, SUBSTEPS_MAX, EngineName
 
 NAME_PATTERN = r"^[a-z][a-z0-9_]{0,15}$"
@@ -251,6 +251,21 @@ class BoardTable(StrictTable, BoardHardware):
     """Behaviour of this joint without a board. Default: the scenario's `[unattended]`."""
 
 
+class SocketTable(StrictTable):
+    """A free socket, to which a module can be attached during the run. Lockstep only."""
+
+    name: Name
+    """Name of the joint that a module forms here. Events also use it for the module's segment."""
+    segment: Name
+    """Segment at whose upper end the socket sits."""
+    host: Host | None = None
+    """Host of the module's board. Default: `rig.board_host` or `rig.host`."""
+    port: Port | None = None
+    """Port of the module's board. Default: derived from `rig.base_port`."""
+    listen: Host | None = None
+    """Address that the module's board binds to. Default: its host."""
+
+
 class ScenarioTable(StrictTable):
     """Keys that precede the first table."""
 
@@ -270,5 +285,28 @@ class ScenarioTable(StrictTable):
     controller: ControllerOfBoards = None
     """Custom servo class for all boards, or a table of classes by joint."""
     board: Annotated[list[BoardTable], Field(min_length=1, max_length=BOARDS_MAX)]
+    socket: Annotated[list[SocketTable], Field(max_length=BOARDS_MAX)] = []
     link: list[StandingLink] = []
     event: list[AnyEvent] = []
+
+
+def servo_gains(servo: ServoTable, file_format: int) -> ServoGains:
+    """Resolve a servo table."""
+    kp_nm_rad = 1.0 if servo.kp_nm_rad is None else servo.kp_nm_rad
+    kd_nm_s_rad, load_nm_rad = servo.kd_nm_s_rad, servo.load_stiffness_nm_rad
+    if file_format == FIRST_FORMAT:
+        load_nm_rad = kp_nm_rad
+    hears = load_nm_rad is None and servo.gravity_weight > 0.0
+    heard: Literal["nothing", "load", "gains"] = "load" if hears else "nothing"
+    return ServoGains(
+        kp_nm_rad=kp_nm_rad,
+        kd_nm_s_rad=servo.kd_s * kp_nm_rad if kd_nm_s_rad is None else kd_nm_s_rad,
+        ki_nm_rad_s=servo.ki_per_s * kp_nm_rad,
+        g_servo=servo.g_servo,
+        gravity_weight=servo.gravity_weight,
+        torque_limit_nm=servo.torque_limit_nm,
+        derives_error=servo.derivative == "error",
+        starts_empty=servo.delay_line == "empty",
+        load_stiffness_nm_rad=None if load_nm_rad == kp_nm_rad else load_nm_rad,
+        heard="gains" if servo.kp_nm_rad is None else heard,
+    )

@@ -1,7 +1,8 @@
 """`decmesh.Robot`: an in-process simulation that the caller steps tick by tick."""
 
 import time
-from os import PathLike
+from functools import partial
+from os import PathLike, fspath
 from typing import Any
 
 import numpy as np
@@ -10,6 +11,7 @@ from pydantic import TypeAdapter, ValidationError
 from deploy.columns import Floats
 from deploy.launch.twin import Twin, no_collector
 from deploy.scenario_file.event_tables import AnyEvent, BodyNames, commands
+from deploy.scenario_file.module_file import read_module
 from deploy.scenario_file.ticks import MeaningError
 from deploy.scripting.result import Result
 from deploy.scripting.scenario import Changes, EditableScenario, resolve
@@ -152,6 +154,30 @@ class Robot:
         trunk = self.scenario.link_names[self.scenario.structure.trunk]
         self.do("push", segment=segment or trunk, force_n=force_n, duration_s=duration_s)
 
+    def plug(self, joint: str, module: str | PathLike[str] | dict[str, Any] | None = None) -> None:
+        """Plug a board into a joint, or attach a module to a socket, in the next tick.
+
+        Args:
+            joint: The joint's or the socket's name.
+            module: For an empty socket: a module file, a built-in module's name, or the file's
+                keys as a dictionary.
+
+        Raises:
+            EventError: The module is invalid or cannot work here, or the joint is occupied.
+
+        """
+        source = fspath(module) if isinstance(module, PathLike) else module
+        self.do("plug", joint=joint, module=source)
+
+    def unplug(self, joint: str) -> None:
+        """Unplug a joint's board, or detach a socket's module, in the next tick.
+
+        Raises:
+            EventError: The joint is unknown or has nothing to unplug.
+
+        """
+        self.do("unplug", joint=joint)
+
     def do(self, what: str, **event: Any) -> None:
         """Schedule any event that a scenario's `[[event]]` table can describe.
 
@@ -206,4 +232,6 @@ class Robot:
             tick_ms=scenario.run.tick_s * 1e3,
             ticks=scenario.run.ticks,
             folders=[],
+            sockets=scenario.sockets,
+            read_module=partial(read_module, tick_ms=scenario.run.tick_s * 1e3),
         )

@@ -74,6 +74,12 @@ class Board(Firmware):
         self.lateness = parts.lateness
         self.support = parts.support
         self._hear_body = [self._ear(other) for other in config.neighbours]
+        self._sockets = [
+            (config.neighbours.index(socket), config.standing.index(socket))
+            for socket in config.sockets
+        ]
+        """The link and the branch of each socket on this board's segment."""
+        self.view.empty_branches.update(branch for _, branch in self._sockets)
         self.reference_rad = config.reference_rad
         self.held_rad: float | None = None
         self.refused: Counter[Reason] = Counter()
@@ -165,6 +171,8 @@ class Board(Firmware):
             self.obey(observation.command)
 
         self.view.advance(tick)
+        if self._sockets:
+            self._note_empty_sockets(observation)
         own = self.sensing.read(observation)
         if self.support is not None:
             own = own._replace(support=AngleAndRate(*self.support.now))
@@ -187,6 +195,12 @@ class Board(Firmware):
             self._elect(tick, round_, 0.0, gossip, observation)
         self.state_ticks[self.state] += 1
         return self._say(tick, torque_nm, controlled_rad)
+
+    def _note_empty_sockets(self, observation: Observation) -> None:
+        """Stop waiting for sockets without a board. A module's first sample ends that."""
+        for link, branch in self._sockets:
+            if not observation.neighbours[link].incarnation:
+                self.view.empty_branches.add(branch)
 
     def _body(self, tick: int) -> tuple[BodySample | None, State]:
         """The sample to drive on in this tick, if there is one, and the state that this makes."""

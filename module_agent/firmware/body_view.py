@@ -111,6 +111,8 @@ class BodyView:
         self.bottom = bottom
         self.branches = branches
         """How many boards' joints stand on the end of the link."""
+        self.empty_branches: set[int] = set()
+        """Sockets among them from which no module has reported; samples do not wait for these."""
         self.lumped_delay_ticks = lumped_delay_ticks
         self.hold_ticks_max = hold_ticks_max
         """How long an own sample stands for those that are missing; 0: none is ever missing."""
@@ -167,7 +169,7 @@ class BodyView:
             self._accelerations[sampled] = own.accelerations
         if self.bottom:
             self._store_lower(sampled, own.support)
-        if self.has_imu and not self.branches:
+        if self.has_imu and self.branches == len(self.empty_branches):
             self._complete_sample(sampled, own.imu, NOTHING, UNLOADED)
 
     def hear_from_above(self, frame: LinkFrame, branch: int = 0) -> None:
@@ -179,12 +181,15 @@ class BodyView:
         if tick not in self._joint:
             return
         frames = [frame]
+        if self.empty_branches:
+            self.empty_branches.discard(branch)
         if self.branches > 1:
             said = self._above.setdefault(tick, {})
             said[branch] = frame
-            if len(said) < self.branches:
+            needed = [one for one in range(self.branches) if one not in self.empty_branches]
+            if not all(map(said.__contains__, needed)):
                 return
-            frames = [said[branch] for branch in range(self.branches)]
+            frames = [said[one] for one in needed]
         heard = AngleAndRate(frames[0].lower_link_rad, frames[0].lower_link_rad_s)
         above = together([CarriedMass(*one[12:17]) for one in frames])
         forces = acting_together([JointDynamics(*one[17:]) if one.felt else None for one in frames])

@@ -17,6 +17,8 @@ from protocol.robot.hardware import (
     PassiveElement,
     ServoGains,
 )
+from protocol.robot.modules import Module, encode_module
+from protocol.robot.occupancy import with_module
 from protocol.robot.scenario import Controls, OutsideClass, Scenario
 from protocol.robot.sensors import EXACT, SensorSheet
 from protocol.wire.board_file import BoardFile, encode_board_file
@@ -104,6 +106,10 @@ class BoardConfig:
     file: bytes = b""
     """The JSON board configuration that external boards read (`protocol.wire.board_file`)."""
     arithmetic: ArithmeticName = "libm"
+    sockets: tuple[int, ...] = ()
+    """Indices of the sockets on this board's segment."""
+    module: str = ""
+    """The line of this board's module (`protocol.robot.modules`); empty for an ordinary board."""
 
     @property
     def math(self) -> Arithmetic:
@@ -122,10 +128,15 @@ class BoardConfig:
         return tuple(other for other in cables if other in self.above)
 
 
-def board_config(scenario: Scenario, joint: str) -> BoardConfig:
-    """Return the configuration of a joint's board. Raises ValueError for an unknown joint."""
+def board_config(scenario: Scenario, joint: str, module: Module | None = None) -> BoardConfig:
+    """Return the configuration of a joint's board, or of `module` in the socket `joint`.
+
+    Raises ValueError for an unknown joint.
+    """
     index = scenario.joints.index(joint)
     own, run, rule = scenario.boards[index], scenario.run, scenario.election
+    if module is not None:
+        own = with_module(own, module)
     adjacent, air = scenario.near[index], rule.air
     cables = scenario.structure.near[index]
     config = BoardConfig(
@@ -166,6 +177,8 @@ def board_config(scenario: Scenario, joint: str) -> BoardConfig:
         torque_rate_nm_s=own.actuator.torque_rate_nm_s,
         air=None if air is None else Air(air.weakest, air.noise),
         no_cable_to=tuple(other for other in adjacent if other not in cables),
+        sockets=tuple(i for i in scenario.structure.children[index] if i in scenario.sockets),
+        module="" if module is None else encode_module(module),
     )
     return replace(config, file=encode_board_file(file_fields(config, scenario)))
 

@@ -27,6 +27,7 @@ def extra_features(config: "BoardConfig") -> list[str]:
         "clock skew or jitter": not clock.even,
         "overruns": bool(clock.overrun_ticks),
         "an off-axis centre of mass": config.link.com_forward_m != 0.0,
+        "a socket on the segment": bool(config.sockets),
     }
     return [feature for feature, is_used in used.items() if is_used]
 

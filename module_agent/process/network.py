@@ -122,7 +122,7 @@ class BoardNetwork:
         self.session = session
         self.connections: Connections | None = None
         """The session's TCP connections, if they are supervised."""
-        self._session_id = str(session.zid())
+        self._attachment = f"{session.zid()} {config.module}".rstrip()
         self.boot = boot
         """Names this start of the firmware."""
         self.inbox = inbox
@@ -194,12 +194,13 @@ class BoardNetwork:
         """Send an enrolment request; the reply arrives as an event.
 
         The attachment tells the plant which connection to probe if another board claims the joint.
+        A socket's board appends a space and its module.
         """
         self.session.get(
             self._enrol_selector,
             self._left(REPLY),
             payload=request,
-            attachment=self._session_id,
+            attachment=self._attachment,
             timeout=timeout_s,
         )
 

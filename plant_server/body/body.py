@@ -164,6 +164,11 @@ class Body:
         self.release(joint)
         return self._hold(joint)
 
+    def lock_straight(self, joint: int) -> None:
+        """Lock the joint of an empty socket at angle 0, without an impact."""
+        self.angles_rad[joint] = self.rates_rad_s[joint] = 0.0
+        self.brake(joint)
+
     def _hold(self, joint: int) -> float:
         """As `brake`, whatever else acts in the joint."""
         self._braked[joint] = True

@@ -143,6 +143,14 @@ class FreeBody:
             self._read_state()
         return lost_j
 
+    def lock_straight(self, joint: int) -> None:
+        """Lock the joint of an empty socket at angle 0, without an impact."""
+        coordinate = self._coordinates[joint]
+        self.model.positions[coordinate] = self.model.rates[coordinate] = 0.0
+        for values in (self.angles_rad, self.rates_rad_s, *self._in_space):
+            values[joint] = 0.0
+        self.brake(joint)
+
     def passive_nm(self, joint: int) -> float:
         """Return the torque of the joint's own spring and damper."""
         return self._own[joint].torque_nm(self.angles_rad[joint], self.rates_rad_s[joint])

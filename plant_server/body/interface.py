@@ -67,6 +67,9 @@ class SimulatedBody(Protocol):
     def brake(self, joint: int) -> float:
         """Lock a joint in a plastic impact; return the energy lost in J."""
 
+    def lock_straight(self, joint: int) -> None:
+        """Lock the joint of an empty socket at angle 0, without an impact."""
+
     def passive_nm(self, joint: int) -> float:
         """Return the torque of the joint's own spring and damper."""
 

@@ -80,7 +80,8 @@ class Actuators:
         """
         self.saturated = 0
         self.invalid_torques = 0
-        self._limits_nm = limits_nm
+        self._limits_nm = list(limits_nm)
+        self._tick_s, self._arithmetic = tick_s, arithmetic
         self._asked_nm = [0.0] * len(limits_nm)
         self._invalid_ticks = [0] * len(limits_nm)
         sheets = motor_sheets or (IDEAL,) * len(limits_nm)
@@ -93,6 +94,13 @@ class Actuators:
         self._foot = None if foot is None else Foot(foot)
         self.tipping = False
         """Whether the ankle was asked for more than the foot can bear."""
+
+    def install(self, joint: int, limit_nm: float, sheet: MotorSheet) -> None:
+        """Replace a joint's motor by that of a module."""
+        self._limits_nm[joint], self._hold_ticks[joint] = limit_nm, sheet.hold_ticks
+        self._motors.pop(joint, None)
+        if not sheet.ideal:
+            self._motors[joint] = Motor(sheet, tick_s=self._tick_s, arithmetic=self._arithmetic)
 
     def ask(self, joint: int, torque_nm: float) -> None:
         """Take what a board asks for: saturated, or in place of no number what stands in for it."""

@@ -177,20 +177,30 @@ class Sensors:
         self._seed = seed
         self._instruments: dict[int, Instruments] = {}
         self._faults: dict[int, SensorFaults] = {}
-        for board, (sheet, clock_sheet) in enumerate(zip(sheets, clock_sheets, strict=True)):
-            if sheet == EXACT and clock_sheet == STEADY:
-                continue
-            self._instruments[board] = Instruments(
-                sheet,
-                Clock(clock_sheet, seed=seed, board=board, tick_s=tick_s),
-                Chance(seed=seed, board=board),
-                has=self._has[board],
-                tick_s=tick_s,
-                every_ticks=ticks_per_period[board],
-                arithmetic=arithmetic,
-            )
-        self._special = set(self._instruments)
+        self._tick_s, self._arithmetic = tick_s, arithmetic
+        self._special: set[int] = set()
         """Boards that do not simply get the truth."""
+        for board, (sheet, clock_sheet) in enumerate(zip(sheets, clock_sheets, strict=True)):
+            self.install(board, sheet, clock_sheet)
+
+    def install(self, board: int, sheet: SensorSheet, clock_sheet: ClockSheet = STEADY) -> None:
+        """Give a joint new sensors, without faults."""
+        self._imu_heights_m[board] = sheet.imu_height_m
+        self._faults.pop(board, None)
+        self._instruments.pop(board, None)
+        self._special.discard(board)
+        if sheet == EXACT and clock_sheet == STEADY:
+            return
+        self._special.add(board)
+        self._instruments[board] = Instruments(
+            sheet,
+            Clock(clock_sheet, seed=self._seed, board=board, tick_s=self._tick_s),
+            Chance(seed=self._seed, board=board),
+            has=self._has[board],
+            tick_s=self._tick_s,
+            every_ticks=self._ticks_per_period[board],
+            arithmetic=self._arithmetic,
+        )
 
     def read(self, body: SimulatedBody, board: int, tick: int) -> tuple[float, ...]:
         """What a board senses in a tick: the fields of `Readings`."""

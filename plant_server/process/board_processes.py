@@ -6,6 +6,7 @@ that thinks, and is handled here.
 
 import time
 from contextlib import suppress
+from functools import partial
 from queue import Empty, SimpleQueue
 
 import zenoh
@@ -17,10 +18,12 @@ from plant_server.session.control import Control
 from plant_server.session.enrolment import Enrolment
 from plant_server.session.free_running import FreeRunning
 from plant_server.session.lockstep import Lockstep
+from plant_server.session.module_offers import ModuleOffers
 from plant_server.session.plugs import Plugs, What
 from plant_server.session.watch import ENROLMENT_REQUESTS, PlantWatch
 from plant_server.spool.recorder import Recorder
 from protocol.process.credentials import likely_cause
+from protocol.robot.modules import encode_module
 from protocol.wire import keys
 from protocol.wire.enrolment import (
     EnrolmentRequest,
@@ -74,6 +77,7 @@ class BoardProcesses:
         self._starts = [0] * len(self.joints)
         """How many processes of each joint the launcher was asked to start."""
         self._ending = False
+        self._offers = ModuleOffers(driver.plant)
         self.holders = Holders(network.peers)
         self._newcomers: set[int] = set()
         network.events.could_use = self._could_use
@@ -89,7 +93,8 @@ class BoardProcesses:
             self._handle_next()
             waited_s = time.monotonic() - started_s
             if waited_s > TELL_AFTER_S:
-                absent = ", ".join(self.enrolment.absent)
+                needed = self.joints[: len(self.joints) - len(self.driver.plant.sockets.boards)]
+                absent = ", ".join(joint for joint in self.enrolment.absent if joint in needed)
                 line = f"waiting for {absent or f'the links of {self.joints[board]}'}"
                 cause = likely_cause(self.network.security)
                 if absent and cause is not None and waited_s > HINT_AFTER_S:
@@ -105,7 +110,8 @@ class BoardProcesses:
     def admit_newcomers(self) -> None:
         """Let in whoever has come unannounced, and is connected."""
         for board in sorted(self._newcomers) if self._newcomers else ():
-            if self.connected(board) and not self.driver.plant.agenda.expects_plug(board):
+            due = self.connected(board) and not self.driver.plant.agenda.expects_plug(board)
+            if due and self._offers.prepare(board):
                 self.admit(board)
                 self._tell_back(board)
 
@@ -113,7 +119,11 @@ class BoardProcesses:
         """Have a board's process started, by the launcher or by people."""
         self._starts[board] += 1
         self.plugs.begin(board, "plug", time.monotonic())
-        self.console.ask(f"start {self.joints[board]}")
+        request = f"start {self.joints[board]}"
+        if module := self.driver.plant.sockets.modules.get(board):
+            self.plugs.modules[board] = module.name
+            request += f" {encode_module(module)}"
+        self.console.ask(request)
         if not self.connected(board):
             self._tell_people(board, "plug")
 
@@ -149,7 +159,10 @@ class BoardProcesses:
             self.console.tell(self.plugs.fail(board, self.plugs.reason(board, enrolled=enrolled)))
 
     def _tell_back(self, board: int) -> None:
-        self.console.tell(f"{self.joints[board]} is back at tick {self.driver.plant.tick}")
+        plant = self.driver.plant
+        module = plant.sockets.modules.get(board)
+        news = "is back" if module is None else f"has module {module.name}"
+        self.console.tell(f"{self.joints[board]} {news} at tick {plant.tick}")
 
     def kill(self, board: int) -> None:
         """Have a board's process ended, by the launcher or by people."""
@@ -247,7 +260,9 @@ class BoardProcesses:
                 self.console.tell_seldom(ENROLMENT_REQUESTS, line)
                 self.watch.count(ENROLMENT_REQUESTS, error.reason)
                 return
-            reply = self.enrolment.decide(request)
+            named = b"" if query.attachment is None else query.attachment.to_bytes()
+            session, _, module = named.partition(b" ")
+            reply = self.enrolment.decide(request, partial(self._offers.objection, line=module))
             taken = reply.verdict == EnrolmentVerdict.JOINT_TAKEN
             if taken and not self.holders.defends(request.joint, request.boot, time.monotonic()):
                 return  # The board repeats its request.
@@ -257,9 +272,7 @@ class BoardProcesses:
                 self.console.tell_seldom((known, reply.verdict), line)
             else:
                 board = self.joints.index(request.joint)
-                named = query.attachment
-                session = None if named is None else named.to_bytes().decode(errors="replace")
-                self.holders.enrolled(request.joint, session)
+                self.holders.enrolled(request.joint, session.decode(errors="replace") or None)
                 if self.recorder is not None:
                     self.recorder.keep_fingerprint(board, str(query.parameters))
                 if not self.driver.plant.roster.present(board):

@@ -121,7 +121,7 @@ class PlantRuntime:
     def _assemble(self) -> None:
         """Wait until all boards are here at once; then the run begins, and has its name."""
         boards, enrolment = self.boards, self.boards.enrolment
-        everybody = range(self.plant.size)
+        everybody = range(self.plant.size - len(self.plant.sockets.boards))
         while not all(map(boards.connected, everybody)):
             for board in everybody:
                 boards.wait_for(board)
@@ -130,7 +130,7 @@ class PlantRuntime:
         for board in everybody:
             boards.admit(board)
         if not boards.console.launches:
-            boards.console.tell(f"the run begins: {', '.join(boards.joints)}")
+            boards.console.tell(f"the run begins: {', '.join(boards.joints[: len(everybody)])}")
 
     def _conclude(self, outcome: Outcome) -> None:
         """Tell everybody that the run is over, hear their last words, and close the recording."""

@@ -14,6 +14,7 @@ from typing import NamedTuple
 from plant_server.session.config import PlantConfig
 from protocol.robot.clocks import Clock
 from protocol.robot.events import Plug, Ready, Scheduled
+from protocol.robot.modules import Attach
 
 
 class Entry(NamedTuple):
@@ -49,7 +50,17 @@ class Agenda:
 
     def expects_plug(self, board: int) -> bool:
         """Whether a board is to be put in later; until then it has to wait."""
-        return self.holds(Plug(board)) or self.holds(Ready(board))
+        return self.holds(Plug(board)) or self.holds(Ready(board)) or bool(self.next_module(board))
+
+    def next_module(self, socket: int) -> str | None:
+        """Return the line of the next module that is scheduled for a socket."""
+        commands = (entry.command for entry in self._entries)
+        attaches = (one for one in commands if isinstance(one, Attach) and one.board == socket)
+        return next((attach.module for attach in attaches), None)
+
+    def due_by(self, tick: int) -> list[Scheduled]:
+        """Return the commands that precede one that is added for `tick`."""
+        return [entry.command for entry in self._entries if entry.tick <= tick]
 
     def holds(self, command: Scheduled) -> bool:
         """Whether a command has yet to be carried out."""

@@ -21,6 +21,18 @@ class Attendance:
         self.body = body
         self.undriven_since: dict[int, int] = {}
         """Joints that nobody drives, and since which tick."""
+        self._empty: set[int] = set()
+
+    def vacate(self, socket: int) -> None:
+        """Lock an empty socket in line with its parent segment."""
+        self._empty.add(socket)
+        self.undriven_since[socket] = 0
+        self.body.lock_straight(socket)
+
+    def occupy(self, socket: int, tick: int) -> None:
+        """Note a new module. Its joint stays locked until its board drives it."""
+        self._empty.remove(socket)
+        self.undriven_since[socket] = tick
 
     def drive(self, board: int) -> None:
         """Give a joint to its board."""
@@ -52,4 +64,5 @@ class Attendance:
         return tuple(
             UndrivenJoint(config.joints[i], since_tick, config.unattended[i].how, roster.present(i))
             for i, since_tick in sorted(self.undriven_since.items())
+            if i not in self._empty
         )

@@ -23,6 +23,19 @@ from protocol.robot.sensors import SensorName, SensorSheet
 from protocol.robot.structure import Near, Structure
 
 
+class ElectionHops(NamedTuple):
+    """How far a vote travels in an election."""
+
+    rounds: int
+    reach: int
+    """Hops per round."""
+
+    @property
+    def total(self) -> int:
+        """Hops in all rounds."""
+        return self.rounds * self.reach
+
+
 class PlantConfig(NamedTuple):
     """The body and the run."""
 
@@ -58,6 +71,9 @@ class PlantConfig(NamedTuple):
     """Of the joints."""
     foot: FootSheet | None = None
     """None: the ground takes any torque."""
+    lumped_delays_ticks: tuple[int, ...] = ()
+    election_hops: ElectionHops | None = None
+    """None: elections are disabled."""
 
 
 def plant_config(scenario: Scenario) -> PlantConfig:
@@ -65,6 +81,8 @@ def plant_config(scenario: Scenario) -> PlantConfig:
     run, boards, cadence = scenario.run, scenario.boards, cadence_of(scenario)
     initial_angles_rad = scenario.structure.between([board.initial_rad for board in boards])
     warm_up_ticks = max(board.lumped_delay_ticks for board in boards)
+    election = scenario.election
+    hops = ElectionHops(election.rounds, election.air.reach if election.air else 1)
     return PlantConfig(
         joints=tuple(scenario.joints),
         segments=scenario.link_names,
@@ -87,6 +105,8 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         passive=tuple(_spring(board.passive) for board in boards),
         stops=tuple(_stops(board.stops) for board in boards),
         foot=boards[0].foot,
+        lumped_delays_ticks=tuple(board.lumped_delay_ticks for board in boards),
+        election_hops=hops if election.enabled else None,
     )
 
 

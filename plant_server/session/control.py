@@ -38,6 +38,7 @@ from protocol.robot.events import (
     check_event,
     command_of,
 )
+from protocol.robot.modules import Attach, ModuleError, decode_module
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import ALL
 from protocol.wire.frames import ProtocolError
@@ -124,12 +125,14 @@ class Control:
         """Put a command on the agenda for the next tick. Raises `EventError`."""
         watch, plant = self.watch, self.driver.plant
         check_event(command, watch.joints, plant.roster.near)
-        if isinstance(command, Plugging):
+        if isinstance(command, Plugging | Attach):
             _check_effect(plant, watch, command, plant.tick + 1)
             self.timed_faults.cancel_plug(command.board)
         reply: dict[str, Any] = {"tick": schedule(plant, watch, command, plant.tick + 1)}
         late, to_do = watch.late, None
-        if isinstance(command, Plugging):
+        if isinstance(command, Attach):
+            watch.plugs.modules[command.board] = decode_module(command.module).name
+        if isinstance(command, Plugging | Attach):
             pulled = isinstance(command, Unplug)
             to_do = watch.plugs.ask(command.board, "unplug" if pulled else "plug")
             late = [board for board in late if not (pulled and board == command.board)]
@@ -170,7 +173,8 @@ def schedule(plant: Plant, watch: PlantWatch, command: Command, tick: int) -> in
 
 
 def _check_effect(plant: Plant, watch: PlantWatch, command: Command, tick: int) -> None:
-    if isinstance(command, LinkCommand | Disturbance | SupportCommand):
+    _check_sockets(plant, command, tick)
+    if isinstance(command, LinkCommand | Disturbance | SupportCommand | Attach):
         return
     if isinstance(command, BodyCommand):
         _check_bodies(plant, plant.agenda.order_with(tick, command))
@@ -178,7 +182,8 @@ def _check_effect(plant: Plant, watch: PlantWatch, command: Command, tick: int) 
     board, roster, joints = command.board, plant.roster, watch.joints
     match command:
         case Unplug() | ReferenceChange():
-            if not roster.present(board):
+            detaches = isinstance(command, Unplug) and board in plant.sockets.boards
+            if not (roster.present(board) or detaches):
                 raise EventError(f"{joints[board]} is not plugged in")
         case SensorFault(sensor=sensor):
             if sensor not in (*plant.config.sensors[board], ALL):
@@ -193,11 +198,19 @@ def _check_effect(plant: Plant, watch: PlantWatch, command: Command, tick: int) 
             assert_never(command)
 
 
+def _check_sockets(plant: Plant, command: Command, tick: int) -> None:
+    if plant.sockets.boards or isinstance(command, Attach):
+        try:
+            plant.sockets.check(command, after=plant.agenda.due_by(tick))
+        except ModuleError as error:
+            raise EventError(str(error)) from error
+
+
 def _check_bodies(plant: Plant, to_come: Sequence[Scheduled]) -> None:
     """See that all can take effect that is to come, and that the steps do for each body."""
     links = plant.body.chain.links
     for command in to_come:
-        if isinstance(command, BodyCommand):
+        if isinstance(command, BodyCommand) and command.link not in plant.sockets.boards:
             try:
                 links = refitted(links, command)
                 check_body(plant.config, links)

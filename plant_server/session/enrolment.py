@@ -7,6 +7,7 @@ Rule 4: boards that outlived the plant before this one tell in which run they we
         another name, so that nothing said in the old one fits.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from protocol.robot.scenario import next_run_id, run_id
@@ -51,9 +52,20 @@ class Enrolment:
         seats = zip(self.joints, self.seats, strict=True)
         return [joint for joint, seat in seats if seat.boot is None]
 
-    def decide(self, request: EnrolmentRequest) -> EnrolmentReply:
-        """Let a board in, or say why not. Asking again changes nothing but `links_up`."""
+    def decide(
+        self,
+        request: EnrolmentRequest,
+        objection: Callable[[int], str | None] = lambda _board: None,
+    ) -> EnrolmentReply:
+        """Let a board in, or say why not. Asking again changes nothing but `links_up`.
+
+        `objection` is the last check: given the board index, it returns why its module is rejected.
+        """
         verdict, reason = self._verdict(request)
+        if verdict is EnrolmentVerdict.ACCEPTED and (
+            unsuitable := objection(self.joints.index(request.joint))
+        ):
+            verdict, reason = EnrolmentVerdict.UNSUITABLE_MODULE, unsuitable
         incarnation = 0
         if verdict is EnrolmentVerdict.ACCEPTED:
             seat = self.seats[self.joints.index(request.joint)]

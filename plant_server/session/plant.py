@@ -32,6 +32,7 @@ from plant_server.session.endings import BoardLosses, is_loss, losses
 from plant_server.session.engines import simulated_body
 from plant_server.session.record import COMPLETE, DIVERGED, FELL, Outcome, TickRecord
 from plant_server.session.roster import Roster
+from plant_server.session.sockets import Sockets
 from plant_server.session.telemetry import Failure, Telemetry
 from protocol.robot.body_changes import BodyCommand, LoadError, Refit, refitted, said_of
 from protocol.robot.events import (
@@ -55,6 +56,7 @@ from protocol.robot.events import (
     Unplug,
     Why,
 )
+from protocol.robot.modules import Attach
 from protocol.wire.frames import (
     Observation,
     ProtocolError,
@@ -113,11 +115,12 @@ class Plant:
         self.events_recorded = 0
         self._lost: list[tuple[int, Event]] = []
         self._attendance = Attendance(config, self.body)
-        self._left: set[int] = set()
+        self.sockets = Sockets(self, self._attendance)
+        self._left: dict[int, Why] = {}
         """Boards that are gone since the tick was opened, and did not answer it."""
         self._disturbances = Disturbances(self.size, config.run.tick_s, config.run.math)
         self._platform = Platform(config.run.tick_s, config.run.math)
-        self._sides = [list(range(self.size))]
+        self._sides = [list(range(self.size - len(self.sockets.boards)))]
         self._tipping = False
         self._keep_final_state()
 
@@ -156,6 +159,8 @@ class Plant:
     def _refit(self, command: BodyCommand) -> None:
         """Let one link be another; only its own board is told."""
         link = command.link
+        if self.sockets.is_empty(link):  # Its module was detached since this was scheduled.
+            return
         try:
             links = refitted(self.body.chain.links, command)
         except LoadError:  # It was there when this was asked for.
@@ -165,8 +170,12 @@ class Plant:
         self.roster.refit(link, links[link])
         self.events.append(Refit(link, *said_of(links[link]), energy_j))
 
-    def _plug(self, command: Plugging | Ready) -> Plugging | None:
+    def _plug(self, command: Plugging | Ready | Attach) -> Plugging | None:
         match command:
+            case Attach():
+                return Plug(command.board) if self.sockets.attach(command) else None
+            case Plug() if self.sockets.is_empty(command.board):
+                return command if self.sockets.attach(command) else None
             case Plug():
                 board = command.board
                 return self.start_up.plug(board, self.tick, present=self.roster.present(board))
@@ -174,6 +183,8 @@ class Plant:
                 return Plug(command.board)
             case Unplug():
                 self.start_up.unplug(command.board)
+                if not self.roster.present(command.board):
+                    self.sockets.detach(command.board)
                 return command
             case _:
                 assert_never(command)
@@ -182,7 +193,7 @@ class Plant:
         """Give a joint to a board, from the tick that is about to be opened."""
         self.roster.admit(board, incarnation)
         self.sensors.restart(board)
-        if self.tick == -self.config.warm_up_ticks:
+        if self.tick == -self.config.warm_up_ticks and board not in self.sockets.boards:
             self._attendance.drive(board)
         self.events.append(Admission(board, incarnation))
 
@@ -195,9 +206,9 @@ class Plant:
         # A board that has been given its observation may have acted on it before it went.
         self.events.append(MidwayDeparture(board, why) if midway else Departure(board, why))
         if midway:
-            self._left.add(board)
+            self._left[board] = why
         else:
-            self._leave_alone(board)
+            self._leave_alone(board, why)
 
     def start_tick(self) -> None:
         """Hold the body while it warms up, and record which boards can reach each other."""
@@ -335,13 +346,16 @@ class Plant:
 
     def _hand_over(self) -> None:
         """Joints whose boards went during the tick, and those whose boards drive from now on."""
-        for board in sorted(self._left):
-            self._leave_alone(board)
+        for board, why in sorted(self._left.items()):
+            self._leave_alone(board, why)
         self._left.clear()
         for board in sorted(self._attendance.undriven_since):
             self._attendance.begin(board, self.latest[board])
 
-    def _leave_alone(self, board: int) -> None:
+    def _leave_alone(self, board: int, why: Why) -> None:
+        if why == "unplugged" and board in self.sockets.boards:
+            self.sockets.detach(board)
+            return
         event = self._attendance.leave(board, self.tick)
         if event is not None:
             self.events.append(event)

@@ -48,6 +48,8 @@ class Plugs:
         """Boards that a terminal has sent away, and whose turn has not come."""
         self.left: set[int] = set()
         """Of boards to be plugged in, those whose last process came and has ended."""
+        self.modules: dict[int, str] = {}
+        """The name of the module that was last requested for each socket."""
         self._how_to_start = how_to_start
         self._waits: dict[int, Wait] = {}
 
@@ -121,7 +123,10 @@ class Plugs:
         joint, within = self.joints[board], f"within {self.within_s:g} s"
         if what == "unplug":
             return f"end the process of {joint} {within}"
-        return f"start {joint} {within}: {self._how_to_start(joint)}"
+        command = self._how_to_start(joint)
+        if board in self.modules:
+            command += f" --module FILE, where FILE describes {self.modules[board]}"
+        return f"start {joint} {within}: {command}"
 
     def all_to_do(self) -> Iterable[str]:
         """What people are to do now."""

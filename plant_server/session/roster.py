@@ -102,6 +102,12 @@ class Roster:
         self.sheets[board] = sheet
         self._tell_sheet(board)
 
+    def install(self, socket: int, sheet: Link, reference_rad: float) -> None:
+        """Set the values with which the next board of a socket boots."""
+        _, references_rad, sheets = self._at_boot
+        self.sheets[socket] = sheets[socket] = sheet
+        self.references_rad[socket] = references_rad[socket] = reference_rad
+
     def change(self, command: LinkCommand) -> None:
         """Change links."""
         self._sides = None

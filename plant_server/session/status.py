@@ -129,6 +129,9 @@ def _board(plant: Plant, watch: PlantWatch, board: int) -> dict[str, Any]:
         "reference_rad": plant.roster.references_rad[board],
         "election": _election(plant, watch.joints, board),
     }
+    if board in plant.sockets.boards:
+        module = plant.sockets.modules.get(board)
+        about |= {"socket": True, "module": module and module.name}
     if latest is not None:
         about |= {
             "answered_tick": latest.tick,

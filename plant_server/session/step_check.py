@@ -6,14 +6,16 @@ is not near upright and is not judged.
 """
 
 from collections.abc import Iterator, Sequence
-from itertools import accumulate
+from contextlib import suppress
 
 from msgspec.structs import replace
 
 from plant_server.body.step_size import Element, StepDemand, step_demand
 from plant_server.session.config import PlantConfig, plant_config
-from protocol.robot.body_changes import BodyCommand, refitted
+from protocol.robot.body_changes import BodyCommand, LoadError, refitted
+from protocol.robot.events import Scheduled, Unplug
 from protocol.robot.hardware import Link
+from protocol.robot.modules import PLACEHOLDER, Attach, decode_module
 from protocol.robot.scenario import SUBSTEPS_MAX, Scenario, ScenarioError
 
 UNITS = {"stiffness": "nm_rad", "damping": "nm_s_rad"}
@@ -55,8 +57,24 @@ def with_enough_steps(scenario: Scenario) -> Scenario:
 
 def _bodies(config: PlantConfig) -> Iterator[Sequence[Link]]:
     """The links at first, and as each event of the scenario leaves them."""
-    changes = (command for _, command in config.events if isinstance(command, BodyCommand))
-    return accumulate(changes, refitted, initial=config.links)
+    links = config.links
+    yield links
+    for _, command in config.events:
+        with suppress(LoadError):  # `check_socket_events` reports it.
+            if (changed := links_after(config, links, command)) is not links:
+                yield (links := changed)
+
+
+def links_after(
+    config: PlantConfig, links: tuple[Link, ...], command: Scheduled
+) -> tuple[Link, ...]:
+    """Return the segments after a command; `links` if it has no effect. Raises `LoadError`."""
+    if isinstance(command, BodyCommand):
+        return refitted(links, command)
+    if isinstance(command, Attach | Unplug) and command.board in config.structure.sockets:
+        link = decode_module(command.module).link if isinstance(command, Attach) else PLACEHOLDER
+        return (*links[: command.board], link, *links[command.board + 1 :])
+    return links
 
 
 def _demand(config: PlantConfig, links: Sequence[Link]) -> StepDemand:

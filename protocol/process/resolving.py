@@ -10,6 +10,7 @@ from pathlib import Path
 from msgspec import structs
 
 from protocol.process.streams import child_environment
+from protocol.robot.modules import Module, ModuleError, decode_module
 from protocol.robot.scenario import Scenario, ScenarioError, decode
 
 
@@ -34,6 +35,19 @@ def load(source: str, overrides: list[str]) -> Scenario:
     if check.returncode != 0:
         raise ScenarioError(check.stderr.strip() or f"{source}: cannot be resolved")
     return decode(check.stdout.encode())
+
+
+def load_module(source: str, tick_ms: float) -> Module:
+    """Parse a module's line, or have `deploy` resolve a module file. Raises `ModuleError`."""
+    if source.startswith("{"):
+        return decode_module(source)
+    command = [sys.executable, "-m", "deploy.scenario_file.module_file", source, repr(tick_ms)]
+    check = subprocess.run(
+        command, capture_output=True, encoding="utf-8", env=child_environment(), check=False
+    )
+    if check.returncode != 0:
+        raise ModuleError(check.stderr.strip() or f"{source}: cannot be resolved")
+    return decode_module(check.stdout)
 
 
 def _with_keys(scenario: Scenario, folder: Path) -> Scenario:

@@ -24,6 +24,7 @@ from msgspec import Meta, Struct
 from protocol.robot import sensors
 from protocol.robot.body_changes import BodyCommand, LinkSheetOrder, OfLink, Refit
 from protocol.robot.hardware import BOARDS_MAX
+from protocol.robot.modules import Attach, ModuleRejection
 from protocol.robot.states import FaultCode
 from protocol.robot.stimuli import Stimulus
 from protocol.robot.structure import Near
@@ -315,13 +316,16 @@ Command = (
     | SensorFault
     | BodyCommand
     | Plugging
+    | Attach
 )
 """What scenarios and terminals may ask for."""
 Scheduled = Command | Ready
 """What may be on the agenda."""
 BetweenTicks = Scheduled | Admission | Departure
 Midway = MidwayDeparture | Excuse
-Consequence = EnergyLoss | Refit | BoardFault | Sides | Tipping | StaleTorque | FreshTorque
+Consequence = (
+    EnergyLoss | Refit | BoardFault | Sides | Tipping | StaleTorque | FreshTorque | ModuleRejection
+)
 Event = BetweenTicks | Midway | Consequence
 
 WHEN: dict[type[Event], str] = {
@@ -386,7 +390,7 @@ def command_of(values: Any) -> Command:
 def check_event(event: Event, joints: list[str], near: Near) -> None:
     """Raise `EventError` if it cannot happen to a robot with these joints and neighbours."""
     event_of(values_of(event))  # One that was made here has not been through this yet.
-    for board in _boards_of(event):
+    for board in boards_of(event):
         if board >= len(joints):
             raise EventError(f"unknown board {board}; the body has {', '.join(joints)}")
     if isinstance(event, LinkCommand):
@@ -457,7 +461,7 @@ def decode_board_command(payload: bytes) -> BoardCommand | None:
     return command
 
 
-def _boards_of(event: Event) -> Iterator[int]:
+def boards_of(event: Event) -> Iterator[int]:
     """Boards, joints or links of the body that an event names."""
     yield from (getattr(event, name) for name in _BOARDS[type(event)])
     if isinstance(event, LinkCommand):

@@ -14,7 +14,6 @@ Rule 4: mark a new key `ADDED`, so that existing digests stay valid (`protocol.r
 """
 
 import hashlib
-import re
 from collections.abc import Iterator, Sequence
 from enum import StrEnum
 from functools import cached_property
@@ -26,6 +25,7 @@ from msgspec import Meta, Struct, field
 from protocol.arithmetic.functions import ARITHMETICS, Arithmetic, ArithmeticName
 from protocol.robot.added_keys import ADDED, to_tables
 from protocol.robot.canonical_json import canonical_json
+from protocol.robot.decode_errors import with_key_path
 from protocol.robot.events import (
     PERFECT,
     Command,
@@ -286,6 +286,8 @@ class BoardSettings(
     parent: Annotated[int, Meta(ge=0, lt=BOARDS_MAX)] | None = None
     """The board on whose link the joint stands, which comes before; None: the board before, and of
     the first one the ground."""
+    socket: Annotated[bool, ADDED] = False
+    """True for a free socket, whose entry is a placeholder (`protocol.robot.modules`)."""
 
     @property
     def sensor_names(self) -> tuple[SensorName, ...]:
@@ -330,6 +332,16 @@ class Scenario(
         """Names of the joints, from the ground up."""
         return [board.joint for board in self.boards]
 
+    @property
+    def sockets(self) -> frozenset[int]:
+        """Indices of the free sockets."""
+        return self.structure.sockets
+
+    @property
+    def built_in(self) -> range:
+        """Indices of the boards with which a run starts: all but the sockets."""
+        return range(len(self.boards) - len(self.sockets))
+
     @cached_property
     def foreign(self) -> frozenset[int]:
         """Boards that are other people's programs. The robot and the run are the same."""
@@ -367,7 +379,8 @@ class Scenario(
 def structure_of(boards: Sequence[BoardSettings]) -> Structure:
     """Which board stands on which."""
     return Structure(
-        tuple(i - 1 if board.parent is None else board.parent for i, board in enumerate(boards))
+        tuple(i - 1 if board.parent is None else board.parent for i, board in enumerate(boards)),
+        frozenset(i for i, board in enumerate(boards) if board.socket),
     )
 
 
@@ -393,7 +406,6 @@ def check(scenario: Scenario) -> None:
 
 
 _decoder = msgspec.json.Decoder(Scenario)
-_PLACE = re.compile(r"^(?P<reason>.*?)(?: - at `\$(?P<path>.*)`)?$", re.DOTALL)
 
 
 def decode(payload: bytes) -> Scenario:
@@ -401,25 +413,15 @@ def decode(payload: bytes) -> Scenario:
     try:
         return _decoder.decode(payload)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
-        raise ScenarioError(_complaint(str(error))) from error
+        raise ScenarioError(with_key_path(str(error))) from error
     except RecursionError as error:
         raise ScenarioError("tables are nested too deeply") from error
-
-
-def _complaint(text: str) -> str:
-    """`path: reason`, as everywhere, of what msgspec complains about."""
-    found = _PLACE.match(text)
-    assert found is not None, "everything matches"
-    path = re.sub(r"\[(\d+|\.\.\.)\]", r".\1", found["path"] or "").strip(".")
-    reason = found["reason"].replace("`", "")
-    reason = reason[:1].lower() + reason[1:]
-    return f"{path}: {reason}" if path else reason
 
 
 def _conflicts(scenario: Scenario) -> Iterator[str]:
     """What does not go together, each as `path: reason`."""
     boards, joints = scenario.boards, scenario.joints
-    misplaced = list(_parent_conflicts(boards))
+    misplaced = list(_parent_conflicts(boards)) or list(_socket_conflicts(scenario))
     if misplaced:
         yield from misplaced
         return
@@ -458,6 +460,15 @@ def _parent_conflicts(boards: Sequence[BoardSettings]) -> Iterator[str]:
     for i, others in enumerate(structure_of(boards).near):
         if len(others) > NEIGHBOURS_MAX:
             yield f"board.{i}: {len(others)} neighbours exceed the limit of {NEIGHBOURS_MAX}"
+
+
+def _socket_conflicts(scenario: Scenario) -> Iterator[str]:
+    built_in = scenario.built_in
+    for i in sorted(scenario.sockets):
+        if i in built_in or scenario.structure.parents[i] not in built_in:
+            yield f"board.{i}.socket: a socket must come after all boards and stand on one of them"
+        if scenario.realtime is not None:
+            yield f"board.{i}.socket: not allowed in realtime"
 
 
 def _rig_conflicts(scenario: Scenario, joints: list[str]) -> Iterator[str]:

@@ -26,6 +26,8 @@ class Structure:
 
     parents: tuple[int, ...]
     """Of each joint, the link that it stands on, which has the number of its own joint."""
+    sockets: frozenset[int] = frozenset()
+    """Joints that exist only while a module is attached. They come last and carry no joints."""
 
     @cached_property
     def children(self) -> Near:
@@ -63,7 +65,7 @@ class Structure:
     @cached_property
     def is_line(self) -> bool:
         """Whether one joint stands on the other."""
-        return self == in_line(len(self.parents))
+        return self.parents == in_line(len(self.parents)).parents
 
     def in_space(self, joints: Sequence[Any]) -> list[Any]:
         """Angles of links in space from those of joints, or rates, or arrays of them."""
@@ -106,8 +108,8 @@ class Structure:
     def trunk(self) -> int:
         """The highest link that carries all that is above it: where the body branches, or ends."""
         link = 0
-        while len(self.children[link]) == 1:
-            (link,) = self.children[link]
+        while len(above := set(self.children[link]) - self.sockets) == 1:
+            (link,) = above
         return link
 
     def lines(self) -> list[list[int]]:

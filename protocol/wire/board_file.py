@@ -107,7 +107,7 @@ class BoardFile(NamedTuple):
         field(
             "1: this file describes the board completely; 0: the scenario uses further features "
             "(load-dependent gains, estimators, a servo variant, a clock model, a torque rate "
-            "limit, wireless elections, catch-up of missed periods, custom code "
+            "limit, wireless elections, catch-up of missed periods, custom code, a socket "
             "or an off-axis centre of mass)"
         ),
     ]

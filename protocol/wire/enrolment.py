@@ -36,6 +36,7 @@ class EnrolmentVerdict(IntEnum):
     JOINT_TAKEN = 4
     OTHER_SCENARIO = 5
     RUN_OVER = 6
+    UNSUITABLE_MODULE = 7
 
 
 class EnrolmentRequest(NamedTuple):

@@ -4,6 +4,7 @@ Rule: asking again is harmless. Whoever gets no answer sends the same bytes agai
       has carried the request out already gives the same answer again.
 """
 
+import re
 from typing import Annotated, Any, NamedTuple
 
 import msgspec
@@ -11,12 +12,16 @@ from msgspec import Meta, Struct
 
 from protocol.robot.events import LAST_TICKS_MAX
 from protocol.wire.fields import field
-from protocol.wire.frames import VERSION, ProtocolError, Reason, opened, seal, unseal
+from protocol.wire.frames import CRC_BYTES, VERSION, ProtocolError, Reason, seal, unseal
 
 STATUS, EVENTS = "status", "events"
 NUMBER_MAX = 2**63 - 1
 PACE_MIN, PACE_MAX = 1e-3, 1e3
 GO_ON = -1
+ATTACH_BYTES_MAX = 1900
+"""An `attach` request carries a module, so it alone may exceed the size of a frame."""
+_ATTACH = re.compile(rb'\x93%c(?:\xd9.|\xda..)\["attach",' % VERSION, re.DOTALL)
+"""The start of such a request of this version."""
 
 
 class PaceOrder(
@@ -74,11 +79,13 @@ def encode_terminal_request(request: str, number: int) -> bytes:
 
 def decode_terminal_request(payload: bytes) -> TerminalRequest:
     """Parse a request of this version. Raises `ProtocolError`."""
-    version, *_ = unseal(payload)
+    body = payload[:-CRC_BYTES]
+    attaches = len(payload) <= ATTACH_BYTES_MAX and _ATTACH.match(body) and seal(body) == payload
+    version, *_ = (VERSION,) if attaches else unseal(payload)
     if version != VERSION:
         detail = f"this plant uses protocol version {VERSION}, not {str(version)[:20]}"
         raise ProtocolError(Reason.VERSION, detail)
     try:
-        return _decode(opened(payload))
+        return _decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
         raise ProtocolError(Reason.MALFORMED, f"not a request: {error}") from error

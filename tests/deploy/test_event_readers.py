@@ -43,6 +43,7 @@ REFUSED = {
     "sensor": " has no ",
     "load": "invalid segment|cannot remove|too fast for",
     "swap": "too fast for",
+    "attach": "is not a socket",
 }
 """Commands that may not fit the robot, and what is said of them."""
 LAW = settings(
@@ -107,7 +108,7 @@ def test_every_command_of_a_terminal_is_carried_out_or_refused(
     event = data.draw(of_kind(EVENTS[tag], 3))
     twin = Twin(scenario())
     request = encode_terminal_request(json.dumps(values_of(event)), 0)
-    assume(len(request) <= FRAME_BYTES_MAX)
+    assume(len(request) <= FRAME_BYTES_MAX or tag == "attach")
     control = Control(twin.lockstep, PlantWatch(scenario().joints))
     reply = json.loads(decompress(control.answer(request)))
     happened = [*twin.tick().events, *twin.tick().events]

@@ -18,7 +18,8 @@ from protocol.robot.events import (
     ReferenceOrder,
     SensorFault,
 )
-from protocol.robot.hardware import BOARDS_MAX
+from protocol.robot.hardware import BOARDS_MAX, Link, ServoGains
+from protocol.robot.modules import Attach, Module, encode_module
 from protocol.robot.stimuli import Points, Prts, RaisedCosine, Ramp, Sines, Stimulus
 
 WHOLE = st.integers(0, DELAY_TICKS_MAX).map(float)
@@ -50,6 +51,15 @@ STIMULI: st.SearchStrategy[Stimulus] = st.one_of(
     ),
     st.builds(Points, SOME_S, st.lists(st.floats(-1.0, 1.0), min_size=2, max_size=5).map(tuple)),
 )
+MODULES = st.builds(
+    Module,
+    name=st.just("head"),
+    controls=st.just("joint-angle"),
+    reference_rad=st.floats(-1.0, 1.0),
+    lumped_delay_ticks=st.integers(0, 20),
+    link=st.builds(Link, MORE_S, SOME_S, SOME_S, SOME_S),
+    servo=st.just(ServoGains(1.0, 0.25, 0.0, 1.0, 0.0, 10.0)),
+).map(encode_module)
 
 
 def annotated_fields(kind: type[Event]) -> dict[str, Any]:
@@ -90,6 +100,8 @@ def of_kind(kind: type[Event], boards: int = BOARDS_MAX) -> st.SearchStrategy[Ev
         drawn["pairs"] = st.lists(st.sampled_from(links), max_size=4, unique=True).map(tuple)
     if kind is LinkChange:
         drawn["changes"] = st.fixed_dictionaries({}, optional=PARAMETERS).filter(bool)
+    if kind is Attach:
+        drawn["module"] = MODULES
     if kind is SensorFault:
         return st.sampled_from(sensors.FAULTS).flatmap(lambda fault: _sensor_fault(fault, boards))
     return st.builds(kind, **drawn)

@@ -87,7 +87,8 @@ function drawFoot(svg, robot, size) {
 }
 
 export function drawBody(svg, robot) {
-  const size = (svg.dataset.size ||= lengthOf(robot)) * 1;
+  const size = Math.max(Number(svg.dataset.size ?? 0), lengthOf(robot)); // It grows with a module.
+  svg.dataset.size = size;
   svg.setAttribute("viewBox", `${-0.7 * size} ${-1.06 * size} ${1.4 * size} ${1.12 * size}`);
   drawFoot(svg, robot, size);
   for (const segment of robot.segments) {

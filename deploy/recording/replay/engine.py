@@ -218,6 +218,8 @@ class Replay:
                 assert_never(event)
 
     def _admit(self, board: int, incarnation: int) -> None:
+        if self.twin.lockstep.plant.sockets.is_empty(board):
+            raise UnplayableError(f"board {board} is admitted to an empty socket")
         firmware = self.twin.assembled(board, incarnation)
         if isinstance(firmware, Board):
             self._watch_links(board, firmware)

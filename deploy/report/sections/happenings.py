@@ -42,6 +42,7 @@ from protocol.robot.events import (
     concerns,
     parameters_after,
 )
+from protocol.robot.modules import PLACEHOLDER
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import ALL, OK
 from protocol.robot.states import State
@@ -249,7 +250,8 @@ def _moments_and_pushes(trajectory: Trajectory) -> Iterator[Span]:
             label = f"{tell.joints[event.board]} {degrees(event.reference_rad):g}°"
             yield Span(REFERENCE, tick, tick, HappeningKind.MOMENT, label)
         elif isinstance(event, Refit):
-            label = f"{tell.segments[event.link]} {event.mass_kg:.4g} kg"
+            mass = "detached" if event.sheet == PLACEHOLDER else f"{event.mass_kg:.4g} kg"
+            label = f"{tell.segments[event.link]} {mass}"
             yield Span(MASS, tick, tick, HappeningKind.MOMENT, label)
 
 

@@ -29,6 +29,7 @@ pytestmark = pytest.mark.slow
 
 ANKLE, KNEE, HIP = range(3)
 EARLY = {
+    "add-module": [*(f"event.{i}.at_s={0.5 + 0.5 * i}" for i in range(3)), "run.duration_s=2"],
     "backpack": ["event.0.at_s=2", "run.duration_s=5"],
     "bad-sensors": [*(f"event.{i}.at_s={2 + 0.6 * i:.1f}" for i in range(7)), "run.duration_s=7"],
     "blackout": ["run.duration_s=3"],

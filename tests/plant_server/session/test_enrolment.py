@@ -88,7 +88,10 @@ def test_the_first_thing_that_does_not_fit_is_the_verdict() -> None:
 
 def test_every_verdict_of_a_plant_that_runs_has_been_seen() -> None:
     seen = {verdict for _, verdict, _ in REFUSALS} | {EnrolmentVerdict.ACCEPTED}
-    assert seen == set(EnrolmentVerdict) - {EnrolmentVerdict.RUN_OVER}
+    assert seen == set(EnrolmentVerdict) - {
+        EnrolmentVerdict.RUN_OVER,
+        EnrolmentVerdict.UNSUITABLE_MODULE,
+    }
 
 
 def test_asking_again_is_harmless() -> None:

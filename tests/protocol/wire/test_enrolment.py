@@ -88,6 +88,7 @@ def test_the_five_fields_that_never_change() -> None:
         (4, "JOINT_TAKEN"),
         (5, "OTHER_SCENARIO"),
         (6, "RUN_OVER"),
+        (7, "UNSUITABLE_MODULE"),
     ]
 
 

@@ -1,0 +1,55 @@
+"""Turns pydantic's validation errors into one line each, with the path of the key."""
+
+from collections.abc import Iterator, Sequence
+from typing import Any, get_args
+
+from pydantic import BaseModel, ValidationError
+
+from deploy.scenario_file.addresses import HOST_OF_EACH_PATTERN, HOST_PATTERN
+from deploy.scenario_file.event_tables import LINK_PATTERN
+from deploy.scenario_file.settings import hint
+from deploy.scenario_file.tables import NAME_PATTERN
+
+WRITTEN = {
+    LINK_PATTERN: "is not a valid link; expected e.g. ankle-knee, or all",
+    NAME_PATTERN: "is not a valid name; use up to 16 of a-z, 0-9 and _, with a letter first",
+    HOST_PATTERN: "is not a valid address; use a name, 10.0.0.1 or [fd00::1], without a port",
+    HOST_OF_EACH_PATTERN: "is not a valid address; expected e.g. 10.0.{n}.1 or {joint}.local",
+}
+"""What is wrong with a text that does not match a pattern."""
+
+
+def complaints_of(error: ValidationError, root: type[BaseModel]) -> Iterator[str]:
+    """Yield the errors of a `root` table, each as `path: reason`."""
+    for issue in error.errors():
+        path = ".".join(map(str, issue["loc"]))
+        message = issue["msg"].removeprefix("Value error, ")
+        if issue["type"] == "extra_forbidden":
+            *parents, key = issue["loc"]
+            message = f"unknown key; {hint(str(key), _keys_at(root, parents))}"
+        elif issue["type"] == "string_pattern_mismatch":
+            message = f"{issue['input']!r} {WRITTEN.get(issue['ctx']['pattern'], 'is invalid')}"
+        yield f"{path}: {message[0].lower()}{message[1:]}"
+
+
+def _keys_at(root: type[BaseModel], path: Sequence[str | int]) -> list[str]:
+    """Keys of the table that a path leads to, such as `board.0.servo` or `event.0.cut`."""
+    tables: list[type[BaseModel]] = [root]
+    for key in path:
+        fields = [table.model_fields[str(key)] for table in tables if key in table.model_fields]
+        if fields:
+            tables = [inner for field in fields for inner in _tables_in(field.annotation)]
+        elif isinstance(key, str):  # It tells which of several tables this one is.
+            tables = [table for table in tables if _is_called(table, key)]
+    return list(dict.fromkeys(key for table in tables for key in table.model_fields))
+
+
+def _tables_in(kind: Any) -> list[type[BaseModel]]:
+    """Tables that a type is made of: itself, or those of a list or a choice."""
+    if isinstance(kind, type) and issubclass(kind, BaseModel):
+        return [kind]
+    return [table for inner in get_args(kind) for table in _tables_in(inner)]
+
+
+def _is_called(table: type[BaseModel], name: str) -> bool:
+    return any(name in get_args(field.annotation) for field in table.model_fields.values())

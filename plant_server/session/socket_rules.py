@@ -1,0 +1,108 @@
+"""Which modules a robot can take, and which commands make sense for its sockets. Pure."""
+
+from collections.abc import Iterable, Mapping
+
+from plant_server.session.config import PlantConfig, plant_config
+from plant_server.session.step_check import check_body, links_after
+from protocol.robot.body_changes import BodyCommand, LoadError, Swap
+from protocol.robot.events import LinkCommand, Plug, Scheduled, Unplug, boards_of
+from protocol.robot.hardware import Link
+from protocol.robot.modules import Attach, Module, ModuleError, decode_module
+from protocol.robot.scenario import Scenario, ScenarioError
+from protocol.robot.structure import Structure
+
+
+class SocketPlan:
+    """The modules and segments of a robot, followed through a sequence of commands."""
+
+    def __init__(
+        self,
+        config: PlantConfig,
+        modules: Mapping[int, Module],
+        links: Iterable[Link],
+        latest: Mapping[int, Attach],
+    ) -> None:
+        self._config = config
+        self.modules = dict(modules)
+        self._links = tuple(links)
+        self.latest = dict(latest)
+        """The latest attachment of each socket, which a plug without a module repeats."""
+
+    def apply(self, command: Scheduled) -> None:
+        """Follow a command. Raises `ModuleError`, and changes nothing, if it cannot take effect."""
+        config = self._config
+        if isinstance(command, Plug) and command.board not in self.modules:
+            command = self.latest.get(command.board, command)
+        if isinstance(command, Attach):
+            self._attach(command)
+            return
+        if isinstance(command, LinkCommand):
+            return
+        for board in config.structure.sockets.intersection(boards_of(command)):
+            joint = config.joints[board]
+            if board not in self.modules:
+                raise ModuleError(
+                    f"{joint} is an empty socket; plug a module in first (--module or module =)"
+                )
+            if isinstance(command, Swap):
+                raise ModuleError(f"{joint} is a socket; unplug its module and plug in another")
+            if isinstance(command, Unplug):
+                del self.modules[board]
+        try:
+            self._links = links_after(config, self._links, command)
+        except LoadError as error:
+            assert isinstance(command, BodyCommand)
+            raise ModuleError(f"{config.segments[command.link]}: {error}") from error
+
+    def _attach(self, command: Attach) -> None:
+        config, board = self._config, command.board
+        joint, sockets = config.joints[board], config.structure.sockets
+        if board not in sockets:
+            free = ", ".join(config.joints[i] for i in sorted(sockets))
+            fix = f"choose from {free}" if free else "declare one with [[socket]]"
+            raise ModuleError(f"{joint} is not a socket; {fix}")
+        if board in self.modules:
+            raise ModuleError(f"{joint} holds {self.modules[board].name}; unplug {joint} first")
+        self._check_network({*self.modules, board}, joint)
+        links = links_after(config, self._links, command)
+        try:
+            check_body(config, links)
+        except ScenarioError as error:
+            raise ModuleError(str(error)) from error
+        self.modules[board], self._links = decode_module(command.module), links
+        self.latest[board] = command
+
+    def _check_network(self, occupied: set[int], joint: str) -> None:
+        """A module adds a hop, for votes and for the data of the boards below it."""
+        config = self._config
+        empty = config.structure.sockets - occupied
+        # Sockets come last and carry nothing, so the other boards keep their indices.
+        parents = config.structure.parents
+        network = Structure(tuple(one for i, one in enumerate(parents) if i not in empty))
+        if config.election_hops is not None and network.diameter > config.election_hops.total:
+            rounds, reach = config.election_hops
+            raise ModuleError(
+                f"election.rounds: {rounds} is too few with a module in {joint}; use at least"
+                f" {-(-network.diameter // reach)}"
+            )
+        tick_ms = config.run.tick_s * 1e3
+        for board, hops in enumerate(network.heights):
+            if hops > config.lumped_delays_ticks[board]:
+                raise ModuleError(
+                    f"board.{config.joints[board]}.lumped_delay_ms:"
+                    f" {config.lumped_delays_ticks[board] * tick_ms:g} ms is too short with a"
+                    f" module in {joint}; use at least {hops * tick_ms:g} ms"
+                )
+
+
+def check_socket_events(scenario: Scenario) -> None:
+    """Raise `ScenarioError` for the first event that cannot take effect on its socket."""
+    if not scenario.sockets and not any(isinstance(one.command, Attach) for one in scenario.events):
+        return
+    config = plant_config(scenario)
+    plan = SocketPlan(config, {}, config.links, {})
+    for tick, command in config.events:
+        try:
+            plan.apply(command)
+        except ModuleError as error:
+            raise ScenarioError(f"event at {tick * config.run.tick_s:g} s: {error}") from error

@@ -1,0 +1,86 @@
+"""The sockets of a running plant: attaches modules to the body and detaches them.
+
+Momentum rule: a module arrives in line with its parent segment, with its joint locked, and already
+moves with that segment. It leaves with the velocity that it has. So no other joint feels an impulse
+and no other angle or rate changes. The body gains or loses exactly the module's own momentum and
+energy; the energy is recorded in a `Refit` event and counts as work done on the body.
+"""
+
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from plant_server.body.articulated import chain_of
+from plant_server.session.attendance import Attendance
+from plant_server.session.socket_rules import SocketPlan
+from protocol.robot.body_changes import Refit, said_of
+from protocol.robot.events import Plug, Scheduled
+from protocol.robot.hardware import Link
+from protocol.robot.modules import PLACEHOLDER, Attach, Module, ModuleError, ModuleRejection
+
+if TYPE_CHECKING:
+    from plant_server.session.plant import Plant
+
+
+class Sockets:
+    """The sockets of one plant. All start empty."""
+
+    def __init__(self, plant: "Plant", attendance: Attendance) -> None:
+        self._plant = plant
+        self._attendance = attendance
+        self.boards = plant.config.structure.sockets
+        self.modules: dict[int, Module] = {}
+        """The attached modules by socket, with or without a running board."""
+        self._latest: dict[int, Attach] = {}
+        for board in sorted(self.boards):
+            attendance.vacate(board)
+
+    def is_empty(self, board: int) -> bool:
+        """Whether a joint is a socket without a module."""
+        return board in self.boards and board not in self.modules
+
+    def check(self, command: Scheduled, after: Iterable[Scheduled] = ()) -> None:
+        """Raise `ModuleError` if a command could not take effect after the given ones."""
+        plan = self._plan()
+        for earlier in after:
+            with suppress(ModuleError):  # It will have no effect.
+                plan.apply(earlier)
+        plan.apply(command)
+
+    def attach(self, command: Attach | Plug) -> bool:
+        """Add a module to the body, or record why it is rejected; return whether it was added."""
+        plant, board, plan = self._plant, command.board, self._plan()
+        try:
+            plan.apply(command)
+        except ModuleError as error:
+            plant.events.append(ModuleRejection(board, str(error)))
+            return False
+        module = self.modules[board] = plan.modules[board]
+        self._latest = plan.latest
+        plant.sensors.install(board, module.sensors)
+        plant.actuators.install(board, module.servo.torque_limit_nm, module.actuator)
+        plant.roster.install(board, module.link, module.reference_rad)
+        self._set_segment(board, module.link)
+        self._attendance.occupy(board, plant.tick)
+        return True
+
+    def detach(self, board: int) -> None:
+        """Remove a socket's module from the body, if it has one."""
+        if self.modules.pop(board, None) is not None:
+            self._set_segment(board, PLACEHOLDER)
+            self._attendance.vacate(board)
+            self._plant.roster.install(board, PLACEHOLDER, 0.0)
+
+    def _plan(self) -> SocketPlan:
+        plant = self._plant
+        return SocketPlan(plant.config, self.modules, plant.body.chain.links, self._latest)
+
+    def _set_segment(self, board: int, link: Link) -> None:
+        plant, config = self._plant, self._plant.config
+        links = list(plant.body.chain.links)
+        links[board] = link
+        chain = chain_of(links, structure=config.structure, arithmetic=config.run.math)
+        plant.events.append(Refit(board, *said_of(link), plant.body.refit(chain)))
+        plant.config = config._replace(
+            links=(*config.links[:board], link, *config.links[board + 1 :])
+        )

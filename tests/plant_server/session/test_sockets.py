@@ -1,0 +1,192 @@
+"""Modules: attached to a free socket by an event or from Python."""
+
+import json
+from math import radians
+
+import decmesh
+import numpy as np
+import pytest
+
+from deploy.launch.twin import Twin
+from deploy.scenario_file.board_tables import SensorTable
+from deploy.scenario_file.load import load
+from deploy.scenario_file.module_file import read_module
+from module_agent.assembly import quickest
+from plant_server.session.module_offers import ModuleOffers
+from protocol.robot.body_changes import Refit
+from protocol.robot.events import EventError, values_of
+from protocol.robot.modules import Attach, ModuleError
+from protocol.robot.scenario import ScenarioError
+from protocol.wire.terminals import NUMBER_MAX, decode_terminal_request, encode_terminal_request
+from tests.commands import decmesh as command
+
+NECK = 3
+LINK = {"name": "mast", "mass_kg": 2.0, "length_m": 0.4, "com_m": 0.3}
+MAST = {"controls": "joint-angle", "link": LINK, "servo": {"kp_nm_rad": 15.0, "kd_s": 0.15}}
+QUIET = {"event": [], "run.duration_s": 0.6}
+EVENTS = (
+    'event=[{at_s=0.05,do="plug",joint="neck",module="head"},'
+    '{at_s=0.25,do="unplug",joint="neck"},{at_s=0.35,do="plug",joint="neck"}]'
+)
+
+
+def robot(**settings):
+    return decmesh.Robot("add-module", set=QUIET | settings)
+
+
+def test_an_empty_socket_changes_neither_motion_nor_elections():
+    with_socket, without = robot(), robot(socket=[])
+    while with_socket.step(20) and without.step(20):
+        assert list(with_socket.enabled) == [*without.enabled, False]
+        # The placeholder has 2e-8 of the body's mass.
+        assert with_socket.angles_rad[:NECK] == pytest.approx(without.angles_rad, abs=1e-7)
+
+
+def test_a_module_brings_its_own_energy_and_no_impulse():
+    twin = Twin(load("add-module", ["event=[]"]))
+    plant = twin.lockstep.plant
+    while plant.tick < 200:
+        twin.tick()
+    angles, rates = list(plant.body.angles_rad), list(plant.body.rates_rad_s)
+    theta, omega = np.cumsum(angles), np.cumsum(rates)
+    arms_m = np.array([0.5, 0.5, 0.5, 0.3])
+    velocity = arms_m * omega @ np.cos(theta), arms_m * omega @ np.sin(theta)
+    kinetic_j = 0.5 * 2.0 * (np.hypot(*velocity) ** 2 + 0.4**2 / 12 * omega[-1] ** 2)
+    plant.obey(Attach(NECK, read_module(MAST, 1.0)))
+    assert (plant.body.angles_rad, plant.body.rates_rad_s) == (angles, rates)
+    (refit,) = [event for event in plant.events if isinstance(event, Refit)]
+    assert kinetic_j > 1e-5
+    placeholder_j = 1e-6 * 9.81 * 1.5
+    expected_j = 2.0 * 9.81 * (arms_m @ np.cos(theta)) + kinetic_j - placeholder_j
+    assert refit.energy_j == pytest.approx(expected_j, abs=1e-7)
+
+
+@pytest.mark.parametrize("segment", ["trunk", "thigh"])
+@pytest.mark.parametrize(("cut", "attached_kg"), [(False, 54.0), (True, 50.0)])
+def test_the_ankle_learns_the_load_from_link_frames_alone(segment, cut, attached_kg):
+    joint = {"trunk": "hip", "thigh": "knee"}[segment]
+    events = EVENTS[:-1] + f',{{at_s=0.0,do="cut",link="{joint}-neck"}}]' if cut else EVENTS
+    twin = Twin(load("add-module", [events, f"socket.0.segment={segment}"]))
+    masses_kg = []
+    for tick in (40, 200, 300, 500):
+        while twin.lockstep.plant.tick < tick:
+            twin.tick()
+        masses_kg.append(twin.boards[0].view.at(tick - 10)[0].supported.mass_kg)
+    assert masses_kg == [50.0, attached_kg, 50.0, attached_kg]
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [{}, {"run.engine": "mujoco"}, {"election.medium": "wireless"}],
+    ids=str,
+)
+def test_modules_are_exchanged_timed_and_replayed(settings, tmp_path):
+    if "run.engine" in settings:
+        pytest.importorskip("mujoco")
+    one = robot(**settings)
+    one.step(50)
+    one.plug("neck", "head")
+    one.step(200)
+    one.unplug("neck")
+    one.step(45)
+    assert one.angles_rad[NECK] == pytest.approx(0.0, abs=1e-9)
+    one.plug("neck", MAST | {"reference_deg": 20.0, "sensors": {"encoder_bits": 14}})
+    one.step(305)
+    assert one.angles_rad[NECK] > radians(3.0)
+    one.result().save(tmp_path / "run")
+    summary = json.loads((tmp_path / "run" / "summary.json").read_text())
+    assert summary["ending"] == "complete"
+    # The mast is still filling its delay line when the epoch of tick 300 opens.
+    assert [list(plug.values())[1:5] for plug in summary["plugs"]] == [
+        ["head", 50, 0.01, 0.053],
+        ["mast", 295, 0.01, 0.108],
+    ]
+    assert command("replay", str(tmp_path / "run"), "--python-boards").returncode == 0
+
+
+def test_an_ordinary_plug_is_timed():
+    events = [
+        {"at_s": at_s, "do": do, "joint": "hip"} for at_s, do in [(0.1, "unplug"), (0.25, "plug")]
+    ]
+    settings = {"event": events, "run.duration_s": 0.4, "board.hip.clock.start_up_ms": 20}
+    one = decmesh.Robot("hotplug", set=settings)
+    one.step(400)
+    (plug,) = one.result().summary["plugs"]
+    assert list(plug.values()) == ["hip", None, 250, 0.03, 0.052, None]
+
+
+@pytest.mark.parametrize(
+    ("settings", "module", "key"),
+    [
+        ({"election.rounds": 2}, MAST, "election.rounds"),
+        ({"board.ankle.lumped_delay_ms": 2}, MAST, "board.ankle.lumped_delay_ms"),
+        ({}, MAST | {"lumped_delay_ms": 2.5}, "lumped_delay_ms"),
+        ({}, MAST | {"imu": False}, "imu"),
+        ({}, MAST | {"link": LINK | {"mass_kg": 1e9}}, "mass_kg"),
+        ({}, MAST | {"servos": {}}, "servos"),
+        ({}, "missing.toml", "missing.toml"),
+    ],
+)
+def test_a_module_that_cannot_work_is_rejected_and_the_run_continues(settings, module, key):
+    one = robot(**settings)
+    with pytest.raises(EventError, match=key):
+        one.plug("neck", module)
+    assert one.step(20)
+    assert one.result().summary["plugs"] == []
+
+
+@pytest.mark.parametrize(
+    ("setting", "key"),
+    [
+        ("run.mode=realtime", "socket"),
+        ("socket.0.segment=arm", "socket.0.segment"),
+        ("socket.0.name=hip", "socket.0.name"),
+        ('board.hip.command=["true"]', "socket.0.segment"),
+        ("election.rounds=2", "election.rounds"),
+        ("event.0.joint=hip", "event.0.module"),
+        ("event.1.at_s=1.0", "neck is an empty socket"),
+        ("event.1.at_s=9.0", "neck holds head"),
+    ],
+)
+def test_a_scenario_is_rejected_by_key(setting, key):
+    with pytest.raises(ScenarioError, match=key):
+        load("add-module", [setting])
+
+
+def test_a_scheduled_module_that_finds_its_socket_occupied_is_reported():
+    one = robot(event=[{"at_s": 0.05, "do": "plug", "joint": "neck", "module": "head"}])
+    one.plug("neck", MAST)
+    one.step(120)
+    mast, head = one.result().summary["plugs"]
+    assert (mast["module"], mast["rejected"], mast["first_torque_s"]) == ("mast", None, 0.01)
+    assert head["module"] == "head"
+    assert "holds mast" in head["rejected"]
+
+
+def test_a_board_must_bring_the_module_that_is_attached():
+    plant = Twin(load("add-module", ["event=[]"]), quickest).lockstep.plant
+    offers = ModuleOffers(plant)
+    head, mast = (read_module(one, 1.0).encode() for one in ("head", MAST))
+    assert "--module" in offers.objection(NECK, b"")
+    assert "invalid module" in offers.objection(NECK, b"\xff{")
+    assert offers.objection(NECK, head) is None
+    assert offers.prepare(NECK)
+    assert plant.body.chain.mass_kg == 54.0
+    assert "head" in offers.objection(NECK, mast)
+
+
+def test_a_module_file_that_is_not_toml_is_named(tmp_path):
+    (tmp_path / "bad.toml").write_bytes(b"\xff = ")
+    with pytest.raises(ModuleError, match=r"bad\.toml"):
+        read_module("bad.toml", 1.0, [tmp_path])
+
+
+def test_the_longest_module_fits_into_a_request():
+    odd = 1.2345678901234567e-5
+    noisy = [key for key in SensorTable.model_fields if "noise" in key or "bias" in key]
+    sensors = {key: odd for key in noisy if "foot" not in key} | {"encoder_bits": 31}
+    servo = dict.fromkeys(["kp_nm_rad", "kd_s", "ki_per_s", "g_servo", "gravity_weight"], odd)
+    actuator = dict.fromkeys(["torque_rate_nm_s", "torque_step_nm", "lag_ms"], odd)
+    line = read_module(MAST | {"sensors": sensors, "servo": servo, "actuator": actuator}, 1.0)
+    request = json.dumps(values_of(Attach(NECK, line)), separators=(",", ":"))
+    assert decode_terminal_request(encode_terminal_request(request, NUMBER_MAX)).request == request
