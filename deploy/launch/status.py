@@ -14,7 +14,7 @@ def status_shown(now: dict[str, Any]) -> Iterator[Table | str]:
     """What the plant says of its robot, as tables and lines."""
     seconds = now["tick"] * now["tick_s"]
     waits = f"; waits for {', '.join(now['waits_for'])}" if now["waits_for"] else ""
-    paused = "; paused, continue with decmesh resume or decmesh step" if now["held"] else ""
+    paused = "; paused, continue with decmesh resume or decmesh step" if now.get("held") else ""
     yield f"tick {now['tick']} ({seconds:.3f} s){waits}{paused}"
     yield from now["to_do"]
     if len(now["sides"]) > 1:

@@ -138,7 +138,7 @@ class BoardOwnTimeLoop:
         self.cycle = Cycle(board, self.config)
         return self.cycle.board.board
 
-    def begin(self, board: Firmware) -> None:
+    def begin(self, _board: Firmware) -> None:
         """Discard earlier observations: they may be addressed to this joint's previous board."""
         self.inbox.arrived.clear()
 
