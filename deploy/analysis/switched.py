@@ -100,7 +100,8 @@ def _stale_samples(scenario: Scenario) -> str | None:
             tick_ms = 1e3 * scenario.run.tick_s
             return (
                 f"link delay makes the data of {board.joint} {ages[i] * tick_ms:g} ms old, more"
-                f" than its lumped delay of {board.lumped_delay_ticks * tick_ms:g} ms"
+                f" than its lumped delay of {board.lumped_delay_ticks * tick_ms:g} ms, so the"
+                " board extrapolates; raise its lumped_delay_ms"
             )
     return None
 

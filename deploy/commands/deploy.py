@@ -41,7 +41,8 @@ def deploy(
     from deploy.hosts import compose, folders, parts  # noqa: PLC0415 - needed only now
     from deploy.scenario_file.load import load  # noqa: PLC0415 - pydantic, needed only now
 
-    placed = parts.placed(load(scenario, settings or []))
+    loaded = load(scenario, settings or [])
+    placed = parts.placed(loaded)
     keys = parts.keys_of(placed, now=datetime.now(UTC), valid_days=VALID_DAYS)
     with writing(folder, "--to"):
         divided = parts.parts(placed, keys)
@@ -62,4 +63,10 @@ def deploy(
         print_json({"files": files, "warnings": warnings})
         return
     print_files(files)
+    if placed is not loaded:
+        line = (
+            f"rig.host {loaded.rig.host} is a loopback address, so each host is named after its"
+            " process and listens on all interfaces."
+        )
+        out.print(line, markup=False, highlight=False)
     out.print("Copy each folder to its host, and run ./start in it.", highlight=False)

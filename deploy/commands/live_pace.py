@@ -68,11 +68,12 @@ def stop(rig: RigOption = None, as_json: JsonOption = False) -> None:
 
     order: Any = StopOrder()
     with live.terminal_for(rig) as terminal:
+        robot = live.describe_rig(terminal.rig)
         found = terminal.command(order)
     if as_json:
         print_json(found)
     else:
-        answer(f"stopped before tick {max(found['tick'], 0)}")
+        answer(f"stopped before tick {max(found['tick'], 0)}: {robot}")
 
 
 ALL = (pause, resume, step, pace, stop)
@@ -88,5 +89,7 @@ def _order(order: PaceOrder, rig: str | None, *, as_json: bool) -> None:
         print_json(found)
     elif held_at_tick is None:
         answer(f"running from tick {found['tick']}")
+    elif held_at_tick > found["tick"]:
+        answer(f"running from tick {found['tick']}; will be paused before tick {held_at_tick}")
     else:
         answer(f"paused before tick {held_at_tick}")

@@ -96,6 +96,12 @@ def about_rig(rig: Rig) -> dict[str, Any]:
     return next((about for about in known if (about["host"], about["base_port"]) == place), {})
 
 
+def describe_rig(rig: Rig) -> str:
+    """Name a robot for the user: its address and, if it is local, its scenario and folder."""
+    about, address = about_rig(rig), f"{rig.host}:{rig.base_port}"
+    return f"{address} ({about['scenario']}, {about['run']})" if about else address
+
+
 def _as_secured(rig: Rig) -> Rig:
     """The same with what it asks of who talks to it; of what is not known here, what is usual."""
     about = about_rig(rig)

@@ -29,6 +29,8 @@ def complaints_of(error: ValidationError, root: type[BaseModel]) -> Iterator[str
             message = f"unknown key; {hint(str(key), _keys_at(root, parents))}"
         elif issue["type"] == "string_pattern_mismatch":
             message = f"{issue['input']!r} {WRITTEN.get(issue['ctx']['pattern'], 'is invalid')}"
+        elif issue["type"] == "float_type" and str(issue["input"]).endswith("%"):
+            message = f"{issue['input']!r:.20} is not a number; write a fraction, e.g. 0.2 for 20%"
         yield f"{path}: {message[0].lower()}{message[1:]}"
 
 

@@ -94,7 +94,7 @@ def network_trouble(host: str, port: int, detail: str) -> str:
     if "in use" in detail:
         return (
             f"{host}:{port} is in use, perhaps by another run; stop that run, or choose another "
-            "base port for every process"
+            "rig.base_port for every process"
         )
     return (
         address_trouble(host) or f"cannot listen at {host}:{port}: {detail.partition(' at /')[0]}"
