@@ -265,11 +265,13 @@ class _TimingAnalysis:
         def ages_ms(turns: _Turns) -> Floats:
             nonlocal carried
             # The trace has the newest frame that arrived; the receipt shows whether it was used.
-            newest = np.r_[carried, turns.newest_tick(link)]
+            # The frames of a board that has left do not age into its successor's time.
+            present = self._present(other, turns)
+            newest = np.r_[carried, np.where(present, turns.newest_tick(link), NO_TICK)]
             unused = self._unused[turns.tick - self._run.start_tick, board] >> link & 1
             updated = np.r_[True, (unused == 0) | (newest[1:] == NO_TICK)]
             in_use = newest[np.maximum.accumulate(np.arange(len(newest)) * updated)]
-            carried, present = int(in_use[-1]), self._present(other, turns)
+            carried = int(in_use[-1])
             return self._ages_ms(turns.woke_ms[present], other, in_use[1:][present])
 
         return ages_ms

@@ -33,7 +33,7 @@ def commands(group: typer.Typer, prefix: tuple[str, ...] = ()) -> Iterator[tuple
     """The words of every command, those in groups included."""
     for command in group.registered_commands:
         assert command.callback is not None
-        yield (*prefix, command.name or command.callback.__name__)
+        yield (*prefix, command.name or command.callback.__name__.replace("_", "-"))
     for inner in group.registered_groups:
         assert inner.typer_instance is not None
         assert inner.name is not None

@@ -87,7 +87,8 @@ def test_every_figure_and_table_has_a_caption(storm: Page) -> None:
 def test_all_subjects_are_there(storm: Page) -> None:
     anchors = [section.anchor for section in storm.sections]
     assert anchors == [
-        "glance", "motion", "elections", "epoch", "agreement", "links", "time", "happenings",
+        "glance", "motion", "elections", "epoch", "agreement", "links", "time", "plugs",
+        "happenings",
     ]  # fmt: skip
     assert len(titles(storm)) == len(set(titles(storm)))
     (warning,) = storm.warnings

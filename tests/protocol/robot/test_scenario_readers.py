@@ -32,6 +32,7 @@ OTHER_DOCUMENTS = {
     "broken": "a fault of that",
     "me": "a board's file",
     "session": "a Zenoh configuration",
+    "merged": "a Zenoh configuration",
     "rig": "a rig file",
     "run": "a run's summary",
     "about": "a board of what a plant answers",
@@ -108,7 +109,7 @@ def offences(tree: ast.AST) -> Iterator[str]:
             case ast.AnnAssign(target=target, annotation=kind):
                 yield from _tables_called_scenario(last_name(target), kind)
             case ast.Call(func=ast.Attribute(attr="to_builtins"), args=[of, *_]):
-                if last_name(of) not in ("event", "messages"):  # Neither holds a scenario.
+                if last_name(of) not in ("event", "messages", "module"):  # None is a scenario.
                     yield ast.unparse(node)
 
 
