@@ -45,7 +45,8 @@ class UnansweredError(Exception):
 class Enrolling:
     """One board's requests to be let in."""
 
-    def __init__(self, config: BoardConfig, *, rig: str) -> None:
+    def __init__(self, config: BoardConfig, *, rig: str, handshake_s: float = 0.0) -> None:
+        """`handshake_s` extends the timeout by the time that the transport may take to connect."""
         self.config = config
         self.rig = rig
         self.former_run = 0
@@ -56,12 +57,13 @@ class Enrolling:
         """To the plant, if known."""
         self._unanswered_since_s: float | None = None
         self._asked_s = 0.0
+        self._handshake_s = handshake_s
         self._patience_s = UNANSWERED_S
 
     def request(self, incarnation: int, *, boot: int, links_up: list[bool], now_s: float) -> bytes:
         """What to ask. Raises `UnansweredError` if there has been no answer for too long."""
         paused, self._asked_s = now_s - self._asked_s > PAUSE_S, now_s
-        timeout_s = self._patience_s + HANDSHAKE_ROUND_TRIPS * self.round_trip_s
+        timeout_s = self._patience_s + self._handshake_s + HANDSHAKE_ROUND_TRIPS * self.round_trip_s
         if self._unanswered_since_s is None or paused or self.sees_plant:
             self._unanswered_since_s = now_s
         elif now_s - self._unanswered_since_s > timeout_s:

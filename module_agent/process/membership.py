@@ -19,6 +19,7 @@ from protocol.process.addresses import Reach, reach
 from protocol.process.credentials import likely_cause
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.states import State, entered
+from protocol.wire.datagrams import HANDSHAKE_MS
 from protocol.wire.enrolment import EnrolmentReply
 from protocol.wire.frames import End, ProtocolError, StallReport, decode, encode
 from protocol.wire.storms import Refused, Storms
@@ -79,7 +80,8 @@ class Membership:
         self.config = config
         self.rig = rig
         self.trouble = trouble
-        self.enrolling = Enrolling(config, rig=rig.name)
+        handshake_s = 1e-3 * HANDSHAKE_MS if rig.datagram else 0.0
+        self.enrolling = Enrolling(config, rig=rig.name, handshake_s=handshake_s)
         self.board: Firmware | None = None
         self.last: Actuation | None = None
         """What was said in the last tick."""

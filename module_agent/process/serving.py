@@ -3,6 +3,7 @@
 import json
 import os
 import sys
+import time
 from typing import Any, NoReturn
 
 import zenoh
@@ -13,7 +14,7 @@ from module_agent.firmware.enrolling import FinishedError, UnansweredError
 from module_agent.process.lockstep import BoardLockstepLoop
 from module_agent.process.network import BoardNetwork, LockstepInbox
 from module_agent.process.own_time import BoardOwnTimeLoop, OwnTimeInbox
-from protocol.process.addresses import network_trouble
+from protocol.process.addresses import network_trouble, udp_port_in_use
 from protocol.process.connections import Connections
 from protocol.process.credentials import refusal, with_credentials
 from protocol.process.exit_codes import ExitCode
@@ -21,7 +22,11 @@ from protocol.process.stopping import ignore_signals, restarted_when_stuck
 from protocol.process.streams import one_line
 from protocol.wire.access import board_access
 from protocol.wire.datagrams import with_datagrams
-from protocol.wire.wiring import Rig, board_session, set_runtime_threads
+from protocol.wire.wiring import ProcessAddress, Rig, board_session, set_runtime_threads
+
+DRAIN_S_MAX = 40.0
+"""Longer than QUIC's idle timeout of 30 s."""
+DRAIN_POLL_S = 0.05
 
 
 def serve(config: BoardConfig, rig: Rig) -> int:
@@ -49,6 +54,8 @@ def _live(config: BoardConfig, rig: Rig, connections: Connections) -> NoReturn:
     boot = int.from_bytes(os.urandom(8), "little") >> 1
     loop: BoardLockstepLoop | BoardOwnTimeLoop | None = None
     while True:
+        if loop is not None and rig.datagram:
+            _wait_for_own_port(rig.address(1 + config.index))
         with restarted_when_stuck():
             session, trouble = _join(config, rig)
         with session:
@@ -63,6 +70,13 @@ def _live(config: BoardConfig, rig: Rig, connections: Connections) -> NoReturn:
             except BaseException:
                 ignore_signals()  # Nothing may come between the end and the closing of the session.
                 raise
+
+
+def _wait_for_own_port(place: ProcessAddress) -> None:
+    """Wait until the previous session's QUIC connections have drained and released the port."""
+    deadline_s = time.monotonic() + DRAIN_S_MAX
+    while udp_port_in_use(place.listens_on, place.port) and time.monotonic() < deadline_s:
+        time.sleep(DRAIN_POLL_S)
 
 
 def _placed(

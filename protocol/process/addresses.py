@@ -86,6 +86,19 @@ def is_free(address: Address, port: int) -> bool:
     return True
 
 
+def udp_port_in_use(host: str, port: int) -> bool:
+    """Whether a socket is bound to a UDP port of an address of this machine."""
+    try:
+        family, kind, _, _, address = socket.getaddrinfo(
+            host.strip("[]"), port, type=socket.SOCK_DGRAM
+        )[0]
+        with socket.socket(family, kind) as probe:
+            probe.bind(address)
+    except OSError as error:
+        return error.errno == errno.EADDRINUSE
+    return False
+
+
 def network_trouble(host: str, port: int, detail: str) -> str:
     """Put into one line why a process could not listen, and what to do about it.
 

@@ -3,12 +3,15 @@
 import json
 import shutil
 import signal
+import time
 
 import pytest
 
+from module_agent.firmware.enrolling import UNANSWERED_S
 from protocol.process.exit_codes import ExitCode
+from protocol.wire.datagrams import HANDSHAKE_MS
 from tests.commands import decmesh
-from tests.system.rig import PATIENCE_S, eventually
+from tests.system.rig import PATIENCE_S, eventually, said
 from tests.system.test_namespaces import rig, running, tick  # noqa: F401 - rig is a fixture
 from tests.system.test_realtime import HEAVY
 
@@ -52,6 +55,16 @@ def test_a_lossy_robot_starts_takes_commands_reports_an_outage_and_replays(tmp_p
 def test_processes_started_by_hand_complete_a_run(make_rig):
     robot = make_rig(*SETTINGS, "run.duration_s=0.5")
     boards = [robot.board(joint) for joint in reversed(robot.scenario.joints)]
+    processes = [*boards, robot.plant()]
+    assert [process.wait(PATIENCE_S) for process in processes] == [0, 0, 0, 0]
+
+
+def test_boards_that_wait_long_for_the_plant_keep_their_ports(make_rig):
+    """They reopen their sessions meanwhile, and QUIC releases a port only after draining."""
+    robot = make_rig(*SETTINGS, "run.duration_s=0.2")
+    boards = [robot.board(joint) for joint in robot.scenario.joints]
+    eventually(lambda: all("waiting for the plant" in said(board) for board in boards))
+    time.sleep(UNANSWERED_S + 1e-3 * HANDSHAKE_MS)
     processes = [*boards, robot.plant()]
     assert [process.wait(PATIENCE_S) for process in processes] == [0, 0, 0, 0]
 
