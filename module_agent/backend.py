@@ -31,8 +31,8 @@ def choose_backend(config: BoardConfig) -> BackendChoice:
         return BackendChoice("Python", f"no C support for {', '.join(unsupported)}")
     try:
         BoardInC(config, run_id=0, incarnation=1)  # Only the C code knows its buffer sizes.
-    except ValueError as key:
-        return BackendChoice("Python", f"{key} exceeds the limit of the C board")
+    except ValueError as problem:
+        return BackendChoice("Python", f"the C board rejects {problem}")
     return BackendChoice("C", "all features are supported")
 
 

@@ -3,9 +3,10 @@
 #include <math.h>
 #include <string.h>
 
+#include "frame_writer.h"
+
 #define HELD_TICKS_MAX 10
 #define BACK_TICKS 50
-#define COUNTERS 16
 #define PROBABILITY {REAL, true, 0.0, 1.0}
 #define TICKS {REAL, true, 0.0, 31.0}
 
@@ -86,7 +87,7 @@ static bool obey(board_t *board) {
         if (!read_array(&from, &others) || others != PARAMETERS) return false;
         if (!read_numbers(&from, LINK_ORDER, PARAMETERS, is, &wrong) || wrong) return false;
         bool whole = is[DELAY] == floor(is[DELAY]) && is[JITTER] == floor(is[JITTER]);
-        if (!whole || is[CUT] != floor(is[CUT])) return false;
+        if (!whole || is[CUT] != floor(is[CUT]) || !link_can_simulate(is)) return false;
         for (int i = 0; i < board->file->neighbours.count; i++) {
             link_t *link = &board->links[i];
             if (sender == -1 || sender == link->sender) link_change(link, is);
@@ -105,25 +106,25 @@ static bool obey(board_t *board) {
 }
 
 reading_t board_read(board_t *board, const uint8_t *payload, size_t size) {
-    static seen_t seen;
+    seen_t *seen = &board->incoming;
     bool realtime = board->file->realtime, begun = realtime || board->next_slot != NO_TICK;
     int64_t last = realtime ? board->now.about.tick : board->next_slot - 1;
-    refusal_t refusal = read_observation(payload, size, &seen);
-    if (refusal == FINE && seen.about.run_id != board->run_id) refusal = REFUSED_RUN;
+    refusal_t refusal = read_observation(payload, size, seen);
+    if (refusal == FINE && seen->about.run_id != board->run_id) refusal = REFUSED_RUN;
     if (refusal == FINE) {
-        int64_t incarnation = seen.about.incarnation, tick = seen.about.tick;
+        int64_t incarnation = seen->about.incarnation, tick = seen->about.tick;
         if (incarnation != board->incarnation) return incarnation == 0 ? GIVEN_UP : REPLACED;
         if (begun && tick == last) return ANSWERED;
         if (begun && (realtime ? tick < last : tick != last + 1)) refusal = REFUSED_TICK;
-        else if (seen.neighbour_count != board->file->neighbours.count) refusal = REFUSED_RANGE;
+        else if (seen->neighbour_count != board->file->neighbours.count) refusal = REFUSED_RANGE;
     }
     if (refusal != FINE) {
         board->refused[refusal]++;
         return USELESS;
     }
-    board->now = seen;
+    board->now = *seen;
     board->pending = true;
-    if (seen.command_size > 0 && !obey(board)) board->refused[REFUSED_MALFORMED]++;
+    if (seen->command_size > 0 && !obey(board)) board->refused[REFUSED_MALFORMED]++;
     return TO_TICK;
 }
 
@@ -275,44 +276,6 @@ static double drive(board_t *board, angle_t controlled, const sample_t *sample) 
     return torque_nm(board, target.rad - goal_rad, target.rad_s, sway_rad);
 }
 
-static int64_t counted(const board_t *board, int64_t counter) {
-    if (counter < 3) return board->state_ticks[HOLDING + counter];
-    if (counter == 3) return board->wrong[NONSENSE];
-    if (counter == 4) return board->election.incomplete_epochs;
-    if (counter >= 5 + REASONS) return board->wrong[counter == 5 + REASONS ? INCONSISTENT : STUCK];
-    int64_t refused = board->refused[counter - 5];
-    for (int i = 0; i < board->file->neighbours.count; i++) {
-        refused += board->links[i].refused[counter - 5];
-    }
-    return refused;
-}
-
-static void say(board_t *board, int64_t slot, double torque, double controlled_rad) {
-    const election_t *election = &board->election;
-    int64_t own = board->file->ticks_per_period, counter = (int64_t)((uint64_t)slot % COUNTERS);
-    link_use_t uses[NEIGHBOURS_MAX];
-    for (int i = 0; i < board->file->neighbours.count; i++) {
-        const link_t *link = &board->links[i];
-        link_frame_t said = {.run_id = board->run_id, .incarnation = board->incarnation,
-                             .tick = slot * own, .heard_tick = link->newest_tick,
-                             .epoch = election->epoch, .round = election->round,
-                             .urgency = election->best.urgency, .candidate = election->best.board,
-                             .sample_tick = NO_TICK};
-        view_tell(&board->view, board->state, &said, link->sender > board->file->board);
-        if (said.sample_tick != NO_TICK) said.sample_tick *= own;
-        write_frame(&board->said[i], LINK_FRAME_KIND, LINK_FRAME, LINK_FRAME_FIELDS, &said);
-        uses[i] = (link_use_t){(int64_t)link->heard_mask, sent_crc(&board->said[i]),
-                               link->unheard_ticks};
-    }
-    torque_frame_t answer = {.run_id = board->run_id, .incarnation = board->incarnation,
-                             .tick = slot * own, .torque_nm = torque, .state = board->state,
-                             .enabled = board->enabled, .controlled_rad = controlled_rad,
-                             .epoch = election->epoch, .round = election->round,
-                             .urgency = election->best.urgency, .candidate = election->best.board,
-                             .counter = counter, .counted = counted(board, counter)};
-    write_torque_frame(&board->torque, &answer, uses, (uint32_t)board->file->neighbours.count);
-}
-
 void board_play(board_t *board, int64_t slot) {
     int64_t seen_slot = floor_div(board->now.about.tick, board->file->ticks_per_period);
     double torque = 0.0;
@@ -348,5 +311,5 @@ void board_play(board_t *board, int64_t slot) {
         torque = drive(board, controlled, &sample);
     }
     board->state_ticks[board->state]++;
-    say(board, slot, torque, controlled.rad);
+    write_output(board, torque, controlled.rad);
 }

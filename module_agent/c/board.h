@@ -10,8 +10,6 @@
 #include "body_view.h"
 #include "plausibility.h"
 
-#define HEARD_MAX 256 /* Votes between two rounds; a board that keeps up hears a few. */
-
 typedef struct { double urgency; int64_t board; } candidate_t;
 typedef struct { int64_t link, epoch; candidate_t best; } vote_t;
 
@@ -32,6 +30,16 @@ typedef struct { /* Section 6 of the specification; rounds are counted from the 
     vote_t heard[HEARD_MAX];
 } election_t;
 
+typedef struct { /* The content of one tick's frames. */
+    link_frame_t links[LINKS_MAX];
+    torque_frame_t torque;
+} statement_t;
+
+typedef struct {
+    statement_t statements[2]; /* the current one, and the one that an overrun repeats */
+    bool current, begun, can_repeat;
+} output_t;
+
 typedef struct {
     const board_file_t *file;
     int64_t run_id, incarnation;
@@ -48,14 +56,16 @@ typedef struct {
     int64_t wrong[NONSENSE + 1]; /* Readings, by what is wrong with them. */
     election_t election;
     view_t view;
-    link_t links[NEIGHBOURS_MAX];
+    link_t links[LINKS_MAX];
     int64_t refused[REASONS], state_ticks[STATES];
     bool pending;
-    seen_t now;
+    seen_t now, incoming; /* the accepted observation, and one that is being checked */
+    output_t output;
     frame_t said[NEIGHBOURS_MAX], torque;
 } board_t;
 
-/* NULL when all is there, else the key that is missing, or asks for more than this board can do. */
+/* Parse the JSON board configuration, without heap or stdio. Returns NULL on success, else the
+ * invalid key or the feature that this build does not support. */
 const char *read_board_file(const char *text, board_file_t *file);
 
 void board_begin(board_t *board, const board_file_t *file, int64_t run_id, int64_t incarnation);
@@ -63,3 +73,6 @@ int64_t board_hear(board_t *board, int link, const uint8_t *payload, size_t size
 reading_t board_read(board_t *board, const uint8_t *payload, size_t size);
 int board_missing(const board_t *board); /* the link whose frame has yet to come; negative: none */
 void board_play(board_t *board, int64_t slot); /* says `said` and `torque` */
+/* Declare the last `board_play` late: rewrite `said` and `torque` by the overrun rule
+ * (frame_writer.h). Has no effect on the first tick, or if the tick is already late. */
+void board_overrun(board_t *board);

@@ -13,7 +13,7 @@
 
 static carried_t add_link(const view_t *view, angle_t angle, const carried_t *above) {
     const body_link_t *link = &view->link;
-    sincos_t both = arithmetic_sincos(view->portable, angle.rad);
+    sincos_t both = arithmetic_sincos(PORTABLE_ONLY || view->portable, angle.rad);
     double sine = both.sine, cosine = both.cosine;
     double own = link->mass_kg, more = above->mass_kg, mass = own + more;
     double x = own * link->com_m * sine + more * (link->length_m * sine + above->x_m);
@@ -27,7 +27,7 @@ static carried_t add_link(const view_t *view, angle_t angle, const carried_t *ab
 angle_t sway(const view_t *view, const carried_t *carried) {
     double x = carried->x_m, y = carried->y_m, squared = x * x + y * y;
     double turn = squared == 0.0 ? 0.0 : (carried->x_m_s * y - x * carried->y_m_s) / squared;
-    return (angle_t){arithmetic_atan2(view->portable, x, y), turn};
+    return (angle_t){arithmetic_atan2(PORTABLE_ONLY || view->portable, x, y), turn};
 }
 
 /* From the joint at a link's upper end to that at its lower end; false: it is no number to tell. */
@@ -35,7 +35,7 @@ static bool add_forces(const view_t *view, const own_t *own, dynamics_t above, s
     const body_link_t *link = &view->link;
     dynamics_t *below = &sample->dynamics;
     angle_t angle = sample->link;
-    sincos_t both = arithmetic_sincos(view->portable, angle.rad);
+    sincos_t both = arithmetic_sincos(PORTABLE_ONLY || view->portable, angle.rad);
     double sine = both.sine, cosine = both.cosine, inward = angle.rad_s * angle.rad_s;
     if (view->has_imu) {
         double above_imu_m = link->length_m - view->imu_height_m;
@@ -66,7 +66,7 @@ void view_begin(view_t *view) {
 }
 
 static int place_of(int64_t tick) {
-    return (int)((uint64_t)tick % SAMPLES);
+    return (int)(((uint32_t)tick + 0x80000000u) % SAMPLES); /* Ticks fit into 32 bits. */
 }
 
 /* Where a sample is stored; negative: it is not, or not any more. */
@@ -122,7 +122,7 @@ static void complete(view_t *view, int place, angle_t link, const told_t *above,
     sample->felt = felt && own->felt && add_forces(view, own, above->dynamics, sample);
     view->stored[place].complete = true;
     if (tick < view->newest_complete_tick) return;
-    sincos_t both = arithmetic_sincos(view->portable, link.rad);
+    sincos_t both = arithmetic_sincos(PORTABLE_ONLY || view->portable, link.rad);
     double sine = both.sine, cosine = both.cosine;
     view->newest_complete_tick = tick;
     view->has_shape = true;
@@ -163,7 +163,7 @@ static void reckon(const view_t *view, int place, sample_t *sample) {
     if (view->has_imu) link = view->stored[place].own.imu;
     carried_t above = {0};
     if (view->has_shape) {
-        sincos_t both = arithmetic_sincos(view->portable, link.rad);
+        sincos_t both = arithmetic_sincos(PORTABLE_ONLY || view->portable, link.rad);
         double sine = both.sine, cosine = both.cosine;
         double x = view->shape_along_m * sine + view->shape_across_m * cosine;
         double y = view->shape_along_m * cosine - view->shape_across_m * sine;

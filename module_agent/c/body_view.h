@@ -11,7 +11,6 @@
 #define GAP_TICKS_MAX 25
 #define FORGET_EVERY_TICKS 32
 #define MEMORY_TICKS 89 /* Samples are kept for so long, and the lumped delay. */
-#define SAMPLES 512     /* A power of two. */
 #define LUMPED_DELAY_TICKS_MAX (SAMPLES - MEMORY_TICKS - FORGET_EVERY_TICKS)
 
 typedef enum {

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SAMPLES 8192
+#define ARGUMENTS 8192
 
 static double sample(uint64_t n) {
   return (double)((n * UINT64_C(0x9E3779B97F4A7C15)) >> 11) * 0x1p-51 - 2.0;
@@ -23,11 +23,11 @@ static uint32_t extend(uint32_t crc, double value) {
 
 void libm_fingerprint(char text[FINGERPRINT_BYTES]) {
   uint32_t sines = 0, cosines = 0, angles = 0;
-  for (uint64_t n = 0; n < SAMPLES; n++) {
+  for (uint64_t n = 0; n < ARGUMENTS; n++) {
     double x = sample(n);
     sines = extend(sines, sin(x));
     cosines = extend(cosines, cos(x));
-    angles = extend(angles, atan2(x, sample(SAMPLES - 1 - n)));
+    angles = extend(angles, atan2(x, sample(ARGUMENTS - 1 - n)));
   }
   snprintf(text, FINGERPRINT_BYTES, "sin=%08lx;cos=%08lx;atan2=%08lx", (unsigned long)sines,
            (unsigned long)cosines, (unsigned long)angles);

@@ -91,6 +91,10 @@ void link_begin(link_t *link, const board_file_t *file, int64_t index, int64_t r
     forget(link);
 }
 
+bool link_can_simulate(const double *parameters) {
+    return parameters[DELAY] + parameters[JITTER] + (parameters[REORDER] > 0.0) < LATE_FRAMES;
+}
+
 void link_change(link_t *link, const void *parameters) {
     memcpy(link->parameters, parameters, sizeof link->parameters);
     link->bad = false;

@@ -1,11 +1,11 @@
 /* The link from one neighbour: what it brought, and the faults that the scenario gives it. */
 #pragma once
 
+#include "capacity.h"
 #include "frames.h"
 
 #define EARLY_TICKS_MAX 2
 #define WAITING_MAX 4  /* Of each board at the other end; there are two while one is replaced. */
-#define LATE_FRAMES 64 /* No fault makes a frame later than this, in ticks. */
 #define UNHEARD_TICKS_MAX 255
 
 typedef enum {
@@ -46,6 +46,7 @@ typedef struct {
 int64_t floor_div(int64_t value, int64_t by);
 
 void link_begin(link_t *link, const board_file_t *file, int64_t index, int64_t run_id);
+bool link_can_simulate(const double *parameters); /* whether the delays fit LATE_FRAMES */
 void link_change(link_t *link, const void *parameters); /* so many doubles */
 /* Take what the network brings; gives the tick in which it was said, NO_TICK if it is no use. */
 int64_t link_put(link_t *link, const uint8_t *payload, size_t size);

@@ -1,0 +1,43 @@
+/* Compile-time buffer sizes. Override any of them with -D, alike for all source files.
+ *
+ * The defaults fit every shipped scenario. -DBOARD_ON_CHIP=1 selects smaller defaults, with which
+ * a board of an unbranched robot fits into 64 kB of RAM. `read_board_file` rejects a board
+ * configuration that needs more than the build has.
+ */
+#pragma once
+
+#include "wire_tables.h"
+
+#ifndef BOARD_ON_CHIP
+#define BOARD_ON_CHIP 0
+#endif
+
+/* Stored sensor samples, 232 bytes each. The lumped delay can be at most SAMPLES - 121 ticks. */
+#ifndef SAMPLES
+#define SAMPLES (BOARD_ON_CHIP ? 160 : 512)
+#endif
+
+/* Neighbours, at most NEIGHBOURS_MAX. */
+#ifndef LINKS_MAX
+#define LINKS_MAX (BOARD_ON_CHIP ? 2 : NEIGHBOURS_MAX)
+#endif
+
+/* Votes stored between two election rounds, 32 bytes each. */
+#ifndef HEARD_MAX
+#define HEARD_MAX (BOARD_ON_CHIP ? 64 : 256)
+#endif
+
+/* Queue of the link-fault simulator: a power of two up to 64, 200 bytes per frame and link.
+ * Injected delay, jitter and reordering must add up to fewer ticks. 1 still simulates loss,
+ * corruption and cut links in lockstep. */
+#ifndef LATE_FRAMES
+#define LATE_FRAMES (BOARD_ON_CHIP ? 16 : 64)
+#endif
+
+/* 1: support only `run.arithmetic = "portable"`, so that libm's trigonometry is not linked. */
+#ifndef PORTABLE_ONLY
+#define PORTABLE_ONLY BOARD_ON_CHIP
+#endif
+
+_Static_assert(LINKS_MAX >= 1 && LINKS_MAX <= NEIGHBOURS_MAX, "LINKS_MAX is out of range");
+_Static_assert(LATE_FRAMES >= 1 && 64 % LATE_FRAMES == 0, "LATE_FRAMES must divide 64");
