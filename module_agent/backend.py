@@ -1,6 +1,6 @@
 """Choose between the C and the Python implementation of a board.
 
-Both give bit-identical results. C is faster, but implements only part of the features.
+Both give bit-identical results. C is faster, but runs no custom Python code.
 """
 
 import os
@@ -8,7 +8,6 @@ from typing import Literal, NamedTuple
 
 from module_agent.firmware.board_in_c import THERE, BoardInC
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.file_fields import extra_features
 
 BOARDS = "DECMESH_BOARDS"
 """Environment variable: "python" disables the C boards, e.g. for debugging."""
@@ -40,6 +39,7 @@ def _unsupported_features(config: BoardConfig) -> list[str]:
     used = {
         "realtime mode": config.cadence is not None,
         "recording an external neighbour": bool(config.foreign_links),
-        "a branching segment": len(config.standing) > 1,
+        "a custom controller": config.controller is not None,
+        "a custom election rule": config.rule is not None,
     }
-    return [feature for feature, is_used in used.items() if is_used] + extra_features(config)
+    return [feature for feature, is_used in used.items() if is_used]

@@ -9,7 +9,7 @@ from deploy.conformance import recipes
 from deploy.conformance.clauses import CLAUSES
 from deploy.conformance.recipes import Recipe, ScriptedRobot
 from deploy.conformance.script import to_json
-from deploy.generated.c_tables import wire_tables
+from deploy.generated.c_tables import crc_table, wire_tables
 from deploy.scenario_file.load import load
 from protocol.robot.scenario import meaning
 
@@ -44,8 +44,9 @@ SHOWN = {
 def files() -> dict[Path, Callable[[], str]]:
     """Give what stands in each file, by its path from the top of the checkout."""
     vectors = {VECTORS / f"{name}.json": partial(_vector, *shown) for name, shown in SHOWN.items()}
-    tables = {Path("module_agent", "c", "wire_tables.h"): wire_tables, VECTORS / DIGEST: _digest}
-    return {**tables, **vectors}
+    sources = Path("module_agent", "c")
+    tables = {sources / "wire_tables.h": wire_tables, sources / "crc_table.h": crc_table}
+    return {**tables, VECTORS / DIGEST: _digest, **vectors}
 
 
 def _digest() -> str:

@@ -7,11 +7,9 @@
  */
 #pragma once
 
-#include "body_view.h"
-#include "plausibility.h"
-
-typedef struct { double urgency; int64_t board; } candidate_t;
-typedef struct { int64_t link, epoch; candidate_t best; } vote_t;
+#include "election.h"
+#include "estimators.h"
+#include "sensing.h"
 
 typedef enum {
     TO_TICK,  /* It is of the next tick, and in `now`. */
@@ -20,15 +18,6 @@ typedef enum {
     GIVEN_UP, /* The plant went on without this board: begin anew. */
     USELESS
 } reading_t;
-
-typedef struct { /* Section 6 of the specification; rounds are counted from the release on. */
-    bool playing, complete;     /* Whether all were heard so far. */
-    int64_t played_round;       /* the last one; NO_TICK: none */
-    int64_t epoch, round, incomplete_epochs;
-    candidate_t best, claim;    /* the largest that is known, and what this board stands with */
-    uint32_t heard_count;
-    vote_t heard[HEARD_MAX];
-} election_t;
 
 typedef struct { /* The content of one tick's frames. */
     link_frame_t links[LINKS_MAX];
@@ -46,15 +35,13 @@ typedef struct {
     int64_t next_slot; /* NO_TICK: none has been played. */
     int64_t synced_slot;
     state_t state;
-    bool enabled;            /* y */
-    bool holds;              /* it was disabled in the tick before, */
-    double held_rad;         /* and stays here */
-    double reference_rad, integral_rad_s;
-    own_t own;               /* the last good readings */
-    judge_t joint, imu;      /* and what is thought of the next */
-    int64_t sensed_slot, held_ticks, good_ticks;
-    int64_t wrong[NONSENSE + 1]; /* Readings, by what is wrong with them. */
+    bool holds;      /* it was disabled in the tick before, */
+    double held_rad; /* and stays here */
+    double reference_rad;
+    sensing_t sensing;
+    servo_t servo;
     election_t election;
+    estimators_t estimators;
     view_t view;
     link_t links[LINKS_MAX];
     int64_t refused[REASONS], state_ticks[STATES];
@@ -64,10 +51,7 @@ typedef struct {
     frame_t said[NEIGHBOURS_MAX], torque;
 } board_t;
 
-/* Parse the JSON board configuration, without heap or stdio. Returns NULL on success, else the
- * invalid key or the feature that this build does not support. */
-const char *read_board_file(const char *text, board_file_t *file);
-
+/* `file` comes from `read_board_file`, and must outlive the board. */
 void board_begin(board_t *board, const board_file_t *file, int64_t run_id, int64_t incarnation);
 int64_t board_hear(board_t *board, int link, const uint8_t *payload, size_t size);
 reading_t board_read(board_t *board, const uint8_t *payload, size_t size);

@@ -1,7 +1,12 @@
+#include "board_file.h"
+
 #include <string.h>
 
-#include "board.h"
+#include "body_view.h"
 #include "decimal.h"
+#include "wireless.h"
+
+#define UNSUPPORTED(feature) "features: the C board does not support " feature
 
 /* Read what stands at a place of the file; gives what follows it, NULL if it is of another type. */
 static const char *read_value(const char *at, int type, char *value) {
@@ -35,13 +40,101 @@ static const char *find_value(const char *text, const char *key) {
     return NULL;
 }
 
+/* The position of a quoted name in a list that ends with NULL; negative: it is not there. */
+static int index_of(const char *const *names, const char *at) {
+    for (int i = 0; *at == '"' && names[i] != NULL; i++) {
+        size_t length = strlen(names[i]);
+        if (strncmp(at + 1, names[i], length) == 0 && at[1 + length] == '"') return i;
+    }
+    return -1;
+}
+
+static bool read_controls(const char *at, board_file_t *file) {
+    int index = at == NULL ? -1 : index_of(CONTROLS_NAMES, at);
+    file->controls = (controls_t)index;
+    return index >= 0;
+}
+
+static bool read_features(const char *at, board_file_t *file) {
+    if (at == NULL) return true;
+    if (*at++ != '[') return false;
+    while (*at != ']') {
+        int index = index_of(FEATURE_NAMES, at);
+        if (index < 0) return false;
+        file->features |= 1u << index;
+        at += strlen(FEATURE_NAMES[index]) + 2;
+        at += *at == ',';
+    }
+    return true;
+}
+
+double period_s(const board_file_t *file) {
+    return file->tick_s * (double)file->ticks_per_period;
+}
+
+/* In realtime, one period of the lumped delay passes in transit. */
+int64_t lumped_delay_periods(const board_file_t *file) {
+    int64_t periods = file->lumped_delay_ticks / file->ticks_per_period;
+    return !file->realtime ? periods : periods > 2 ? periods - 1 : 1;
+}
+
+int64_t estimator_delay_periods(const board_file_t *file) {
+    int64_t period = file->ticks_per_period;
+    return (file->estimator_further_delay_ticks + period / 2) / period;
+}
+
+static bool contains(const int64_t *boards, int64_t count, int64_t board) {
+    while (count > 0 && boards[count - 1] != board) count--;
+    return count > 0;
+}
+
+position_t position_of(const board_file_t *file, int link) {
+    int64_t other = file->neighbour_boards.at[link];
+    if (contains(file->wireless_only.at, file->wireless_only.count, other)) return WIRELESS_ONLY;
+    if (contains(file->sockets.at, file->sockets.count, other)) return IN_SOCKET;
+    return other > file->board ? ABOVE : BELOW;
+}
+
+/* The key of a value that would be divided by, or used as an index, and is out of range. */
+static const char *invalid_key(const board_file_t *file) {
+    int64_t links = file->neighbours.count, weakest = file->wireless_weakest;
+    if (file->version != WIRE_VERSION) return "version";
+    if (file->board < 0 || file->board >= file->boards) return "board";
+    if (file->ticks_per_period < 1) return "ticks_per_period";
+    if (file->ticks_per_round < 1) return "ticks_per_round";
+    if (file->period_ticks != 0 && file->period_ticks < file->ticks_per_round) return "period_ticks";
+    if (file->lumped_delay_ticks < 0) return "lumped_delay_ticks";
+    if (file->estimator_further_delay_ticks < 0) return "estimator_further_delay_ticks";
+    if (weakest < 0 || weakest > FULL_STRENGTH) return "wireless_weakest";
+    if (file->wireless_noise < 0 || file->wireless_noise > weakest) return "wireless_noise";
+    for (int i = 0; i < links; i++) {
+        if (file->neighbour_periods.at[i] < 1) return "neighbour_periods";
+    }
+    return NULL;
+}
+
+static const char *unsupported_feature(const board_file_t *file) {
+    if (file->plain != 1 && file->features == 0) return "features: missing although plain is 0";
+    if (has_feature(file, FEATURE_CUSTOM_CONTROLLER)) return UNSUPPORTED("custom-controller");
+    if (has_feature(file, FEATURE_CUSTOM_RULE)) return UNSUPPORTED("custom-rule");
+    if (has_feature(file, FEATURE_CATCH_UP)) return UNSUPPORTED("catch-up");
+    if (!file->realtime) return NULL;
+    if (has_feature(file, FEATURE_UNEVEN_CLOCK)) return UNSUPPORTED("uneven-clock in realtime");
+    return has_feature(file, FEATURE_OVERRUNS) ? UNSUPPORTED("overruns in realtime") : NULL;
+}
+
 static const char *exceeded_capacity(const board_file_t *file) {
     if (PORTABLE_ONLY && !file->portable) return "portable: this build has no libm (PORTABLE_ONLY)";
     if (file->neighbours.count > LINKS_MAX) return "neighbours: more than LINKS_MAX of this build";
-    if (file->lumped_delay_ticks > LUMPED_DELAY_TICKS_MAX) {
+    if (lumped_delay_periods(file) > LUMPED_DELAY_TICKS_MAX) {
         return "lumped_delay_ticks: too long for SAMPLES of this build";
     }
-    for (int i = 0; i < file->neighbours.count; i++) {
+    if (estimator_delay_periods(file) > ESTIMATOR_DELAY_MAX) {
+        return "estimator_further_delay_ticks: more than ESTIMATOR_DELAY_MAX of this build";
+    }
+    for (int i = 0, branches = 0; i < file->neighbours.count; i++) {
+        branches += position_of(file, i) == ABOVE || position_of(file, i) == IN_SOCKET;
+        if (branches > BRANCHES_MAX) return "neighbours: more than BRANCHES_MAX of this build";
         if (link_can_simulate(&file->link_faults.at[i * PARAMETERS])) continue;
         return "link_faults: delay and jitter are too long for LATE_FRAMES of this build";
     }
@@ -58,13 +151,15 @@ const char *read_board_file(const char *text, board_file_t *file) {
         bool read = at != NULL;
         if (read && most == 0) read = read_value(at, type, value) != NULL;
         if (read && most > 0) read = *at == '[' && read_array_of(at + 1, type, most, value);
+        if (!read && file->overrun_ticks.count == OVERRUNS_MAX &&
+            value == (char *)&file->overrun_ticks) {
+            return "overrun_ticks: more than OVERRUNS_MAX of this build";
+        }
         if (!read) return BOARD_FILE[i].key;
     }
-    int64_t above = 0;
-    const int64_t *other = file->neighbour_boards.at, *end = other + file->neighbours.count;
-    while (other < end) above += *other++ > file->board;
-    if (file->version != WIRE_VERSION) return "version";
-    if (file->plain != 1) return "plain: 0, so the scenario asks for more";
-    if (above > 1) return "neighbours: the C board does not support branching";
-    return exceeded_capacity(file);
+    if (!read_controls(find_value(text, "controls"), file)) return "controls";
+    if (!read_features(find_value(text, "features"), file)) return "features: unknown name";
+    const char *problem = invalid_key(file);
+    if (problem == NULL) problem = unsupported_feature(file);
+    return problem == NULL ? exceeded_capacity(file) : problem;
 }

@@ -5,7 +5,6 @@
 
 #include "../../protocol/arithmetic/functions.h"
 
-#define GRAVITY_M_S2 9.81
 #define MAGNITUDE_MAX 1e6
 #define TOLD offsetof(link_frame_t, lower_link_rad)
 
@@ -21,13 +20,25 @@ static carried_t add_link(const view_t *view, angle_t angle, const carried_t *ab
     double across = cosine * angle.rad_s, along = -sine * angle.rad_s;
     double x_s = own * link->com_m * across + more * (link->length_m * across + above->x_m_s);
     double y_s = own * link->com_m * along + more * (link->length_m * along + above->y_m_s);
+    double ahead_kg_m = own * link->com_forward_m;
+    if (ahead_kg_m != 0.0) {
+        x += ahead_kg_m * cosine;
+        y -= ahead_kg_m * sine;
+        x_s += ahead_kg_m * along;
+        y_s -= ahead_kg_m * across;
+    }
     return (carried_t){mass, x / mass, y / mass, x_s / mass, y_s / mass};
 }
 
-angle_t sway(const view_t *view, const carried_t *carried) {
+angle_t sway(bool portable, const carried_t *carried) {
     double x = carried->x_m, y = carried->y_m, squared = x * x + y * y;
     double turn = squared == 0.0 ? 0.0 : (carried->x_m_s * y - x * carried->y_m_s) / squared;
-    return (angle_t){arithmetic_atan2(PORTABLE_ONLY || view->portable, x, y), turn};
+    return (angle_t){arithmetic_atan2(PORTABLE_ONLY || portable, x, y), turn};
+}
+
+double load_stiffness_nm_rad(bool portable, const carried_t *carried) {
+    double height_m = arithmetic_hypot(PORTABLE_ONLY || portable, carried->x_m, carried->y_m);
+    return GRAVITY_M_S2 * carried->mass_kg * height_m;
 }
 
 /* From the joint at a link's upper end to that at its lower end; false: it is no number to tell. */
@@ -50,7 +61,13 @@ static bool add_forces(const view_t *view, const own_t *own, dynamics_t above, s
     double x = above.x_m_s2 - link->length_m * swing, y = above.y_m_s2 - link->length_m * rise;
     double own_x = link->mass_kg * (x + link->com_m * swing);
     double own_y = link->mass_kg * ((y + link->com_m * rise) + GRAVITY_M_S2);
+    bool off_axis = link->com_forward_m != 0.0;
+    if (off_axis) {
+        own_x += link->mass_kg * link->com_forward_m * rise;
+        own_y -= link->mass_kg * link->com_forward_m * swing;
+    }
     double own_nm = link->inertia_kg_m2 * rad_s2 + link->com_m * (own_x * cosine - own_y * sine);
+    if (off_axis) own_nm -= link->com_forward_m * (own_x * sine + own_y * cosine);
     double end_nm = link->length_m * (above.force_x_n * cosine - above.force_y_n * sine);
     *below = (dynamics_t){rad_s2 - own->joint_rad_s2, x, y, own_x + above.force_x_n,
                           own_y + above.force_y_n, own_nm + (end_nm + above.moment_nm)};
@@ -59,7 +76,27 @@ static bool add_forces(const view_t *view, const own_t *own, dynamics_t above, s
     return size <= MAGNITUDE_MAX;
 }
 
-void view_begin(view_t *view) {
+void view_begin(view_t *view, const board_file_t *file) {
+    int64_t period = file->ticks_per_period;
+    memset(view, 0, sizeof *view);
+    view->link = (body_link_t){file->mass_kg, file->length_m, file->com_m, file->inertia_kg_m2,
+                               file->com_forward_m};
+    view->tick_s = period_s(file);
+    view->imu_height_m = file->imu_height_m;
+    view->delay_ticks = lumped_delay_periods(file);
+    view->hold_ticks_max = file->age_ticks_max / period;
+    view->pitch = file->realtime ? -floor_div(-file->longest_period, period) : 0;
+    view->portable = file->portable != 0;
+    view->has_imu = file->imu != 0;
+    view->bottom = file->board == 0;
+    view->links = (int)file->neighbours.count;
+    for (int link = 0, branch = 0; link < view->links; link++) {
+        position_t position = view->positions[link] = position_of(file, link);
+        if (position != ABOVE && position != IN_SOCKET) continue;
+        view->branches |= 1u << branch;
+        if (position == IN_SOCKET) view->empty_branches |= 1u << branch;
+        view->branch_of[link] = branch++;
+    }
     view->newest_tick = view->newest_complete_tick = view->newest_lower_tick = NO_TICK;
     view->forgotten_tick = NO_TICK;
     for (int i = 0; i < SAMPLES; i++) view->stored[i].tick = NO_TICK;
@@ -81,6 +118,11 @@ static int store(view_t *view, int64_t tick, const own_t *own) {
     if (view->stored[place].tick != tick) { /* Else it was held, and may be complete. */
         view->stored[place].tick = tick;
         view->stored[place].complete = view->stored[place].has_lower = false;
+#if BRANCHES_MAX > 1
+        for (int i = 0; view->branches > 1 && i < BRANCHES_MAX; i++) {
+            view->parts[place][i].there = false;
+        }
+#endif
     }
     view->stored[place].own = *own;
     return place;
@@ -95,12 +137,16 @@ static void hold(view_t *view, int64_t end) {
     }
 }
 
-void view_advance(view_t *view, int64_t tick) {
+void view_advance(view_t *view, int64_t tick, const neighbour_t *roster) {
     int64_t latest = floor_div(tick, FORGET_EVERY_TICKS) * FORGET_EVERY_TICKS;
     int64_t wanted = tick - view->delay_ticks, held = view->newest_tick + view->hold_ticks_max;
     hold(view, (held < wanted ? held : wanted) + 1);
     view->oldest_tick = wanted - MEMORY_TICKS;
     view->forgotten_tick = latest - view->delay_ticks - MEMORY_TICKS;
+    for (int link = 0; link < view->links; link++) {
+        bool empty = view->positions[link] == IN_SOCKET && roster[link].incarnation == 0;
+        if (empty) view->empty_branches |= 1u << view->branch_of[link];
+    }
 }
 
 static void store_lower(view_t *view, int place, angle_t lower) {
@@ -131,28 +177,74 @@ static void complete(view_t *view, int place, angle_t link, const told_t *above,
     view->shape_across_m = above->carried.x_m * cosine - above->carried.y_m * sine;
 }
 
-void view_sense(view_t *view, int64_t tick, const own_t *own) {
+void view_sense(view_t *view, int64_t tick, const own_t *own, angle_t support) {
     if (tick <= view->newest_tick || tick <= view->oldest_tick) return;
     hold(view, tick);
     view->newest_tick = tick;
     view->newest = *own;
     view->newest.felt = false; /* Where it is held, nobody has felt anything. */
     int place = store(view, tick, own);
-    if (view->bottom) store_lower(view, place, (angle_t){0.0, 0.0}); /* The foot stands still. */
-    if (view->top && view->has_imu) complete(view, place, own->imu, &(told_t){0}, true);
+    if (view->bottom) store_lower(view, place, support);
+    bool top = view->branches == view->empty_branches;
+    if (top && view->has_imu) complete(view, place, own->imu, &(told_t){0}, true);
 }
 
-void view_hear(view_t *view, const link_frame_t *said, bool from_above) {
+#if BRANCHES_MAX > 1
+static void add_branch(branch_t *sum, const branch_t *part, bool first) {
+    const carried_t *mass = &part->told.carried;
+    carried_t *moments = &sum->told.carried;
+    if (first) {
+        *sum = *part;
+        *moments = (carried_t){0};
+    } else {
+        sum->felt &= part->felt;
+        sum->told.dynamics.force_x_n += part->told.dynamics.force_x_n;
+        sum->told.dynamics.force_y_n += part->told.dynamics.force_y_n;
+        sum->told.dynamics.moment_nm += part->told.dynamics.moment_nm;
+    }
+    moments->mass_kg += mass->mass_kg;
+    moments->x_m += mass->mass_kg * mass->x_m;
+    moments->y_m += mass->mass_kg * mass->y_m;
+    moments->x_m_s += mass->mass_kg * mass->x_m_s;
+    moments->y_m_s += mass->mass_kg * mass->y_m_s;
+}
+
+/* Store a branch's part of a sample, and replace it by the sum of all; false: one is missing. */
+static bool join_branches(view_t *view, int place, int branch, branch_t *heard) {
+    branch_t *parts = view->parts[place];
+    uint32_t needed = view->branches & ~view->empty_branches;
+    parts[branch] = *heard;
+    if (needed == 1u << branch) return true;
+    for (int i = 0, joined = 0; i < BRANCHES_MAX; i++) {
+        if (!(needed >> i & 1)) continue;
+        if (!parts[i].there) return false;
+        add_branch(heard, &parts[i], joined++ == 0);
+    }
+    carried_t *sum = &heard->told.carried;
+    double kg = sum->mass_kg;
+    if (kg == 0.0) *sum = (carried_t){0};
+    else *sum = (carried_t){kg, sum->x_m / kg, sum->y_m / kg, sum->x_m_s / kg, sum->y_m_s / kg};
+    return true;
+}
+#endif
+
+void view_hear(view_t *view, int link, const link_frame_t *said) {
     int place = find(view, said->sample_tick);
-    told_t heard;
-    memcpy(&heard, (const char *)said + TOLD, sizeof heard);
-    if (place < 0) return;
-    if (!from_above) {
-        store_lower(view, place, heard.lower);
+    if (place < 0 || view->positions[link] == WIRELESS_ONLY) return;
+    branch_t heard;
+    memcpy(&heard.told, (const char *)said + TOLD, sizeof heard.told);
+    heard.there = true;
+    heard.felt = said->felt != 0;
+    if (view->positions[link] == BELOW) {
+        store_lower(view, place, heard.told.lower);
         return;
     }
-    angle_t link = view->has_imu ? view->stored[place].own.imu : heard.lower;
-    complete(view, place, link, &heard, said->felt != 0);
+    view->empty_branches &= ~(1u << view->branch_of[link]);
+#if BRANCHES_MAX > 1
+    if (view->branches > 1 && !join_branches(view, place, view->branch_of[link], &heard)) return;
+#endif
+    angle_t angle = view->has_imu ? view->stored[place].own.imu : heard.told.lower;
+    complete(view, place, angle, &heard.told, heard.felt);
 }
 
 /* By own joint and the link below, or the IMU; what lies above is as if bolted to the link. */
@@ -193,7 +285,9 @@ state_t view_at(const view_t *view, int64_t tick, sample_t *sample) {
     return RECKONING;
 }
 
-void view_tell(const view_t *view, state_t state, link_frame_t *said, bool to_above) {
+void view_tell(const view_t *view, int link, state_t state, link_frame_t *said) {
+    if (view->positions[link] == WIRELESS_ONLY) return;
+    bool to_above = view->positions[link] != BELOW;
     bool reckons = to_above || state == RECKONING;
     int64_t tick = reckons ? view->newest_lower_tick : view->newest_complete_tick;
     int place = find(view, tick);

@@ -5,20 +5,18 @@
  */
 #pragma once
 
+#include "board_file.h"
 #include "link.h"
 
+#define GRAVITY_M_S2 9.81
 #define HOLD_TICKS_MAX 5
 #define GAP_TICKS_MAX 25
 #define FORGET_EVERY_TICKS 32
 #define MEMORY_TICKS 89 /* Samples are kept for so long, and the lumped delay. */
 #define LUMPED_DELAY_TICKS_MAX (SAMPLES - MEMORY_TICKS - FORGET_EVERY_TICKS)
 
-typedef enum {
-    SYNCING = 1, RUNNING, HOLDING, EXTRAPOLATING, RECKONING, SAFE, STATES
-} state_t;
-
 typedef struct { double rad, rad_s; } angle_t;
-typedef struct { double mass_kg, length_m, com_m, inertia_kg_m2; } body_link_t;
+typedef struct { double mass_kg, length_m, com_m, inertia_kg_m2, com_forward_m; } body_link_t;
 
 typedef struct { /* All that a joint carries, as one mass seen from that joint. */
     double mass_kg, x_m, y_m, x_m_s, y_m_s;
@@ -33,6 +31,11 @@ typedef struct { /* What a link frame tells, from `lower_link_rad` on. */
     carried_t carried;
     dynamics_t dynamics;
 } told_t;
+
+typedef struct { /* One branch's part of a sample. */
+    told_t told;
+    bool there, felt;
+} branch_t;
 
 typedef struct { /* What the own sensors say; of accelerations only if it has `felt` them. */
     angle_t joint, imu;
@@ -53,7 +56,10 @@ typedef struct {
     int64_t delay_ticks;
     int64_t hold_ticks_max; /* An own sample holds for so long; 0: none is ever missing. */
     int64_t pitch; /* How old the newest sample may be that comes from above; 0: all are in step. */
-    bool portable, has_imu, bottom, top;
+    bool portable, has_imu, bottom;
+    position_t positions[LINKS_MAX];
+    int links, branch_of[LINKS_MAX];
+    uint32_t branches, empty_branches; /* bit sets; a sample does not wait for empty sockets */
     int64_t oldest_tick, forgotten_tick;
     int64_t newest_tick, newest_complete_tick, newest_lower_tick;
     own_t newest;
@@ -67,14 +73,19 @@ typedef struct {
         angle_t lower;
         sample_t sample;
     } stored[SAMPLES];
+#if BRANCHES_MAX > 1
+    branch_t parts[SAMPLES][BRANCHES_MAX]; /* used only with several branches */
+#endif
 } view_t;
 
-void view_begin(view_t *view); /* with the fields up to `top` set */
-void view_advance(view_t *view, int64_t tick);
-void view_sense(view_t *view, int64_t tick, const own_t *own);
-void view_hear(view_t *view, const link_frame_t *said, bool from_above);
+void view_begin(view_t *view, const board_file_t *file);
+void view_advance(view_t *view, int64_t tick, const neighbour_t *roster);
+/* `support` is the estimated orientation of the foot; only the lowest board uses it. */
+void view_sense(view_t *view, int64_t tick, const own_t *own, angle_t support);
+void view_hear(view_t *view, int link, const link_frame_t *said);
 state_t view_at(const view_t *view, int64_t tick, sample_t *sample); /* SAFE: there is none. */
-/* Fill in what is said of the body to the neighbour above or below, if there is anything. */
-void view_tell(const view_t *view, state_t state, link_frame_t *said, bool to_above);
+/* Fill in the body fields of the frame for a neighbour, if there is a sample for it. */
+void view_tell(const view_t *view, int link, state_t state, link_frame_t *said);
 
-angle_t sway(const view_t *view, const carried_t *carried);
+angle_t sway(bool portable, const carried_t *carried);
+double load_stiffness_nm_rad(bool portable, const carried_t *carried); /* m g h */

@@ -6,8 +6,6 @@
  */
 #pragma once
 
-#include "wire_tables.h"
-
 #ifndef BOARD_ON_CHIP
 #define BOARD_ON_CHIP 0
 #endif
@@ -20,6 +18,21 @@
 /* Neighbours, at most NEIGHBOURS_MAX. */
 #ifndef LINKS_MAX
 #define LINKS_MAX (BOARD_ON_CHIP ? 2 : NEIGHBOURS_MAX)
+#endif
+
+/* Neighbours mounted on this board's segment. More than 1 take 112 bytes each per sample. */
+#ifndef BRANCHES_MAX
+#define BRANCHES_MAX (BOARD_ON_CHIP ? 1 : NEIGHBOURS_MAX)
+#endif
+
+/* Further delay of the disturbance estimates, in loop periods of 16 bytes each. */
+#ifndef ESTIMATOR_DELAY_MAX
+#define ESTIMATOR_DELAY_MAX (BOARD_ON_CHIP ? 32 : 512)
+#endif
+
+/* Overruns that the scenario lists for this board, 8 bytes each. */
+#ifndef OVERRUNS_MAX
+#define OVERRUNS_MAX (BOARD_ON_CHIP ? 16 : 256)
 #endif
 
 /* Votes stored between two election rounds, 32 bytes each. */
@@ -38,6 +51,3 @@
 #ifndef PORTABLE_ONLY
 #define PORTABLE_ONLY BOARD_ON_CHIP
 #endif
-
-_Static_assert(LINKS_MAX >= 1 && LINKS_MAX <= NEIGHBOURS_MAX, "LINKS_MAX is out of range");
-_Static_assert(LATE_FRAMES >= 1 && 64 % LATE_FRAMES == 0, "LATE_FRAMES must divide 64");

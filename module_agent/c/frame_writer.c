@@ -1,20 +1,34 @@
 #include "frame_writer.h"
 
-#define COUNTERS 16
+_Static_assert(COUNTER_REFUSED_RANGE - COUNTER_REFUSED_SIZE == REFUSED_RANGE - REFUSED_SIZE,
+               "one counter for each reason");
+
+static int64_t refused(const board_t *board, int64_t reason) {
+  int64_t frames = board->refused[reason];
+  for (int i = 0; i < board->file->neighbours.count; i++)
+    frames += board->links[i].refused[reason];
+  return frames;
+}
 
 static int64_t counted(const board_t *board, int64_t counter) {
-  if (counter < 3)
-    return board->state_ticks[HOLDING + counter];
-  if (counter == 3)
-    return board->wrong[NONSENSE];
-  if (counter == 4)
+  switch (counter) {
+  case COUNTER_HELD_TICKS:
+    return board->state_ticks[HOLDING];
+  case COUNTER_EXTRAPOLATED_TICKS:
+    return board->state_ticks[EXTRAPOLATING];
+  case COUNTER_RECKONED_TICKS:
+    return board->state_ticks[RECKONING];
+  case COUNTER_IMPLAUSIBLE_SAMPLES:
+    return board->sensing.verdicts[NONSENSE];
+  case COUNTER_INCOMPLETE_EPOCHS:
     return board->election.incomplete_epochs;
-  if (counter >= 5 + REASONS)
-    return board->wrong[counter == 5 + REASONS ? INCONSISTENT : STUCK];
-  int64_t refused = board->refused[counter - 5];
-  for (int i = 0; i < board->file->neighbours.count; i++)
-    refused += board->links[i].refused[counter - 5];
-  return refused;
+  case COUNTER_INCONSISTENT_SAMPLES:
+    return board->sensing.verdicts[INCONSISTENT];
+  case COUNTER_STUCK_SAMPLES:
+    return board->sensing.verdicts[STUCK];
+  default:
+    return refused(board, counter - COUNTER_REFUSED_SIZE);
+  }
 }
 
 /* Add the current tick's header, receipts and counter to a statement, and encode it. */
@@ -40,14 +54,15 @@ static void encode(board_t *board, statement_t *statement) {
 
 static void state_link(const board_t *board, int link, link_frame_t *frame) {
   const election_t *election = &board->election;
+  candidate_t vote = election_vote(election);
   *frame = (link_frame_t){.run_id = board->run_id,
                           .incarnation = board->incarnation,
                           .epoch = election->epoch,
                           .round = election->round,
-                          .urgency = election->best.urgency,
-                          .candidate = election->best.board,
+                          .urgency = vote.urgency,
+                          .candidate = vote.board,
                           .sample_tick = NO_TICK};
-  view_tell(&board->view, board->state, frame, board->links[link].sender > board->file->board);
+  view_tell(&board->view, link, board->state, frame);
   if (frame->sample_tick != NO_TICK)
     frame->sample_tick *= board->file->ticks_per_period;
 }
@@ -65,7 +80,7 @@ void write_output(board_t *board, double torque_nm, double controlled_rad) {
                                        .incarnation = board->incarnation,
                                        .torque_nm = torque_nm,
                                        .state = board->state,
-                                       .enabled = board->enabled,
+                                       .enabled = election->enabled,
                                        .controlled_rad = controlled_rad,
                                        .epoch = election->epoch,
                                        .round = election->round,

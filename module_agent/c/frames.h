@@ -9,12 +9,7 @@
 #define CRC_RESIDUE 0x2144DF1Cu /* the CRC-32 of anything that ends with its own */
 #define NO_TICK INT32_MIN
 #define NO_EPOCH (-1)
-
-/* Why a frame is refused, in the order in which it is looked for, and in which it is counted. */
-typedef enum {
-    REFUSED_SIZE, REFUSED_CORRUPT, REFUSED_VERSION, REFUSED_MALFORMED, REFUSED_RUN,
-    REFUSED_INCARNATION, REFUSED_EPOCH, REFUSED_TICK, REFUSED_RANGE, REASONS, FINE = REASONS
-} refusal_t;
+#define FINE REASONS /* in place of a refusal_t: the frame is valid */
 
 typedef struct {
     uint8_t bytes[FRAME_BYTES_MAX];

@@ -2,38 +2,27 @@
 
 #include <string.h>
 
+#include "chance.h"
+
 #define STALE_PERIODS 64 /* What was said longer ago is of no use in realtime. */
-
-enum { /* what a draw is for */
-    FOR_BURST, FOR_LOSS, FOR_BURST_LOSS, FOR_CORRUPT, FOR_JITTER, FOR_REORDER, FOR_DUPLICATE,
-    FOR_DUPLICATE_JITTER
-};
-
-static uint64_t mix(uint64_t value) { /* one step of SplitMix64 */
-    value += 0x9E3779B97F4A7C15u;
-    value = (value ^ value >> 30) * 0xBF58476D1CE4E5B9u;
-    value = (value ^ value >> 27) * 0x94D049BB133111EBu;
-    return value ^ value >> 31;
-}
 
 int64_t floor_div(int64_t value, int64_t by) {
     return value / by - (value % by < 0);
 }
 
-static uint64_t drawn(const link_t *link, int64_t tick, uint64_t purpose) {
-    uint64_t value = mix(mix((uint64_t)link->file->seed) ^ (uint64_t)link->sender);
-    return mix(mix(mix(value ^ (uint64_t)link->file->board) ^ (uint64_t)tick) ^ purpose);
+static uint64_t drawn(const link_t *link, int64_t tick, purpose_t purpose) {
+    return chance_draw(link->file->seed, link->sender, link->file->board, tick, purpose);
 }
 
-static bool happens(const link_t *link, parameter_t probability, int64_t tick, uint64_t purpose) {
+static bool happens(const link_t *link, parameter_t probability, int64_t tick, purpose_t purpose) {
     double p = link->parameters[probability];
-    return p > 0.0 && (double)(drawn(link, tick, purpose) >> 11) * 0x1p-53 < p;
+    return p > 0.0 && chance_uniform(drawn(link, tick, purpose)) < p;
 }
 
-static int64_t lateness(const link_t *link, int64_t tick, uint64_t purpose) {
-    uint64_t jitter = (uint64_t)link->parameters[JITTER];
+static int64_t lateness(const link_t *link, int64_t tick, purpose_t purpose) {
+    uint64_t jitter = (uint64_t)link->parameters[JITTER_TICKS];
     uint64_t more = jitter > 0 ? drawn(link, tick, purpose) % (jitter + 1) : 0;
-    return (int64_t)link->parameters[DELAY] + (int64_t)more;
+    return (int64_t)link->parameters[DELAY_TICKS] + (int64_t)more;
 }
 
 static bool is_lost(link_t *link, int64_t tick) {
@@ -92,7 +81,8 @@ void link_begin(link_t *link, const board_file_t *file, int64_t index, int64_t r
 }
 
 bool link_can_simulate(const double *parameters) {
-    return parameters[DELAY] + parameters[JITTER] + (parameters[REORDER] > 0.0) < LATE_FRAMES;
+    double late_ticks = parameters[DELAY_TICKS] + parameters[JITTER_TICKS];
+    return late_ticks + (parameters[REORDER] > 0.0) < LATE_FRAMES;
 }
 
 void link_change(link_t *link, const void *parameters) {

@@ -1,17 +1,14 @@
 /* The link from one neighbour: what it brought, and the faults that the scenario gives it. */
 #pragma once
 
-#include "capacity.h"
 #include "frames.h"
 
 #define EARLY_TICKS_MAX 2
 #define WAITING_MAX 4  /* Of each board at the other end; there are two while one is replaced. */
 #define UNHEARD_TICKS_MAX 255
 
-typedef enum {
-    LOSS, BURST_START, BURST_END, BURST_LOSS, DELAY, JITTER, DUPLICATE, REORDER, CORRUPT, CUT,
-    PARAMETERS
-} parameter_t;
+_Static_assert(LINKS_MAX >= 1 && LINKS_MAX <= NEIGHBOURS_MAX, "LINKS_MAX is out of range");
+_Static_assert(LATE_FRAMES >= 1 && 64 % LATE_FRAMES == 0, "LATE_FRAMES must divide 64");
 
 typedef struct {
     link_frame_t said;

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "crc_table.h"
+
 typedef enum { NOTHING, UNSIGNED, SIGNED, FLOAT, TEXT, BYTES, ARRAY } kind_t;
 
 static const struct {
@@ -14,20 +16,14 @@ static const struct {
     {0xDC, 0xDD, 2, ARRAY}, {0xA0, 0xBF, 0, TEXT}, {0xD9, 0xDB, 1, TEXT}, {0xC4, 0xC6, 1, BYTES},
 };
 
-/* Four bytes at a time: table[k] is of a byte that k zeros follow. */
+/* Four bytes at a time: CRC_TABLE[k] is of a byte that k zeros follow. */
 uint32_t crc32_of(const uint8_t *at, size_t size) {
-    static uint32_t table[4][256];
-    for (uint32_t n = 0, value = 0; table[3][255] == 0; value = ++n) {
-        for (int bit = 0; bit < 32; bit++) {
-            table[bit / 8][n] = value = value >> 1 ^ (value & 1 ? 0xEDB88320u : 0);
-        }
-    }
     uint32_t crc = 0xFFFFFFFFu;
     for (; size >= 4; size -= 4, at += 4) {
-        crc = table[3][(crc & 0xFF) ^ at[0]] ^ table[2][(crc >> 8 & 0xFF) ^ at[1]] ^
-              table[1][(crc >> 16 & 0xFF) ^ at[2]] ^ table[0][crc >> 24 ^ at[3]];
+        crc = CRC_TABLE[3][(crc & 0xFF) ^ at[0]] ^ CRC_TABLE[2][(crc >> 8 & 0xFF) ^ at[1]] ^
+              CRC_TABLE[1][(crc >> 16 & 0xFF) ^ at[2]] ^ CRC_TABLE[0][crc >> 24 ^ at[3]];
     }
-    for (; size > 0; size--) crc = table[0][(crc & 0xFF) ^ *at++] ^ crc >> 8;
+    for (; size > 0; size--) crc = CRC_TABLE[0][(crc & 0xFF) ^ *at++] ^ crc >> 8;
     return ~crc;
 }
 

@@ -12,6 +12,7 @@
 #define OFF_RAD_S 2.5
 #define FADES_S 0.128
 #define NOISE_DEVIATIONS 10.0
+#define UNEVEN_RAD_S 20.0
 #define STUCK_RAD 1e-4
 #define STUCK_TICKS 20
 #define WINDOW_TICKS 250
@@ -22,7 +23,8 @@ static double slack_rad(const angle_sheet_t *sheet, double tick_s) {
     double deviation_rad = sheet->noise_rad_per_sqrt_hz / sqrt(tick_s);
     deviation_rad += sheet->rate_noise_rad_s_per_sqrt_hz * sqrt(0.5 * FADES_S);
     double slack = OFF_RAD + OFF_RAD_S * tick_s + NOISE_DEVIATIONS * deviation_rad;
-    return slack + fabs(sheet->rate_bias_rad_s) * FADES_S;
+    slack += fabs(sheet->rate_bias_rad_s) * FADES_S;
+    return sheet->uneven ? slack + 2.0 * UNEVEN_RAD_S * tick_s : slack;
 }
 
 judge_t judge_of(const angle_sheet_t *sheet, double tick_s) {

@@ -8,6 +8,7 @@ typedef enum { PLAUSIBLE, STUCK, INCONSISTENT, NONSENSE } verdict_t; /* the wors
 typedef struct { /* as the data sheet has them; all zero: exact */
     double step_rad, noise_rad_per_sqrt_hz, rate_noise_rad_s_per_sqrt_hz, rate_bias_rad_s;
     bool own_rate;                             /* It has a sensor of its own for the rate. */
+    bool uneven;                               /* Readings are not exactly a tick apart. */
     double witness_change, witness_leap_per_s; /* how much one must change, and how fast it may */
 } angle_sheet_t;
 

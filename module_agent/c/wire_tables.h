@@ -5,6 +5,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "capacity.h"
+
 typedef enum { INTEGER, REAL, TEXT } type_t;
 typedef struct {
     type_t type;
@@ -14,6 +16,139 @@ typedef struct {
 
 #define WIRE_VERSION 3
 #define NEIGHBOURS_MAX 4
+
+typedef enum {
+    SYNCING = 1,
+    RUNNING = 2,
+    HOLDING = 3,
+    EXTRAPOLATING = 4,
+    RECKONING = 5,
+    SAFE = 6,
+    FAULT = 7,
+    STATES,
+} state_t;
+
+typedef enum {
+    REFUSED_SIZE,
+    REFUSED_CORRUPT,
+    REFUSED_VERSION,
+    REFUSED_MALFORMED,
+    REFUSED_RUN,
+    REFUSED_INCARNATION,
+    REFUSED_EPOCH,
+    REFUSED_TICK,
+    REFUSED_RANGE,
+    REASONS,
+} refusal_t;
+
+typedef enum {
+    COUNTER_HELD_TICKS,
+    COUNTER_EXTRAPOLATED_TICKS,
+    COUNTER_RECKONED_TICKS,
+    COUNTER_IMPLAUSIBLE_SAMPLES,
+    COUNTER_INCOMPLETE_EPOCHS,
+    COUNTER_REFUSED_SIZE,
+    COUNTER_REFUSED_CORRUPT,
+    COUNTER_REFUSED_VERSION,
+    COUNTER_REFUSED_MALFORMED,
+    COUNTER_REFUSED_RUN,
+    COUNTER_REFUSED_INCARNATION,
+    COUNTER_REFUSED_EPOCH,
+    COUNTER_REFUSED_TICK,
+    COUNTER_REFUSED_RANGE,
+    COUNTER_INCONSISTENT_SAMPLES,
+    COUNTER_STUCK_SAMPLES,
+    COUNTERS,
+} counter_t;
+
+typedef enum {
+    LOSS,
+    BURST_START,
+    BURST_END,
+    BURST_LOSS,
+    DELAY_TICKS,
+    JITTER_TICKS,
+    DUPLICATE,
+    REORDER,
+    CORRUPT,
+    CUT,
+    PARAMETERS,
+} parameter_t;
+
+typedef enum {
+    CONTROLS_BODY_SWAY,
+    CONTROLS_JOINT_ANGLE,
+    CONTROLS_LINK_ORIENTATION,
+} controls_t;
+
+static const char *const CONTROLS_NAMES[] = {
+    "body-sway",
+    "joint-angle",
+    "link-orientation",
+    NULL,
+};
+
+typedef enum {
+    FEATURE_LOAD_GRAVITY,
+    FEATURE_LOAD_GAINS,
+    FEATURE_ERROR_DERIVATIVE,
+    FEATURE_EMPTY_DELAY_LINE,
+    FEATURE_TORQUE_RATE_LIMIT,
+    FEATURE_ESTIMATORS,
+    FEATURE_OFF_AXIS_MASS,
+    FEATURE_SOCKETS,
+    FEATURE_UNEVEN_CLOCK,
+    FEATURE_OVERRUNS,
+    FEATURE_WIRELESS,
+    FEATURE_CATCH_UP,
+    FEATURE_CUSTOM_CONTROLLER,
+    FEATURE_CUSTOM_RULE,
+} feature_t;
+
+static const char *const FEATURE_NAMES[] = {
+    "load-gravity",
+    "load-gains",
+    "error-derivative",
+    "empty-delay-line",
+    "torque-rate-limit",
+    "estimators",
+    "off-axis-mass",
+    "sockets",
+    "uneven-clock",
+    "overruns",
+    "wireless",
+    "catch-up",
+    "custom-controller",
+    "custom-rule",
+    NULL,
+};
+
+#define LINK_ORDER_TAG 1
+#define REFERENCE_ORDER_TAG 2
+#define LINK_SHEET_ORDER_TAG 3
+static const field_t LINK_PARAMETERS[] = {
+    {REAL, true, 0.0, 1.0},
+    {REAL, true, 0.0, 1.0},
+    {REAL, true, 0.0, 1.0},
+    {REAL, true, 0.0, 1.0},
+    {REAL, true, 0.0, 31.0},
+    {REAL, true, 0.0, 31.0},
+    {REAL, true, 0.0, 1.0},
+    {REAL, true, 0.0, 1.0},
+    {REAL, true, 0.0, 1.0},
+    {REAL, true, 0.0, 1.0},
+};
+
+static const field_t REFERENCE_ORDER[] = {
+    {REAL, true, -3.2, 3.2},
+};
+
+static const field_t LINK_SHEET_ORDER[] = {
+    {REAL, true, 1e-06, 1000000.0},
+    {REAL, true, 0.0001, 1000.0},
+    {REAL, true, 0.0001, 1000.0},
+    {REAL, true, 0.0, 1000000000000.0},
+};
 
 #define OBSERVATION_KIND 1
 #define OBSERVATION_NUMBERS 3
@@ -209,7 +344,7 @@ typedef struct {
     int64_t seed;
     double tick_s;
     struct { int64_t count; double at[10 * NEIGHBOURS_MAX]; } link_faults;
-    text_t controls;
+    controls_t controls;
     double reference_rad;
     int64_t lumped_delay_ticks;
     int64_t imu;
@@ -243,6 +378,34 @@ typedef struct {
     int64_t ahead_ticks_max;
     int64_t plain;
     int64_t portable;
+    uint32_t features; /* bit set */
+    double gravity_weight;
+    double torque_rate_nm_s;
+    double com_forward_m;
+    struct { int64_t count; int64_t at[NEIGHBOURS_MAX]; } sockets;
+    double skew_ppm;
+    struct { int64_t count; int64_t at[OVERRUNS_MAX]; } overrun_ticks;
+    struct { int64_t count; int64_t at[NEIGHBOURS_MAX]; } wireless_only;
+    int64_t wireless_weakest;
+    int64_t wireless_noise;
+    double passive_rest_rad;
+    double passive_stiffness_nm_rad;
+    double passive_damping_nm_s_rad;
+    double estimator_servo_gain;
+    double estimator_gravity_gain;
+    double estimator_gravity_threshold_rad;
+    double estimator_tilt_gain;
+    double estimator_tilt_threshold_rad_s;
+    double estimator_smoothness;
+    double estimator_translation_gain;
+    double estimator_translation_threshold_m_s2;
+    double estimator_contact_gain;
+    double estimator_contact_threshold_nm;
+    double estimator_force_filter_s;
+    double estimator_feedback_rad_nm;
+    double estimator_feedback_s;
+    double estimator_lag_s;
+    int64_t estimator_further_delay_ticks;
 } board_file_t;
 
 static const struct {
@@ -265,7 +428,6 @@ static const struct {
     {"seed", INTEGER, 0, offsetof(board_file_t, seed), false},
     {"tick_s", REAL, 0, offsetof(board_file_t, tick_s), false},
     {"link_faults", REAL, 10 * NEIGHBOURS_MAX, offsetof(board_file_t, link_faults), false},
-    {"controls", TEXT, 0, offsetof(board_file_t, controls), false},
     {"reference_rad", REAL, 0, offsetof(board_file_t, reference_rad), false},
     {"lumped_delay_ticks", INTEGER, 0, offsetof(board_file_t, lumped_delay_ticks), false},
     {"imu", INTEGER, 0, offsetof(board_file_t, imu), false},
@@ -299,4 +461,31 @@ static const struct {
     {"ahead_ticks_max", INTEGER, 0, offsetof(board_file_t, ahead_ticks_max), false},
     {"plain", INTEGER, 0, offsetof(board_file_t, plain), false},
     {"portable", INTEGER, 0, offsetof(board_file_t, portable), true},
+    {"gravity_weight", REAL, 0, offsetof(board_file_t, gravity_weight), true},
+    {"torque_rate_nm_s", REAL, 0, offsetof(board_file_t, torque_rate_nm_s), true},
+    {"com_forward_m", REAL, 0, offsetof(board_file_t, com_forward_m), true},
+    {"sockets", INTEGER, NEIGHBOURS_MAX, offsetof(board_file_t, sockets), true},
+    {"skew_ppm", REAL, 0, offsetof(board_file_t, skew_ppm), true},
+    {"overrun_ticks", INTEGER, OVERRUNS_MAX, offsetof(board_file_t, overrun_ticks), true},
+    {"wireless_only", INTEGER, NEIGHBOURS_MAX, offsetof(board_file_t, wireless_only), true},
+    {"wireless_weakest", INTEGER, 0, offsetof(board_file_t, wireless_weakest), true},
+    {"wireless_noise", INTEGER, 0, offsetof(board_file_t, wireless_noise), true},
+    {"passive_rest_rad", REAL, 0, offsetof(board_file_t, passive_rest_rad), true},
+    {"passive_stiffness_nm_rad", REAL, 0, offsetof(board_file_t, passive_stiffness_nm_rad), true},
+    {"passive_damping_nm_s_rad", REAL, 0, offsetof(board_file_t, passive_damping_nm_s_rad), true},
+    {"estimator_servo_gain", REAL, 0, offsetof(board_file_t, estimator_servo_gain), true},
+    {"estimator_gravity_gain", REAL, 0, offsetof(board_file_t, estimator_gravity_gain), true},
+    {"estimator_gravity_threshold_rad", REAL, 0, offsetof(board_file_t, estimator_gravity_threshold_rad), true},
+    {"estimator_tilt_gain", REAL, 0, offsetof(board_file_t, estimator_tilt_gain), true},
+    {"estimator_tilt_threshold_rad_s", REAL, 0, offsetof(board_file_t, estimator_tilt_threshold_rad_s), true},
+    {"estimator_smoothness", REAL, 0, offsetof(board_file_t, estimator_smoothness), true},
+    {"estimator_translation_gain", REAL, 0, offsetof(board_file_t, estimator_translation_gain), true},
+    {"estimator_translation_threshold_m_s2", REAL, 0, offsetof(board_file_t, estimator_translation_threshold_m_s2), true},
+    {"estimator_contact_gain", REAL, 0, offsetof(board_file_t, estimator_contact_gain), true},
+    {"estimator_contact_threshold_nm", REAL, 0, offsetof(board_file_t, estimator_contact_threshold_nm), true},
+    {"estimator_force_filter_s", REAL, 0, offsetof(board_file_t, estimator_force_filter_s), true},
+    {"estimator_feedback_rad_nm", REAL, 0, offsetof(board_file_t, estimator_feedback_rad_nm), true},
+    {"estimator_feedback_s", REAL, 0, offsetof(board_file_t, estimator_feedback_s), true},
+    {"estimator_lag_s", REAL, 0, offsetof(board_file_t, estimator_lag_s), true},
+    {"estimator_further_delay_ticks", INTEGER, 0, offsetof(board_file_t, estimator_further_delay_ticks), true},
 };

@@ -1,7 +1,6 @@
-"""The board in C (`module_agent/c`) behind the doors of our others.
+"""The C board (`module_agent/c`) behind the `Firmware` interface.
 
-It was written from the specification, knows the servo and the election of ours, and nothing else.
-Where no C compiler was there when decmesh was installed, there is no `board_core`.
+`board_core` is missing if decmesh was installed without a C compiler.
 """
 
 from collections.abc import Mapping
@@ -30,7 +29,7 @@ class BoardInC(Core, Firmware):
     """One board. What it is asked in each tick, C answers."""
 
     def __init__(self, config: BoardConfig, run_id: int, incarnation: int) -> None:
-        """Raise ValueError, with the key of its file, if the board is to do more than C knows."""
+        """Raise ValueError, naming the cause, if the C board rejects the configuration."""
         super().__init__(config, run_id=run_id, incarnation=incarnation)
         self._begin(config.file, run_id, incarnation, Actuation, State)
 

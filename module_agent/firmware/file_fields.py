@@ -1,9 +1,11 @@
 """Derive the board file, which C and external boards read, from a `BoardConfig`."""
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from msgspec import structs
 
 from protocol.robot.scenario import Scenario
-from protocol.wire.board_file import BoardFile
+from protocol.wire.board_file import BoardFile, Feature
 from protocol.wire.frames import VERSION
 from protocol.wire.wiring import board_session, rig_of
 
@@ -11,23 +13,24 @@ if TYPE_CHECKING:
     from module_agent.firmware.config import BoardConfig
 
 
-def extra_features(config: "BoardConfig") -> list[str]:
-    """List the features of a board that the board file cannot express."""
+def extra_features(config: "BoardConfig") -> list[Feature]:
+    """List the features that a board needs beyond those of a plain one."""
     gains, clock, cadence = config.gains, config.clock, config.cadence
     used = {
-        "catching up missed periods": cadence is not None and cadence.catches_up,
-        "a custom election rule": config.rule is not None,
-        "wireless elections": config.air is not None,
-        "a custom controller": config.controller is not None,
-        "estimators": config.estimators is not None,
-        "a torque rate limit": config.torque_rate_nm_s is not None,
-        "gains derived from the load": gains.heard != "nothing",
-        "derivative action on the error": gains.derives_error,
-        "an initially empty delay line": gains.starts_empty,
-        "clock skew or jitter": not clock.even,
-        "overruns": bool(clock.overrun_ticks),
-        "an off-axis centre of mass": config.link.com_forward_m != 0.0,
-        "a socket on the segment": bool(config.sockets),
+        Feature.LOAD_GRAVITY: gains.heard != "nothing",
+        Feature.LOAD_GAINS: gains.heard == "gains",
+        Feature.ERROR_DERIVATIVE: gains.derives_error,
+        Feature.EMPTY_DELAY_LINE: gains.starts_empty,
+        Feature.TORQUE_RATE_LIMIT: config.torque_rate_nm_s is not None,
+        Feature.ESTIMATORS: config.estimators is not None,
+        Feature.OFF_AXIS_MASS: config.link.com_forward_m != 0.0,
+        Feature.SOCKETS: bool(config.sockets),
+        Feature.UNEVEN_CLOCK: not clock.even,
+        Feature.OVERRUNS: bool(clock.overrun_ticks),
+        Feature.WIRELESS: config.air is not None,
+        Feature.CATCH_UP: cadence is not None and cadence.catches_up,
+        Feature.CUSTOM_CONTROLLER: config.controller is not None,
+        Feature.CUSTOM_RULE: config.rule is not None,
     }
     return [feature for feature, is_used in used.items() if is_used]
 
@@ -87,7 +90,34 @@ def file_fields(config: "BoardConfig", scenario: Scenario, session: str = "") ->
         portable=int(config.math.portable),
         plain=int(not extra_features(config)),
         **_cadence(config)._asdict(),
+        **_feature_fields(config),
     )
+
+
+def _feature_fields(config: "BoardConfig") -> dict[str, Any]:
+    """Return the features and their parameters; those of unused features are 0 or empty."""
+    features = extra_features(config)
+    values: dict[str, Any] = {
+        "features": tuple(map(str, features)),
+        "torque_rate_nm_s": config.torque_rate_nm_s or 0.0,
+        "com_forward_m": config.link.com_forward_m,
+        "sockets": config.sockets,
+        "skew_ppm": config.clock.skew_ppm,
+        "overrun_ticks": config.clock.overrun_ticks,
+        "wireless_only": config.no_cable_to,
+    }
+    if Feature.LOAD_GRAVITY in features:
+        values["gravity_weight"] = config.gains.gravity_weight
+    if config.air is not None:
+        values |= _prefixed("wireless", config.air._asdict())
+    if config.estimators is not None:
+        values |= _prefixed("estimator", structs.asdict(config.estimators))
+        values |= _prefixed("passive", structs.asdict(config.passive))
+    return values
+
+
+def _prefixed(prefix: str, table: dict[str, Any]) -> dict[str, Any]:
+    return {f"{prefix}_{key}": value for key, value in table.items()}
 
 
 class _Cadence(NamedTuple):

@@ -4,11 +4,31 @@ A flat JSON object, on one line, in ASCII, without spaces: whoever has no JSON l
 behind its `"key":`. Numbers read back as the same float 64.
 """
 
+from enum import StrEnum
 from typing import Annotated, NamedTuple
 
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.events import LinkParameters
 from protocol.wire.fields import field
+
+
+class Feature(StrEnum):
+    """Behaviour beyond that of a plain board. A board must reject features that it lacks."""
+
+    LOAD_GRAVITY = "load-gravity"
+    LOAD_GAINS = "load-gains"
+    ERROR_DERIVATIVE = "error-derivative"
+    EMPTY_DELAY_LINE = "empty-delay-line"
+    TORQUE_RATE_LIMIT = "torque-rate-limit"
+    ESTIMATORS = "estimators"
+    OFF_AXIS_MASS = "off-axis-mass"
+    SOCKETS = "sockets"
+    UNEVEN_CLOCK = "uneven-clock"
+    OVERRUNS = "overruns"
+    WIRELESS = "wireless"
+    CATCH_UP = "catch-up"
+    CUSTOM_CONTROLLER = "custom-controller"
+    CUSTOM_RULE = "custom-rule"
 
 
 class BoardFile(NamedTuple):
@@ -103,17 +123,70 @@ class BoardFile(NamedTuple):
         int, field("frames further in the future are rejected; 0 in lockstep", unit="ticks")
     ]
     plain: Annotated[
-        int,
-        field(
-            "1: this file describes the board completely; 0: the scenario uses further features "
-            "(load-dependent gains, estimators, a servo variant, a clock model, a torque rate "
-            "limit, wireless elections, catch-up of missed periods, custom code, a socket "
-            "or an off-axis centre of mass)"
-        ),
+        int, field("1: the board can ignore `features` and all keys after it; 0: it cannot")
     ]
     portable: Annotated[int, field("1: portable arithmetic; 0 or absent: the platform's libm")] = 0
+    features: Annotated[tuple[str, ...], field("names of the features that the board needs")] = ()
+    gravity_weight: Annotated[float, field("G_g as a share of the load's m g h")] = 0.0
+    torque_rate_nm_s: Annotated[float, field("slew rate limit of the torque", unit="N m/s")] = 0.0
+    com_forward_m: Annotated[
+        float, field("distance of the segment's centre of mass in front of its axis", unit="m")
+    ] = 0.0
+    sockets: Annotated[tuple[int, ...], field("board indices of the sockets on the segment")] = ()
+    skew_ppm: Annotated[float, field("clock skew; positive: fast", unit="ppm")] = 0.0
+    overrun_ticks: Annotated[tuple[int, ...], field("ticks in which the board is late")] = ()
+    wireless_only: Annotated[
+        tuple[int, ...], field("board indices of the neighbours without a cable")
+    ] = ()
+    wireless_weakest: Annotated[int, field("smallest fading coefficient, out of 1024")] = 0
+    wireless_noise: Annotated[int, field("largest noise on a sum, in the same unit")] = 0
+    passive_rest_rad: Annotated[float, field("rest angle of the joint's spring", unit="rad")] = 0.0
+    passive_stiffness_nm_rad: Annotated[
+        float, field("stiffness of the joint's spring", unit="N m/rad")
+    ] = 0.0
+    passive_damping_nm_s_rad: Annotated[float, field("damping of the joint", unit="N m s/rad")] = (
+        0.0
+    )
+    estimator_servo_gain: Annotated[float, field("weight of the error")] = 0.0
+    estimator_gravity_gain: Annotated[float, field("weight of the gravity estimate")] = 0.0
+    estimator_gravity_threshold_rad: Annotated[
+        float, field("dead band of the sway", unit="rad")
+    ] = 0.0
+    estimator_tilt_gain: Annotated[float, field("weight of the tilt estimate")] = 0.0
+    estimator_tilt_threshold_rad_s: Annotated[
+        float, field("dead band of the tilt rate", unit="rad/s")
+    ] = 0.0
+    estimator_smoothness: Annotated[float, field("rounding of all dead bands; 0: corners")] = 0.0
+    estimator_translation_gain: Annotated[float, field("weight of the translation estimate")] = 0.0
+    estimator_translation_threshold_m_s2: Annotated[
+        float, field("dead band of the acceleration", unit="m/s²")
+    ] = 0.0
+    estimator_contact_gain: Annotated[float, field("weight of the contact estimate")] = 0.0
+    estimator_contact_threshold_nm: Annotated[
+        float, field("dead band of the contact torque", unit="N m")
+    ] = 0.0
+    estimator_force_filter_s: Annotated[
+        float, field("time constant of the acceleration and contact filters", unit="s")
+    ] = 0.0
+    estimator_feedback_rad_nm: Annotated[
+        float, field("gain of the torque feedback", unit="rad/(N m)")
+    ] = 0.0
+    estimator_feedback_s: Annotated[
+        float, field("time constant of the torque feedback", unit="s")
+    ] = 0.0
+    estimator_lag_s: Annotated[
+        float, field("time constant of each of two lags; 0: none", unit="s")
+    ] = 0.0
+    estimator_further_delay_ticks: Annotated[
+        int, field("extra delay of the estimates", unit="ticks")
+    ] = 0
+
+
+FEATURE_KEYS = BoardFile._fields[BoardFile._fields.index("features") :]
+"""Keys that are omitted when they are 0 or empty."""
 
 
 def encode_board_file(told: BoardFile) -> bytes:
-    """Write a board's file."""
-    return canonical_json(told._asdict()) + b"\n"
+    """Serialise a board configuration."""
+    keys = {key: value for key, value in told._asdict().items() if value or key not in FEATURE_KEYS}
+    return canonical_json(keys) + b"\n"

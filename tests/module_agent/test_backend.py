@@ -3,6 +3,7 @@
 import pytest
 
 from deploy.scenario_file.load import load
+from deploy.scenario_file.reading import available
 from module_agent.backend import choose_backend
 from module_agent.firmware.board_in_c import THERE
 from module_agent.firmware.config import board_config
@@ -15,9 +16,8 @@ pytestmark = pytest.mark.skipif(not THERE, reason="the C extension is not built"
     [
         ("paper", [], "C", "all features"),
         ("paper", ["run.mode=realtime"], "Python", "realtime mode"),
-        ("wireless", [], "Python", "wireless elections"),
-        ("two-arms", [], "Python", "branching"),
-        ("backpack", [], "Python", "gains derived from the load"),
+        ("paper", ["board.0.lumped_delay_ms=1000"], "Python", "lumped_delay_ticks"),
+        ("hysteresis", [], "Python", "custom election rule"),
         ("computed-torque", [], "Python", "custom controller"),
     ],
 )
@@ -25,3 +25,11 @@ def test_reason_names_the_feature(name, settings, backend, reason):
     scenario = load(name, settings)
     choices = [choose_backend(board_config(scenario, joint)) for joint in scenario.joints]
     assert {choice.backend for choice in choices if reason in choice.reason} == {backend}
+
+
+@pytest.mark.parametrize("name", sorted(set(available()) - {"computed-torque", "hysteresis"}))
+def test_shipped_scenarios_without_custom_code_run_in_c(name):
+    scenario = load(name)
+    for joint in scenario.joints[: len(scenario.built_in)]:
+        choice = choose_backend(board_config(scenario, joint))
+        assert choice.backend != "Python", choice.reason

@@ -20,11 +20,12 @@ from protocol.robot.canonical_json import canonical_json
 from protocol.wire.board_file import encode_board_file
 from tests.deploy.spools import SHORT
 from tests.module_agent.c_board import compiled, needs_compiler, played, read_steps
+from tests.module_agent.c_features import DURATION, FEATURES
 
 VECTORS = sorted((Path(__file__).parents[2] / "protocol" / "vectors").glob("*.json"))
 SCRIPTS = [path for path in VECTORS if path.stem != "digest"]
-CODE_BYTES_MAX = 48 * 1024
-RAM_BYTES_MAX = 224 * 1024
+CODE_BYTES_MAX = 64 * 1024
+RAM_BYTES_MAX = 64 * 1024
 BAD_INPUT = 2
 
 
@@ -32,7 +33,9 @@ BAD_INPUT = 2
 @needs_compiler
 @pytest.mark.skipif(sys.platform != "linux", reason="reads the output of GNU size")
 def test_code_and_static_ram_fit_their_budgets(tmp_path):
-    table = subprocess.check_output(["size", compiled(tmp_path, "-Os")], text=True)
+    table = subprocess.check_output(
+        ["size", compiled(tmp_path, "-Os", "-DBOARD_ON_CHIP=1")], text=True
+    )
     code, data, zeroed = map(int, table.splitlines()[1].split()[:3])
     assert code <= CODE_BYTES_MAX
     assert data + zeroed <= RAM_BYTES_MAX
@@ -92,10 +95,32 @@ def test_it_equals_the_twin_to_the_bit(
 
 
 @needs_compiler
-def test_it_refuses_a_scenario_that_it_does_not_know(sanitized: Path, tmp_path: Path) -> None:
-    file = tmp_path / "hip.json"
-    scenario = load("paper", ["election.medium=wireless"])
-    file.write_bytes(encode_board_file(board_file(scenario, "hip")))
-    done = subprocess.run([sanitized, file], capture_output=True, text=True, check=False)
+@pytest.mark.slow
+@pytest.mark.parametrize("feature", [name for name in FEATURES if name != "sockets"])
+def test_each_feature_runs_under_the_sanitizers(feature: str, sanitized: Path) -> None:
+    source, settings = FEATURES[feature]
+    for key, script in overheard(load(source, [*settings, DURATION])).items():
+        assert performed(sanitized, script).replies == tuple(s.due for s in script.steps), key
+
+
+@needs_compiler
+@pytest.mark.parametrize(
+    ("source", "settings", "changes", "named"),
+    [
+        ("computed-torque", [], {}, "custom-controller"),
+        ("hysteresis", [], {}, "custom-rule"),
+        ("hardware", ["run.mode=realtime"], {}, "uneven-clock in realtime"),
+        ("paper", [], {"features": ("levitation",)}, "features"),
+        ("paper", [], {"plain": 0}, "plain"),
+        ("paper", [], {"controls": "toes"}, "controls"),
+        ("paper", [], {"ticks_per_period": 0}, "ticks_per_period"),
+        ("paper", [], {"lumped_delay_ticks": 392}, "SAMPLES"),
+        ("paper", [], {"overrun_ticks": tuple(range(257))}, "OVERRUNS_MAX"),
+        ("paper", [], {"estimator_further_delay_ticks": 513}, "ESTIMATOR_DELAY_MAX"),
+    ],
+)
+def test_a_rejection_names_the_cause(source, settings, changes, named, sanitized):
+    text = encode_board_file(board_file(load(source, settings), "hip")._replace(**changes))
+    done = subprocess.run([sanitized, "/dev/stdin"], input=text, capture_output=True, check=False)
     assert done.returncode == BAD_INPUT
-    assert done.stderr == f"{file}: plain: 0, so the scenario asks for more\n"
+    assert named in done.stderr.decode()

@@ -24,6 +24,7 @@ from tests.module_agent.c_board import (
     record,
     told,
 )
+from tests.module_agent.c_features import ESTIMATORS, OFF_AXIS, SERVO_VARIANTS
 from tests.realtime.robot import MS, Host, RealtimeRobot
 from tests.sim.planted.bug import Method, around
 
@@ -72,6 +73,8 @@ class OverheardRobot(RealtimeRobot):
         ("paper", Host(), ["realtime.rate_hz=1000"]),
         ("lossy", Host(busy=0.05, busy_ns=12 * MS), []),
         ("bursty", Host(ppm={0: 500.0, 1: -500.0}, loss=0.02), ["board.0.rate_hz=250"]),
+        ("lossy", Host(busy=0.05, busy_ns=12 * MS), [*ESTIMATORS, *SERVO_VARIANTS, OFF_AXIS]),
+        ("two-arms", Host(loss=0.02), ["run.duration_s=0.3"]),
     ],
 )
 def test_it_equals_our_board_to_the_bit(

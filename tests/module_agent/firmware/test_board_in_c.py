@@ -1,9 +1,11 @@
 """Our board in C says and does what the one in Python does, to the bit, and counts as it does."""
 
 from itertools import product, zip_longest
+from random import Random
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from deploy.launch.twin import Twin
 from deploy.scenario_file.load import load
@@ -13,7 +15,8 @@ from module_agent.firmware.board import Board
 from module_agent.firmware.board_in_c import THERE, BoardInC
 from module_agent.firmware.config import board_config
 from module_agent.firmware.firmware import AnsweredError, Firmware, ReplacedError
-from protocol.robot.scenario import Scenario
+from protocol.robot.hardware import ClockSheet, EstimatorSheet
+from protocol.robot.scenario import BoardSettings, Scenario
 from protocol.robot.states import State
 from protocol.wire.frames import (
     NO_TICK,
@@ -26,6 +29,7 @@ from protocol.wire.frames import (
     seal,
 )
 from tests.deploy.spools import SHORT
+from tests.module_agent.c_features import DURATION, FEATURES
 from tests.sim.adversary import Adversary
 from tests.sim.plans import Plan, plan
 
@@ -56,6 +60,52 @@ def _equal_in_every_tick(scenario: Scenario) -> int:
 def test_every_record_is_the_same(name: str) -> None:
     """States, torques, and all that boards said; also beside boards that only Python can be."""
     assert _equal_in_every_tick(load(name, list(PLAYED[name]))) > 0
+
+
+@pytest.mark.parametrize("arithmetic", ["libm", "portable"])
+@pytest.mark.parametrize("feature", FEATURES)
+def test_each_feature_is_bit_identical(feature: str, arithmetic: str) -> None:
+    source, settings = FEATURES[feature]
+    scenario = load(source, [*settings, DURATION, f"run.arithmetic={arithmetic}"])
+    assert _equal_in_every_tick(scenario) == len(scenario.boards)
+
+
+@pytest.mark.sampling
+@pytest.mark.parametrize("first", range(100, 120, 10))
+def test_random_feature_combinations_are_bit_identical_under_faults(first: int) -> None:
+    boards = [_equal_under(_with_features(plan(seed))) for seed in range(first, first + 10)]
+    assert sum(boards) > len(boards)
+
+
+def _with_features(drawn: Plan) -> Plan:
+    chance, scenario = Random(drawn.seed), drawn.scenario
+    boards = tuple(_featured_board(board, chance) for board in scenario.boards)
+    run = replace(scenario.run, arithmetic=chance.choice(("libm", "portable")))
+    return drawn._replace(scenario=replace(scenario, run=run, boards=boards))
+
+
+def _featured_board(board: BoardSettings, chance: Random) -> BoardSettings:
+    def maybe(most: float) -> float:
+        return chance.choice((0.0, chance.uniform(0.0, most)))
+
+    names = set(EstimatorSheet.__struct_fields__) - {"feedback_s", "further_delay_ticks"}
+    values: dict[str, Any] = {name: maybe(0.05) for name in sorted(names)}
+    estimators = EstimatorSheet(**values, further_delay_ticks=int(maybe(9)))
+    return replace(
+        board,
+        estimators=chance.choice((None, estimators)),
+        servo=replace(
+            board.servo,
+            heard=chance.choice(("nothing", "load")),
+            derives_error=chance.random() < 0.3,
+            starts_empty=chance.random() < 0.3,
+        ),
+        actuator=replace(board.actuator, torque_rate_nm_s=maybe(5000.0) or None),
+        link=replace(board.link, com_forward_m=maybe(0.05)),
+        clock=ClockSheet(
+            skew_ppm=-maybe(1e4), overrun_ticks=tuple(sorted(chance.sample(range(60), 6)))
+        ),
+    )
 
 
 @pytest.mark.sampling

@@ -1,0 +1,26 @@
+/* The board configuration (protocol/README.md, section 17). */
+#pragma once
+
+#include "wire_tables.h"
+
+/* Parse the JSON text, without heap or stdio. Returns NULL on success, else a message that names
+ * the invalid key, or the feature or size that this build does not support. */
+const char *read_board_file(const char *text, board_file_t *file);
+
+static inline bool has_feature(const board_file_t *file, feature_t feature) {
+  return file->features >> feature & 1;
+}
+
+/* A board counts time in its loop periods, which are ticks in lockstep. */
+double period_s(const board_file_t *file);
+int64_t lumped_delay_periods(const board_file_t *file);
+int64_t estimator_delay_periods(const board_file_t *file);
+
+typedef enum {
+  BELOW,
+  ABOVE,
+  IN_SOCKET,    /* above, and possibly absent */
+  WIRELESS_ONLY /* exchanges votes but no samples */
+} position_t;
+
+position_t position_of(const board_file_t *file, int link);

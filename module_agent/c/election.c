@@ -1,0 +1,105 @@
+#include "election.h"
+
+void election_begin(election_t *election, const board_file_t *file) {
+  *election = (election_t){.file = file,
+                           .enabled = true,
+                           .played_round = NO_TICK,
+                           .epoch = NO_EPOCH,
+                           .round = file->period_ticks > 0 ? file->rounds : 0,
+                           .best.board = file->board};
+}
+
+void election_hear(election_t *election, int link, const link_frame_t *frame) {
+  if (election->heard_count == HEARD_MAX)
+    return;
+  vote_t vote = {link, frame->epoch, {frame->urgency, frame->candidate}};
+  election->heard[election->heard_count++] = vote;
+}
+
+candidate_t election_vote(const election_t *election) {
+  return election->wireless.silent ? (candidate_t){0.0, 0} : election->best;
+}
+
+static bool is_larger(candidate_t one, candidate_t other) {
+  return one.urgency == other.urgency ? one.board > other.board : one.urgency > other.urgency;
+}
+
+static void open_epoch(election_t *election, int64_t epoch, double urgency) {
+  const board_file_t *file = election->file;
+  election->epoch = epoch;
+  election->round = 0;
+  election->claim = (candidate_t){urgency, file->board};
+  if (has_feature(file, FEATURE_WIRELESS)) {
+    wireless_open(&election->wireless, file, urgency);
+    election->claim = wireless_best(&election->wireless, file);
+  }
+  election->best = election->claim;
+  election->playing = election->complete = true;
+}
+
+/* Merge the first `count` stored votes into `best`. Returns one bit for each link that voted. */
+static uint32_t merge_votes(election_t *election, int64_t round, uint32_t count) {
+  const board_file_t *file = election->file;
+  bool wireless = has_feature(file, FEATURE_WIRELESS);
+  superposition_t sums = {0, 0};
+  uint32_t voted = 0;
+  for (const vote_t *vote = election->heard; vote < election->heard + count; vote++) {
+    if (vote->epoch != election->epoch)
+      continue;
+    voted |= 1u << vote->link;
+    if (wireless)
+      wireless_add(&sums, file, round, vote->link, vote->best.urgency);
+    else if (is_larger(vote->best, election->best))
+      election->best = vote->best;
+  }
+  if (wireless) {
+    wireless_receive(&election->wireless, file, round, sums);
+    election->best = wireless_best(&election->wireless, file);
+  }
+  return voted;
+}
+
+static void end_round(election_t *election, uint32_t voted, const neighbour_t *roster) {
+  const board_file_t *file = election->file;
+  for (int i = 0; i < file->neighbours.count; i++) {
+    if (roster[i].incarnation != 0 && !(voted >> i & 1))
+      election->complete = false;
+  }
+  if (++election->round < file->rounds)
+    return;
+  election->playing = false;
+  election->incomplete_epochs += !election->complete;
+  if (election->complete || !file->keeps_last)
+    election->enabled = !is_larger(election->best, election->claim);
+}
+
+void election_step(election_t *election, int64_t slot, double urgency, const neighbour_t *roster) {
+  const board_file_t *file = election->file;
+  if (file->period_ticks == 0)
+    return;
+  int64_t tick = slot * file->ticks_per_period;
+  int64_t rounds = file->period_ticks / file->ticks_per_round;
+  int64_t in_epoch = tick % file->period_ticks / file->ticks_per_round;
+  int64_t first = tick / file->period_ticks * rounds;
+  int64_t now = first + (in_epoch < rounds ? in_epoch : rounds - 1), next = now;
+  int64_t played = election->played_round;
+  if (now == played)
+    return;
+  election->played_round = now;
+  if (played == NO_TICK && now != first)
+    return; /* Admitted in mid-epoch: the next epoch is its first. */
+  if (played != NO_TICK && played >= first) {
+    next = played + 1;
+  } else if (now != first) { /* It slept through the opening: relay votes, or skip the epoch. */
+    next = now - first < file->rounds ? first : now + 1;
+    urgency = 0.0;
+  }
+  for (; next <= now; next++) {
+    uint32_t votes = next == now ? election->heard_count : 0;
+    if (next % rounds == 0)
+      open_epoch(election, next / rounds, urgency);
+    else if (election->playing)
+      end_round(election, merge_votes(election, next, votes), roster);
+  }
+  election->heard_count = 0;
+}

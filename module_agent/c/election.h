@@ -1,0 +1,34 @@
+/* The election of the board that moves next (section 6 of the specification).
+ *
+ * Rounds are counted from the release. An epoch opens with the board's own urgency; each of the
+ * next R rounds merges the neighbours' votes, and the last one latches the enabling variable y.
+ */
+#pragma once
+
+#include "frames.h"
+#include "wireless.h"
+
+typedef struct {
+  int64_t link, epoch;
+  candidate_t best;
+} vote_t;
+
+typedef struct {
+  const board_file_t *file;
+  bool enabled;           /* y */
+  bool playing, complete; /* complete: every neighbour's vote has arrived in every round so far */
+  int64_t played_round;   /* the last one; NO_TICK: none */
+  int64_t epoch, round, incomplete_epochs;
+  candidate_t best, claim; /* the largest known candidate, and this board's own */
+  wireless_t wireless;
+  uint32_t heard_count;
+  vote_t heard[HEARD_MAX];
+} election_t;
+
+void election_begin(election_t *election, const board_file_t *file);
+/* Store the vote in a neighbour's frame for the next round. */
+void election_hear(election_t *election, int link, const link_frame_t *frame);
+/* Run the rounds that are due: one in lockstep; none, one or several in realtime. */
+void election_step(election_t *election, int64_t slot, double urgency, const neighbour_t *roster);
+/* The candidate for the neighbours: `best`, unless the board must be silent. */
+candidate_t election_vote(const election_t *election);

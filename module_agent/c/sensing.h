@@ -1,0 +1,19 @@
+/* The board's own sensors. The last good reading replaces implausible ones for up to 10 ticks;
+ * after that it is unsafe to drive until 50 consecutive readings are plausible. */
+#pragma once
+
+#include "body_view.h"
+#include "plausibility.h"
+
+typedef struct {
+  double tick_s;
+  bool has_imu;
+  own_t own; /* the last good readings */
+  judge_t joint, imu;
+  int64_t sensed_slot, held_ticks, good_ticks;
+  int64_t verdicts[NONSENSE + 1]; /* number of readings with each verdict */
+} sensing_t;
+
+void sensing_begin(sensing_t *sensing, const board_file_t *file);
+/* Check the readings taken in `slot` and update `own`. Returns whether it is safe to drive. */
+bool sensing_read(sensing_t *sensing, int64_t slot, const readings_t *readings);

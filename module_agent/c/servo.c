@@ -1,0 +1,51 @@
+#include "servo.h"
+
+void servo_begin(servo_t *servo, const board_file_t *file) {
+  *servo = (servo_t){.file = file, .portable = file->portable, .tick_s = period_s(file)};
+  if (has_feature(file, FEATURE_EMPTY_DELAY_LINE))
+    servo->first_tick = lumped_delay_periods(file);
+}
+
+static double control_law_nm(const servo_t *servo, angle_t error, double integral_rad_s,
+                             const carried_t *carried) {
+  const board_file_t *file = servo->file;
+  double feedback = file->kp_nm_rad * error.rad + file->kd_nm_s_rad * error.rad_s +
+                    file->ki_nm_rad_s * integral_rad_s;
+  double gravity_nm_rad = file->gravity_nm_rad;
+  if (has_feature(file, FEATURE_LOAD_GRAVITY)) {
+    double load_nm_rad = load_stiffness_nm_rad(servo->portable, carried);
+    gravity_nm_rad = file->gravity_weight * load_nm_rad;
+    if (has_feature(file, FEATURE_LOAD_GAINS))
+      feedback *= load_nm_rad;
+  }
+  return -(gravity_nm_rad * sway(servo->portable, carried).rad + file->g_servo * feedback);
+}
+
+/* Clamp a value to ±limit. Sets `winds_up` if it saturates and the error drives it further out. */
+static double saturate(double value, double limit, double error_rad, bool *winds_up) {
+  *winds_up |= value > limit ? error_rad < 0.0 : value < -limit && error_rad > 0.0;
+  return value > limit ? limit : value < -limit ? -limit : value;
+}
+
+double servo_torque_nm(servo_t *servo, const servo_input_t *input) {
+  const board_file_t *file = servo->file;
+  if (input->tick < servo->first_tick)
+    return 0.0;
+  angle_t error = input->error;
+  if (has_feature(file, FEATURE_ERROR_DERIVATIVE))
+    error.rad_s = (error.rad - servo->last_error_rad) / servo->tick_s;
+  double integral_rad_s = servo->integral_rad_s + error.rad * servo->tick_s;
+  double torque_nm = control_law_nm(servo, error, integral_rad_s, &input->body->carried);
+
+  bool winds_up = false; /* Anti-windup by conditional integration. */
+  torque_nm = saturate(torque_nm, file->torque_limit_nm, error.rad, &winds_up);
+  if (has_feature(file, FEATURE_TORQUE_RATE_LIMIT)) {
+    double last_nm = servo->last_torque_nm, step_nm = file->torque_rate_nm_s * servo->tick_s;
+    torque_nm = last_nm + saturate(torque_nm - last_nm, step_nm, error.rad, &winds_up);
+  }
+  if (!winds_up)
+    servo->integral_rad_s = integral_rad_s;
+  servo->last_error_rad = error.rad;
+  servo->last_torque_nm = torque_nm;
+  return torque_nm;
+}

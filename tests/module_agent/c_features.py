@@ -1,0 +1,51 @@
+"""Short scenarios that exercise each feature of the board configuration."""
+
+ESTIMATORS = [
+    f"board.*.estimators.{setting}"
+    for setting in (
+        "gravity_gain=0.2",
+        "gravity_threshold_deg=0.5",
+        "tilt_gain=0.3",
+        "tilt_threshold_deg_s=0.3",
+        "translation_gain=0.4",
+        "translation_threshold_m_s2=0.05",
+        "contact_gain=0.5",
+        "contact_threshold_nm=0.2",
+        "feedback_deg_nm=0.1",
+        "further_delay_ms=7",
+    )
+]
+SERVO_VARIANTS = [
+    "board.*.servo.derivative=error",
+    "board.*.servo.delay_line=empty",
+    "board.*.actuator.torque_rate_nm_s=900",
+]
+OFF_AXIS = "board.*.link.com_forward_m=0.02"
+CUT = '{do="cut",at_s=0.08,link="knee-hip",duration_s=0.06}'
+LOAD = '{do="load",at_s=0.05,segment="trunk",mass_kg=5.0}'
+
+FEATURES = {
+    "load-gains": ("backpack", ["event.0.at_s=0.1", OFF_AXIS]),
+    "servo-variants": ("paper", SERVO_VARIANTS),
+    "estimators": (
+        "paper",
+        [*ESTIMATORS, OFF_AXIS, "board.*.passive.damping_nm_s_rad=2", f"event=[{LOAD},{CUT}]"],
+    ),
+    "lags": ("dec-pendulum", []),
+    "clocks": (
+        "hardware",
+        ["board.knee.clock.skew_ppm=-10000", "board.*.clock.overrun_at_s=[0.0,0.101,0.102]"],
+    ),
+    "wireless": ("wireless", ["election.period_s=0.01", f"event=[{CUT}]"]),
+    "wireless-noise": (
+        "wireless",
+        ["election.period_s=0.01", "election.weakest=0.5", "election.noise=0.02"],
+    ),
+    "branches": (
+        "two-arms",
+        [*ESTIMATORS, 'event=[{do="cut",at_s=0.02,link="hip-left_shoulder",duration_s=0.05}]'],
+    ),
+    "sockets": ("add-module", ["event.0.at_s=0.05", "event.1.at_s=0.12", "event.2.at_s=0.18"]),
+}
+"""Scenario and settings, to be run for `DURATION`."""
+DURATION = "run.duration_s=0.25"
