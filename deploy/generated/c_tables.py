@@ -104,7 +104,7 @@ def _commands() -> Iterator[str]:
         yield f"static const field_t {_c_name(numbers).upper()}[] = {{"
         info: Any = type_info(numbers)
         for of in info.fields:
-            bounds = of.type if isinstance(of.type, FloatType) else of.type.type
+            bounds: Any = of.type if isinstance(of.type, FloatType) else of.type.type
             yield f"    {{REAL, true, {float(bounds.ge)!r}, {float(bounds.le)!r}}},"
         yield "};\n"
 

@@ -118,9 +118,8 @@ static const char *unsupported_feature(const board_file_t *file) {
     if (has_feature(file, FEATURE_CUSTOM_CONTROLLER)) return UNSUPPORTED("custom-controller");
     if (has_feature(file, FEATURE_CUSTOM_RULE)) return UNSUPPORTED("custom-rule");
     if (has_feature(file, FEATURE_CATCH_UP)) return UNSUPPORTED("catch-up");
-    if (!file->realtime) return NULL;
-    if (has_feature(file, FEATURE_UNEVEN_CLOCK)) return UNSUPPORTED("uneven-clock in realtime");
-    return has_feature(file, FEATURE_OVERRUNS) ? UNSUPPORTED("overruns in realtime") : NULL;
+    bool skewed = file->realtime && has_feature(file, FEATURE_UNEVEN_CLOCK);
+    return skewed ? UNSUPPORTED("uneven-clock in realtime") : NULL;
 }
 
 static const char *exceeded_capacity(const board_file_t *file) {

@@ -2,12 +2,12 @@
 
 import json
 import subprocess
-import sys
 from collections.abc import Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import pytest
+from msgspec.structs import replace
 
 from deploy.conformance.clauses import CLAUSES
 from deploy.conformance.examination import Examination
@@ -17,28 +17,30 @@ from deploy.conformance.script import Script, overheard
 from deploy.scenario_file.load import load
 from module_agent.firmware.config import board_file
 from protocol.robot.canonical_json import canonical_json
+from protocol.robot.scenario import LinkFaults
 from protocol.wire.board_file import encode_board_file
 from tests.deploy.spools import SHORT
-from tests.module_agent.c_board import compiled, needs_compiler, played, read_steps
+from tests.module_agent.c_board import SOURCES, compiled, needs_compiler, played, read_steps
 from tests.module_agent.c_features import DURATION, FEATURES
 
 VECTORS = sorted((Path(__file__).parents[2] / "protocol" / "vectors").glob("*.json"))
 SCRIPTS = [path for path in VECTORS if path.stem != "digest"]
-CODE_BYTES_MAX = 64 * 1024
-RAM_BYTES_MAX = 64 * 1024
+STATE_BYTES_MAX = 57 * 1024
+"""Leaves 7 kB of a chip's 64 kB for the stack and the port."""
 BAD_INPUT = 2
 
 
-@pytest.mark.slow
+@pytest.fixture(scope="module")
+def optimised(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return compiled(tmp_path_factory.mktemp("optimised"), "-O2")
+
+
 @needs_compiler
-@pytest.mark.skipif(sys.platform != "linux", reason="reads the output of GNU size")
-def test_code_and_static_ram_fit_their_budgets(tmp_path):
-    table = subprocess.check_output(
-        ["size", compiled(tmp_path, "-Os", "-DBOARD_ON_CHIP=1")], text=True
-    )
-    code, data, zeroed = map(int, table.splitlines()[1].split()[:3])
-    assert code <= CODE_BYTES_MAX
-    assert data + zeroed <= RAM_BYTES_MAX
+def test_the_state_of_a_chip_build_fits_its_budget():
+    size = "sizeof(board_t) + sizeof(board_file_t)"
+    source = f'#include "board.h"\n_Static_assert({size} <= {STATE_BYTES_MAX}, "too large");'
+    command = ["cc", "-fsyntax-only", "-DBOARD_ON_CHIP=1", f"-I{SOURCES}", "-xc", "-"]
+    subprocess.run(command, input=source, text=True, check=True)
 
 
 @pytest.mark.slow
@@ -84,14 +86,26 @@ def test_it_keeps_every_clause(joint: str, sanitized: Path) -> None:
     ],
 )
 def test_it_equals_the_twin_to_the_bit(
-    source: str, settings: Sequence[str], tmp_path: Path
+    source: str, settings: Sequence[str], optimised: Path
 ) -> None:
     """Each board, also one that is put in later, until all events are over."""
     scenario = load(source, list(settings))
-    program = compiled(tmp_path, "-O2")
     for (joint, incarnation), script in overheard(scenario).items():
-        told = performed(program, script).replies
+        told = performed(optimised, script).replies
         assert told == tuple(step.due for step in script.steps), f"{joint}, {incarnation}"
+
+
+@needs_compiler
+@pytest.mark.slow
+def test_small_buffers_give_the_same_frames(tmp_path: Path) -> None:
+    """At the longest delays that a chip build accepts, with gaps in the samples."""
+    program = compiled(tmp_path, "-DBOARD_ON_CHIP=1")
+    source, settings = FEATURES["estimators"]
+    longest = ["board.*.lumped_delay_ms=39", "board.*.estimators.further_delay_ms=32"]
+    scenario = load(source, [*settings, *longest, "run.arithmetic=portable", "run.duration_s=0.4"])
+    late = LinkFaults(2, 1, {"delay_ticks": 4.0, "jitter_ticks": 10.0, "reorder": 0.5})
+    for key, script in overheard(replace(scenario, link_faults=(late,))).items():
+        assert performed(program, script).replies == tuple(s.due for s in script.steps), key
 
 
 @needs_compiler
@@ -109,7 +123,12 @@ def test_each_feature_runs_under_the_sanitizers(feature: str, sanitized: Path) -
     [
         ("computed-torque", [], {}, "custom-controller"),
         ("hysteresis", [], {}, "custom-rule"),
-        ("hardware", ["run.mode=realtime"], {}, "uneven-clock in realtime"),
+        (
+            "paper",
+            ["run.mode=realtime", "board.hip.clock.skew_ppm=50"],
+            {},
+            "uneven-clock in realtime",
+        ),
         ("paper", [], {"features": ("levitation",)}, "features"),
         ("paper", [], {"plain": 0}, "plain"),
         ("paper", [], {"controls": "toes"}, "controls"),
