@@ -60,7 +60,7 @@ docs: .venv/run
 .venv/bin/python:
 	$(PYTHON) -m venv .venv
 
-.venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] plant_server/body/*.c protocol/arithmetic/*.[ch])
+.venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] module_agent/mcu/*.c plant_server/body/*.c protocol/arithmetic/*.[ch])
 	$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes -r requirements.lock
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
 	@$(BIN)/python -c "from module_agent.firmware import board_in_c as c; c.THERE or print('no C compiler: boards run in Python')"

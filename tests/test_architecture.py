@@ -31,6 +31,8 @@ IMPURE_FOLDERS = (*RUNTIME_FOLDERS, "protocol/process/", "plant_server/spool/")
 """All other code of boards, plant and protocol is pure: what it does follows from its arguments."""
 TWO_NAMES = "deploy/decmesh/"
 """Installed, this package is `decmesh`, so it names its own modules by where they are."""
+EMULATOR = {"unicorn", "elftools"}
+"""The extra `mcu`, which only an emulated board loads."""
 LINES_MAX = 500
 FUNCTION_LINES_MAX = 60
 """A ratchet against what grows unseen; what belongs together stays together below it."""
@@ -103,7 +105,8 @@ def test_the_protocol_needs_the_standard_library_msgpack_and_msgspec() -> None:
 def test_a_board_needs_no_more_than_the_protocol_and_zenoh() -> None:
     for path in _files("module_agent"):
         foreign = _imports(path) - set(sys.stdlib_module_names) - {"protocol", "module_agent"}
-        assert foreign <= {"msgspec", "zenoh"}, _name(path)
+        emulator = EMULATOR if _name(path).startswith("module_agent/mcu/") else set()
+        assert foreign <= {"msgspec", "zenoh", *emulator}, _name(path)
 
 
 def test_what_is_installed_is_every_folder() -> None:
@@ -139,6 +142,7 @@ def test_pure_code_has_no_clock_no_chance_and_no_network(clock_or_chance: str) -
     [
         "module_agent.process.serving",
         "module_agent.__main__",
+        "module_agent.mcu.board",
         "module_agent.process.elector_runtime",
     ],
 )
@@ -147,7 +151,7 @@ def test_a_board_process_loads_nothing_heavy(module: str) -> None:
     loaded = _loaded_by(module)
     assert "module_agent" in loaded
     heavy = {"numpy", "scipy", "matplotlib", "pydantic", "typer", "rich", "mcap", "asyncio"}
-    assert not loaded & (heavy | {"plant_server", "deploy"})
+    assert not loaded & (heavy | EMULATOR | {"plant_server", "deploy"})
 
 
 def test_a_command_loads_what_it_needs_when_it_needs_it() -> None:
@@ -155,7 +159,7 @@ def test_a_command_loads_what_it_needs_when_it_needs_it() -> None:
 
     Matplotlib would be a third of the time that a short run takes.
     """
-    assert not _loaded_by("deploy.cli") & {"pydantic", "numpy", "zenoh", "matplotlib"}
+    assert not _loaded_by("deploy.cli") & {"pydantic", "numpy", "zenoh", "matplotlib", *EMULATOR}
     assert not _loaded_by("deploy.cli, deploy.outcome.results") & {"scipy", "matplotlib"}
 
 

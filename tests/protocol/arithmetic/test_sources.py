@@ -26,6 +26,8 @@ EXEMPT = {
     "deploy/scenario_file/conflicts.py": "validates input",
 }
 INTEGER_SUMS = {
+    "module_agent/mcu/board.py": 1,
+    "module_agent/mcu/image.py": 3,
     "module_agent/firmware/board.py": 1,
     "module_agent/firmware/enrolling.py": 1,
     "module_agent/firmware/own_time/mailbox.py": 1,

@@ -1,0 +1,122 @@
+"""A lockstep board whose ticks are computed by firmware on an emulated chip.
+
+The host plays the network and its interface: it validates and buffers link frames, and applies the
+modelled link faults. Once per tick the chip gets the observation and the frames that arrive in
+that tick. Its instruction count therefore depends neither on the order in which the real network
+delivered them nor on retransmissions, and includes no simulation.
+
+If the chip faults, the host board takes over in the fault state, as after a failed controller.
+"""
+
+import struct
+from collections import Counter
+
+from module_agent.firmware.board import Board, Parts
+from module_agent.firmware.controller import FaultError
+from module_agent.firmware.firmware import Actuation
+from module_agent.mcu.chip import Chip, ChipFaultError
+from module_agent.mcu.cores import McuError
+from module_agent.mcu.image import FirmwareImage
+from module_agent.mcu.mailbox import MailboxRecord, RecordKind
+from protocol.robot.states import FaultCode, State
+from protocol.wire.frames import (
+    LinkFrame,
+    Observation,
+    ProtocolError,
+    Reason,
+    TorqueFrame,
+    decode,
+    encode,
+)
+
+ADMISSION = struct.Struct("<qq")
+REJECTED = struct.Struct(f"<{len(Reason)}q")
+
+
+class EmulatedBoard(Board):
+    """One incarnation of a board, on a chip that has just been reset."""
+
+    def __init__(self, host: Board, image: FirmwareImage, *, counting: bool = True) -> None:
+        """Boot `image` and admit it. `host` is the unused result of `assemble` for this board.
+
+        Raises `McuError` if the firmware cannot start or rejects the board's configuration.
+        Without `counting`, which is for benchmarks, an endless loop never ends.
+        """
+        parts = Parts(*(getattr(host, name) for name in Parts._fields))
+        super().__init__(host.config, parts, run_id=host.run_id, incarnation=host.incarnation)
+        self.image = image
+        self.instructions = 0
+        """Instructions executed in the last tick; 0 once the chip has faulted."""
+        self._chip = Chip(image, counting=counting)
+        self._start()
+
+    @property
+    def stack_bytes(self) -> int:
+        """The stack's high-water mark since reset."""
+        return self._chip.stack_bytes()
+
+    def instructions_by_function(self) -> Counter[str]:
+        """Count the instructions of all ticks so far. Inlined code counts for its caller."""
+        return self._chip.instructions_by_function()
+
+    def tick(self, observation: Observation) -> Actuation:
+        """Run one tick on the chip."""
+        self.instructions = 0
+        if self.fault is not None:
+            return super().tick(observation)
+        tick = observation.tick
+        if self.next_tick is None:
+            self._admitted(tick)
+        self.next_tick = tick + 1
+        try:
+            reply = self._chip.exchange(self._request(observation))
+            actuation = self._actuation(tick, reply)
+        except ChipFaultError as error:
+            return self._take_over(tick, str(error))
+        self.instructions = self._chip.instructions
+        return actuation
+
+    def _start(self) -> None:
+        request = [
+            MailboxRecord(RecordKind.BOARD_FILE, 0, self.config.file + b"\0"),
+            MailboxRecord(RecordKind.ADMISSION, 0, ADMISSION.pack(self.run_id, self.incarnation)),
+        ]
+        try:
+            self._chip.reset()
+            self._chip.exchange(request)
+        except ChipFaultError as error:
+            raise McuError(f"the firmware of {self.config.joint} cannot start: {error}") from None
+        self._chip.clear_counts()
+
+    def _request(self, observation: Observation) -> list[MailboxRecord]:
+        if observation.command:
+            self.obey(observation.command)  # It may change a link model.
+        records = [MailboxRecord(RecordKind.OBSERVATION, 0, encode(observation))]
+        for link, neighbour in enumerate(observation.neighbours):
+            frames = self.hearings[link].take(observation.tick, neighbour)
+            records += [MailboxRecord(RecordKind.LINK_FRAME, link, encode(one)) for one in frames]
+        counts = [self.refused, *(end.refused for end in self.hearings)]
+        totals = [sum(count.get(reason, 0) for count in counts) for reason in Reason]
+        return [*records, MailboxRecord(RecordKind.REJECTED, 0, REJECTED.pack(*totals))]
+
+    def _actuation(self, tick: int, reply: list[MailboxRecord]) -> Actuation:
+        """Check the reply, because the plant and the neighbours wait for valid frames."""
+        payloads = {(kind, link): payload for kind, link, payload in reply}
+        torque = payloads.get((RecordKind.TORQUE, 0), b"")
+        links = [payloads.get((RecordKind.LINK_FRAME, i), b"") for i in range(len(self.hearings))]
+        try:
+            answer = decode(TorqueFrame, torque)
+            frames = [decode(LinkFrame, payload) for payload in links]
+        except ProtocolError as error:
+            raise ChipFaultError(f"invalid or missing frame in the reply: {error}") from None
+        due = self.run_id, self.incarnation, tick
+        if answer[: len(due)] != due or any(frame[: len(due)] != due for frame in frames):
+            raise ChipFaultError("the reply has a frame of another run, incarnation or tick")
+        self.state = State(answer.state)
+        return Actuation(torque, tuple(links))
+
+    def _take_over(self, tick: int, summary: str) -> Actuation:
+        self.state = State.SAFE  # A chip can fail in any state, unlike a controller.
+        self._fail(tick, FaultError(FaultCode.CONTROLLER_RAISED, summary=summary, trace=summary))
+        self.state_ticks[self.state] += 1
+        return self._say(tick, 0.0, 0.0)

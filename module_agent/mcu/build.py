@@ -1,0 +1,164 @@
+"""Cross-compile the firmware with arm-none-eabi-gcc.
+
+The compiler sees only relative paths, so the same sources, options and toolchain give the same
+bytes in any folder. An ELF appears under its name only when it is complete, so several processes
+may build it at once.
+"""
+
+import hashlib
+import os
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Mapping
+from pathlib import Path
+
+from module_agent.firmware.config import BoardConfig
+from module_agent.mcu.cores import CORE_FLAGS, CoreName, McuError
+
+COMPILER = "arm-none-eabi-gcc"
+INSTALL = "on Debian: apt install gcc-arm-none-eabi libnewlib-arm-none-eabi"
+CACHE = "DECMESH_CACHE"
+"""Environment variable: the cache folder, instead of ~/.cache/decmesh."""
+
+ROOT = Path(__file__).parents[2]
+"""The folder that contains our packages, in a checkout or an installation."""
+BOARD_SOURCES = "module_agent/c"
+HOST_ONLY = ("main.c", "python.c", "hal_*", "hal.h", "fingerprint.*")
+FLAGS = (
+    "-std=c11",
+    "-O2",
+    "-g",
+    "-ffp-contract=off",  # Rounds after each operation, as the other boards do.
+    "-fno-math-errno",
+    "-ffunction-sections",
+    "-fdata-sections",
+    "-Wall",
+    "-Wextra",
+    "-nostartfiles",
+    "--specs=nano.specs",
+    "-Wl,--gc-sections",
+    "-Wl,--wrap=link_take,--wrap=link_can_simulate",  # See received_frames.c.
+    f"-T{BOARD_SOURCES}/mcu/firmware.ld",
+)
+DEFAULT_OPTIONS = {
+    "BOARD_ON_CHIP": 1,
+    "LATE_FRAMES": 8,
+    "LINKS_MAX": 2,
+    "MAILBOX_BYTES": 3072,
+    "SAMPLES": 160,
+    "STACK_BYTES": 2048,
+}
+"""Buffer sizes (capacity.h, mailbox.h, firmware.ld) that fit a board of the paper's robot."""
+HISTORY_SAMPLES = 121
+"""Samples that a board stores in addition to its lumped delay."""
+MAILBOX_BYTES_PER_LINK = 1536
+
+
+class CompileError(McuError):
+    """The compiler failed. The message is its first error, and `output` is all that it printed."""
+
+    def __init__(self, message: str, output: str = "") -> None:
+        super().__init__(message)
+        self.output = output
+
+
+def buffer_sizes(config: BoardConfig) -> dict[str, int]:
+    """Return the compile-time options that a board needs beyond the defaults."""
+    links = len(config.neighbours)
+    needed = {
+        "LINKS_MAX": links,
+        "MAILBOX_BYTES": MAILBOX_BYTES_PER_LINK * links,
+        "SAMPLES": config.lumped_delay_ticks + HISTORY_SAMPLES,
+    }
+    return {name: size for name, size in needed.items() if size > DEFAULT_OPTIONS[name]}
+
+
+def source_files(root: Path = ROOT) -> list[Path]:
+    """List the firmware's sources, headers and linker script, relative to `root`."""
+    board = root / BOARD_SOURCES
+    files = [
+        *(file for file in board.glob("*.[ch]") if not any(map(file.match, HOST_ONLY))),
+        *board.glob("mcu/*.[ch]"),
+        *board.glob("mcu/*.ld"),
+        *root.glob("protocol/arithmetic/*.h"),
+    ]
+    return sorted(file.relative_to(root) for file in files)
+
+
+def find_compiler() -> str:
+    """Return the path of the cross-compiler. Raises `McuError`."""
+    compiler = shutil.which(COMPILER)
+    if compiler is None:
+        raise McuError(f"building firmware needs {COMPILER}, which is not in PATH; {INSTALL}")
+    return compiler
+
+
+def cached_firmware(core: CoreName, options: Mapping[str, int] | None = None) -> Path:
+    """Return the path of the built-in firmware, and build it unless it is cached.
+
+    `options` are preprocessor definitions, usually `buffer_sizes(config)`. Raises `McuError`.
+    """
+    compiler = Path(find_compiler()).resolve()
+    installed = compiler.stat()
+    key = hashlib.sha256(repr((str(compiler), installed.st_size, installed.st_mtime_ns)).encode())
+    key.update(repr(_arguments(ROOT, core, options or {})).encode())
+    for file in source_files():
+        key.update(hashlib.sha256((ROOT / file).read_bytes()).digest())
+    elf = _cache_folder() / "firmware" / f"{core}-{key.hexdigest()[:20]}.elf"
+    if not os.path.isfile(elf):  # noqa: PTH113 - Path.is_file raises if access is denied.
+        try:
+            build_firmware(elf, core, options)
+        except OSError as error:
+            line = f"cannot write to {elf.parent}: {error.strerror}; set {CACHE} to another folder"
+            raise McuError(line) from None
+    return elf
+
+
+def build_firmware(
+    elf: Path, core: CoreName, options: Mapping[str, int] | None = None, *, root: Path = ROOT
+) -> str:
+    """Compile the sources under `root` into `elf`, and return the compiler's warnings.
+
+    Raises `McuError`, or OSError if `elf` cannot be written.
+    """
+    compiler, root = find_compiler(), root.resolve()
+    elf.parent.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=elf.parent.resolve(), prefix=".build-") as scratch:
+        output = Path(scratch) / "firmware.elf"
+        arguments = [*_arguments(root, core, options or {}), f"-ffile-prefix-map={root}=."]
+        done = subprocess.run(
+            [compiler, *arguments, "-o", output],
+            cwd=root,
+            env={**os.environ, "LC_ALL": "C", "PWD": str(root)},
+            capture_output=True,
+            text=True,
+            errors="replace",
+            check=False,
+        )
+        if done.returncode != 0:
+            raise CompileError(f"cannot build for {core}: {_first_error(done.stderr)}", done.stderr)
+        output.replace(elf)
+    return done.stderr
+
+
+def _arguments(root: Path, core: CoreName, options: Mapping[str, int]) -> list[str]:
+    options = {**DEFAULT_OPTIONS, **options}
+    definitions = [f"-D{name}={value}" for name, value in sorted(options.items())]
+    stack = f"-Wl,--defsym=STACK_BYTES={options['STACK_BYTES']}"
+    sources = [file.as_posix() for file in source_files(root) if file.suffix == ".c"]
+    return [*CORE_FLAGS[core], stack, *FLAGS, *definitions, *sources, "-lm"]
+
+
+def _first_error(output: str) -> str:
+    if "nano.specs" in output:
+        return f"the toolchain has no newlib; {INSTALL}"
+    lines = output.splitlines() or [f"{COMPILER} failed"]
+    marks = ("error", "undefined reference", "overflowed", "multiple definition")
+    return next((line for line in lines if any(mark in line for mark in marks)), lines[-1])
+
+
+def _cache_folder() -> Path:
+    if chosen := os.environ.get(CACHE):
+        return Path(chosen)
+    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "decmesh"

@@ -1,0 +1,62 @@
+"""Build firmware for tests, and run it on the inputs of a board."""
+
+import os
+import shutil
+from functools import cache
+
+import pytest
+
+from deploy.conformance.script import Cue, Reaction, overheard
+from deploy.scenario_file.load import load
+from module_agent.assembly import assemble
+from module_agent.firmware.config import board_config
+from module_agent.mcu.board import EmulatedBoard
+from module_agent.mcu.build import COMPILER, ROOT, buffer_sizes, cached_firmware, source_files
+from module_agent.mcu.image import load_image
+from protocol.wire.frames import Observation, decode
+
+PORTABLE = 'run.arithmetic="portable"'
+
+
+def require_toolchain():
+    if shutil.which(COMPILER) is None:
+        (pytest.fail if os.environ.get("CI") == "true" else pytest.skip)(
+            f"{COMPILER} is not installed"
+        )
+
+
+@cache
+def script_of(name="paper", *settings, joint="knee", ticks=150):
+    """The inputs of a board in an in-process run, and the Python firmware's output."""
+    return overheard(load(name, [PORTABLE, *settings]), ticks=ticks)[joint, 1]
+
+
+def admission(script):
+    first = next(one.frame for one in script.inputs if one.cue is Cue.OBSERVE)
+    return board_config(script.scenario, script.joint), decode(Observation, first).run_id, 1
+
+
+def emulated(script, core="cortex-m4f", elf=None, **options):
+    config, run_id, incarnation = admission(script)
+    image = load_image(elf or cached_firmware(core, buffer_sizes(config)))
+    return EmulatedBoard(assemble(config, run_id, incarnation), image, **options)
+
+
+def ticks_of(board, script, *, copies=1):
+    """Yield the actual and the expected output of each tick."""
+    for given, due in script.steps:
+        if given.cue is Cue.HEAR:
+            for _ in range(copies):
+                board.hear(given.link, given.frame)
+        elif given.cue is Cue.OBSERVE:
+            board.observe(given.frame)
+        if due.reaction is Reaction.SAYS:
+            assert board.awaited_link() is None
+            yield board.play(), due
+
+
+def copy_sources(folder):
+    for file in source_files():
+        (folder / file).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(ROOT / file, folder / file)
+    return folder
