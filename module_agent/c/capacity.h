@@ -22,7 +22,7 @@
 
 /* Neighbours mounted on this board's segment. More than 1 take 112 bytes each per sample. */
 #ifndef BRANCHES_MAX
-#define BRANCHES_MAX (BOARD_ON_CHIP ? 1 : NEIGHBOURS_MAX)
+#define BRANCHES_MAX (BOARD_ON_CHIP && LINKS_MAX > 1 ? LINKS_MAX - 1 : LINKS_MAX)
 #endif
 
 /* Further delay of the disturbance estimates, in loop periods of 16 bytes each. */

@@ -22,13 +22,15 @@ static uint32_t extend(uint32_t crc, double value) {
 }
 
 void libm_fingerprint(char text[FINGERPRINT_BYTES]) {
-  uint32_t sines = 0, cosines = 0, angles = 0;
+  uint32_t sines = 0, cosines = 0, angles = 0, powers = 0;
   for (uint64_t n = 0; n < ARGUMENTS; n++) {
     double x = sample(n);
     sines = extend(sines, sin(x));
     cosines = extend(cosines, cos(x));
     angles = extend(angles, atan2(x, sample(ARGUMENTS - 1 - n)));
+    powers = extend(powers, exp(x));
   }
-  snprintf(text, FINGERPRINT_BYTES, "sin=%08lx;cos=%08lx;atan2=%08lx", (unsigned long)sines,
-           (unsigned long)cosines, (unsigned long)angles);
+  snprintf(text, FINGERPRINT_BYTES, "sin=%08lx;cos=%08lx;atan2=%08lx;exp=%08lx",
+           (unsigned long)sines, (unsigned long)cosines, (unsigned long)angles,
+           (unsigned long)powers);
 }

@@ -108,4 +108,4 @@ def test_the_c_board_computes_the_same_checksums(tmp_path):
     subprocess.run(["cc", *options, SOURCES / "fingerprint.c", "-lm"], check=True)
     text = ctypes.create_string_buffer(64)
     ctypes.CDLL(str(library)).libm_fingerprint(text)
-    assert text.value.decode() == libm_fingerprint(["sin", "cos", "atan2"])
+    assert text.value.decode() == libm_fingerprint(["sin", "cos", "atan2", "exp"])
