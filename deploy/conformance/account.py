@@ -1,5 +1,6 @@
 """What came out of an examination, as a table for people and as JUnit XML for their CI."""
 
+import re
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -16,6 +17,8 @@ STYLES = {
     ClauseResult.FAILED: "bold red",
     ClauseResult.NOT_TRIED: "dim",
 }
+_NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+"""Characters that XML 1.0 forbids even as references. ElementTree writes them unchecked."""
 
 
 def verdict_table(verdicts: Sequence[Verdict]) -> Table:
@@ -55,18 +58,22 @@ def write_junit(verdicts: Sequence[Verdict], path: Path, *, name: str) -> None:
     """Write JUnit XML, a test case for each clause. Raises OSError."""
     results = [verdict.result for verdict in verdicts]
     counts = {
-        "name": name,
+        "name": _xml_text(name),
         "tests": str(len(results)),
         "failures": str(results.count(ClauseResult.FAILED)),
         "skipped": str(results.count(ClauseResult.NOT_TRIED)),
     }
     suite = ET.Element("testsuite", counts)
     for clause, result, why, sent in verdicts:
-        about = {"classname": f"section {clause.section or 'all'}", "name": clause.name}
+        about = {"classname": f"section {clause.section or 'all'}", "name": _xml_text(clause.name)}
         case = ET.SubElement(suite, "testcase", about)
         if result is ClauseResult.FAILED:
-            failure = ET.SubElement(case, "failure", message=why)
-            failure.text = f"{clause.rule}\nsent: {sent}" if sent else clause.rule
+            failure = ET.SubElement(case, "failure", message=_xml_text(why))
+            failure.text = _xml_text(f"{clause.rule}\nsent: {sent}" if sent else clause.rule)
         elif result is ClauseResult.NOT_TRIED:
-            ET.SubElement(case, "skipped", message=why)
+            ET.SubElement(case, "skipped", message=_xml_text(why))
     ET.ElementTree(suite).write(path, encoding="utf-8", xml_declaration=True)
+
+
+def _xml_text(text: str) -> str:
+    return _NOT_XML.sub(lambda found: ascii(found[0])[1:-1], text)
