@@ -3,7 +3,7 @@
 # make check        lint and run the fast tests
 # make test         lint and run all tests
 # make bench        run the benchmarks; BENCH="--quick" for a short run
-# make board        build the standalone C board; ZENOH_PICO is zenoh-pico's installation prefix
+# make board        build the standalone C board; ZENOH_C or ZENOH_PICO is the library's installation prefix
 # make docs         regenerate documentation tables, test vectors and C tables
 # make lock         update the lock files (needs uv)
 # make clean        delete .venv, build output and runs/
@@ -41,15 +41,25 @@ lint: .venv/dev
 	  else echo "clang-format is not installed: skipping the C format check"; fi
 	$(BIN)/mypy --num-workers auto
 
-# Everything but hal_zenoh.c is pure C11: port hal.h to run it elsewhere.
-BOARD := $(filter-out %/hal_pipe.c %/python.c,$(wildcard module_agent/c/*.c))
-ZENOH_PICO ?= $(shell pkg-config --variable=prefix zenohpico 2>/dev/null)
+# Everything but hal_*.c is portable C11: implement hal.h to run it elsewhere.
+BOARD := $(filter-out %/python.c $(wildcard module_agent/c/hal_*.c),$(wildcard module_agent/c/*.c)) \
+  module_agent/c/hal_file.c module_agent/c/hal_zenoh.c
+BOARD_OUT ?= build/board
 SYSTEM := $(if $(filter Darwin,$(shell uname)),ZENOH_MACOS,ZENOH_LINUX)
+ifeq ($(ZENOH_C)$(ZENOH_PICO),)
+ZENOH_PICO := $(shell pkg-config --variable=prefix zenohpico 2>/dev/null)
+ZENOH_C := $(shell pkg-config --variable=prefix zenohc 2>/dev/null)
+endif
+ifneq ($(ZENOH_PICO),)
+BACKEND = module_agent/c/hal_zenoh_pico.c -D$(SYSTEM) -isystem $(ZENOH_PICO)/include -L$(ZENOH_PICO)/lib -lzenohpico
+else
+BACKEND = module_agent/c/hal_zenoh_c.c -DWITH_ZENOH_C -isystem $(ZENOH_C)/include -L$(ZENOH_C)/lib \
+  -Wl,-rpath,$(abspath $(ZENOH_C))/lib -lzenohc
+endif
 board:
-	@test -n "$(ZENOH_PICO)" || { echo "make board ZENOH_PICO=…: the folder with include/ and lib/ of zenoh-pico"; exit 2; }
-	mkdir -p build
-	$(CC) -std=c11 -O2 -ffp-contract=off -Wall -Wextra -Werror -D$(SYSTEM) -isystem $(ZENOH_PICO)/include \
-	  $(BOARD) -o build/board -L$(ZENOH_PICO)/lib -lzenohpico -lpthread -lm
+	@test -n "$(ZENOH_PICO)$(ZENOH_C)" || { echo "make board ZENOH_PICO=… or ZENOH_C=…: the folder with the library's include/ and lib/"; exit 2; }
+	mkdir -p $(dir $(BOARD_OUT))
+	$(CC) -std=c11 -O2 -ffp-contract=off -Wall -Wextra -Werror $(BOARD) $(BACKEND) -o $(BOARD_OUT) -lpthread -lm
 
 bench: .venv/bench
 	$(BIN)/python -m tests.bench $(BENCH)

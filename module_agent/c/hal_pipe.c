@@ -3,14 +3,16 @@
  *
  * On the way in a record is a number of hal_kind_t, a time in ns in eight bytes, a size in two, and
  * so many bytes. The time is when it came; of HAL_NOTHING, what the clock says from now on. On the
- * way out it is a number of hal_place_t, a size and so many bytes; ASKS_FOR_MORE: all is done that
- * there was to do. Numbers begin with their lowest byte.
+ * way out it is a destination (see `hal_say`), a size and so many bytes; ASKS_FOR_MORE: all is done
+ * that there was to do. Numbers begin with their lowest byte.
  */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "hal.h"
 
+#define FIRST_LINK 3
+#define TRACE 254
 #define ASKS_FOR_MORE 255
 
 static int64_t now_ns;
@@ -38,7 +40,8 @@ static void tell(int number, const uint8_t *bytes, size_t size) {
 }
 
 void hal_say(int place, const frame_t *frame) {
-    tell(place, frame->bytes, frame->size);
+    int number = place < HAL_TO_LINK ? place : FIRST_LINK + place - HAL_TO_LINK;
+    tell(place == HAL_TRACE ? TRACE : number, frame->bytes, frame->size);
 }
 
 static uint64_t get(int bytes) {

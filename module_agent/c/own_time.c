@@ -38,8 +38,11 @@ int64_t time_wake(own_time_t *time, int64_t now_ns) {
     if (zero_ns < time->newest_ns - LATE_NS) zero_ns = time->newest_ns - LATE_NS;
     double now_tick = (double)(now_ns - zero_ns) / (double)time->tick_ns;
     double position = now_tick / (double)time->period_ticks, off = position - (double)slot;
+    time->late_ns = now_ns - time->next_ns;
+    time->skipped = periods - 1;
     time->next_ns += periods * period_ns;
     if (!(off >= -EARLY_SLOTS_MAX && off < LATE_SLOTS_MAX)) slot = (int64_t)floor(position);
     if (slot <= time->last_slot) return NO_TICK;
+    time->into_slot_ns = (int64_t)rint((position - (double)slot) * (double)period_ns);
     return time->last_slot = slot;
 }

@@ -14,6 +14,8 @@ typedef struct {
     bool begun;
     int64_t older_ns, newer_ns, newest_ns; /* when tick 0 was: by those of a while, by the last */
     int64_t while_ends_ns;
+    /* The last wake-up: its delay, its time within the slot, and the periods skipped before it. */
+    int64_t late_ns, into_slot_ns, skipped;
 } own_time_t;
 
 void time_begin(own_time_t *time, const board_file_t *file);

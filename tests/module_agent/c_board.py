@@ -13,14 +13,14 @@ from deploy.conformance.script import Cue, Input, Reaction, Reply, Step
 from protocol.wire.enrolment import decode_request
 
 SOURCES = Path(__file__).parents[2] / "module_agent" / "c"
-FOR_OTHERS = ("hal_zenoh.c", "python.c")
+FOR_OTHERS = ("hal_zenoh.c", "hal_zenoh_c.c", "hal_zenoh_pico.c", "python.c")
 STRICT = ("-std=c11", "-pedantic", "-Wall", "-Wextra", "-Wshadow", "-Wconversion", "-Werror")
 SANITIZED = ("-O1", "-g", "-fsanitize=address,undefined", "-fno-sanitize-recover=all")
 NOTHING, OBSERVATION, END, REPLY, LINK = range(5)
 """What the board is given, as `hal_kind_t` has it."""
 TORQUE, STALLED, ENROL, TO_LINK = range(4)
-"""Where it says something, as `hal_place_t` has it."""
-ASKS_FOR_MORE = 255
+"""Destinations of its frames, as `hal_pipe.c` numbers them."""
+TRACE, ASKS_FOR_MORE = 254, 255
 WAIT_NS = 100_000_000
 KINDS = {Cue.OBSERVE: OBSERVATION, Cue.END: END, Cue.ENROL: REPLY}
 COMPILER = shutil.which("cc")

@@ -14,12 +14,15 @@ from module_agent.firmware.own_time.cycle import Cycle
 from protocol.robot.scenario import Scenario
 from protocol.wire.board_file import encode_board_file
 from protocol.wire.frames import TorqueFrame, decode
+from protocol.wire.trace import Mark, TickTrace
+from protocol.wire.trace_differences import decode_trace
 from tests.module_agent.c_board import (
     LINK,
     NOTHING,
     OBSERVATION,
     REPLY,
     TORQUE,
+    TRACE,
     needs_compiler,
     record,
     told,
@@ -37,6 +40,7 @@ class OverheardRobot(RealtimeRobot):
     def __init__(self, scenario: Scenario, host: Host) -> None:
         self.given: dict[Cycle, list[bytes]] = {}
         self.torques: dict[Cycle, list[bytes]] = {}
+        self.entries: dict[Cycle, list[TickTrace]] = {}
         super().__init__(scenario, host)
 
     def plug(self, board: int) -> None:
@@ -46,6 +50,12 @@ class OverheardRobot(RealtimeRobot):
         let_in = answered(self.run_id, own.incarnation).frame
         given = self.given[cycle] = [record(REPLY, own.own_ns(self.now_ns), let_in)]
         torques = self.torques[cycle] = []
+
+        trace = self.entries[cycle] = []
+
+        def traced(add: Method, entry: TickTrace) -> Any:
+            trace.append(entry)
+            return add(entry)
 
         def noted(write: Callable[..., bytes], method: Method, *about: Any) -> Any:
             given.append(write(*about))
@@ -65,6 +75,12 @@ class OverheardRobot(RealtimeRobot):
         hears = partial(noted, lambda link, payload: record(LINK + link, 0, payload))
         around(cycle.board, "hear", partial(partial, hears))
         around(cycle.board, "play", partial(partial, played))
+        around(cycle._writer, "add", partial(partial, traced))
+
+
+def without_compute_time(entry: TickTrace) -> TickTrace:
+    """On pipes, no time passes while the board computes."""
+    return entry._replace(busy_us=0, marks=entry.marks & ~Mark.LATE)
 
 
 @pytest.mark.parametrize(
@@ -88,6 +104,10 @@ def test_it_equals_our_board_to_the_bit(
         joint = own.cycle.board.board.config.joint
         file = tmp_path / "board.json"
         file.write_bytes(encode_board_file(board_file(scenario, joint)))
-        said = told(sanitized, file, b"".join(robot.given[own.cycle]))
+        said = list(told(sanitized, file, b"".join(robot.given[own.cycle])))
         torques = [decode(TorqueFrame, one[TORQUE]) for one in said if TORQUE in one]
         assert torques == [decode(TorqueFrame, one) for one in robot.torques[own.cycle]], joint
+        trace = [entry for one in said if TRACE in one for entry in decode_trace(one[TRACE]).lived]
+        expected = [without_compute_time(entry) for entry in robot.entries[own.cycle]]
+        assert len(expected) - 20 < len(trace), "all but the last frame's entries"
+        assert trace == expected[: len(trace)], joint
