@@ -2,6 +2,8 @@
 
 import pytest
 
+from deploy.anthropometry import bodies
+from deploy.anthropometry.scaling import scaled_scenario
 from deploy.scenario_file.load import load
 from deploy.scenario_file.reading import available
 from module_agent.backend import choose_backend
@@ -33,3 +35,12 @@ def test_shipped_scenarios_without_custom_code_run_in_c(name):
     for joint in scenario.joints[: len(scenario.built_in)]:
         choice = choose_backend(board_config(scenario, joint))
         assert choice.backend != "Python", choice.reason
+
+
+def test_the_default_body_of_new_runs_in_c(tmp_path):
+    joints, file = ["ankle", "knee", "hip"], tmp_path / "body.toml"
+    source = bodies.source_for(joints)
+    links = bodies.body(80.0, 1.8, joints, source)
+    file.write_text(scaled_scenario(links, mass_kg=80.0, stature_m=1.8, source=source)())
+    scenario = load(str(file))
+    assert [choose_backend(board_config(scenario, joint)).backend for joint in joints] == ["C"] * 3

@@ -34,8 +34,8 @@ def test_a_program_is_given_what_its_places_stand_for(
         sys.executable, "--joint=knee", "tcp/127.0.0.1:17700", "tcp/127.0.0.1:17702", str(told),
         "{}",
     ]  # fmt: skip
-    assert json.loads(told.read_text()) == json.loads(
-        json.dumps(board_file(scenario, "knee", session=str(session))._asdict())
+    assert told.read_bytes() == encode_board_file(
+        board_file(scenario, "knee", session=str(session))
     )
     assert stat.S_IMODE(session.stat().st_mode) == 0o600, "it has the run's secret"
     assert json.loads(session.read_text())["listen"]["endpoints"] == ["tcp/127.0.0.1:17702"]
