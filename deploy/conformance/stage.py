@@ -55,7 +55,7 @@ def perform(script: Script, command: Sequence[str], folder: Path) -> Performance
         file.write_bytes(canonical(scenario))
         started = board_command(scenario, script.joint, file=file)
         lines: list[str] = []
-        config = zenoh.Config.from_json5(json.dumps(plant_session(rig_of(scenario))))
+        config = _session_config(scenario)
         with zenoh.open(config) as session, Children(lines.append) as children:
             stage = _Stage(session, scenario, script.joint, children)
             environment = child_environment(ZENOH_RUNTIME=RUNTIME_THREADS)
@@ -64,6 +64,18 @@ def perform(script: Script, command: Sequence[str], folder: Path) -> Performance
             replies = stage.play(script)
             stage.end(run_id(scenario.digest))
         return Performance(replies, tuple(stage.answer_s), lines[-1] if lines else "")
+
+
+def _session_config(scenario: Scenario) -> zenoh.Config:
+    """Return the plant's configuration, with a send timeout that a busy host does not reach.
+
+    The stage sends several frames in a row. Towards a board without the low-latency transport they
+    fill Zenoh's send queue, and Zenoh closes the connection if the queue stays full for too long.
+    """
+    session = plant_session(rig_of(scenario))
+    block = session["transport"]["link"]["tx"]["queue"]["congestion_control"]["block"]
+    block["wait_before_close"] = round(ANSWER_WITHIN_S * 1e6)
+    return zenoh.Config.from_json5(json.dumps(session))
 
 
 class _Stage:
