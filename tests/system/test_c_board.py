@@ -1,40 +1,114 @@
-"""Our board in C on zenoh-pico, in whole runs: all that it says is what our firmware says."""
+"""The standalone C board over Zenoh, built with each library that is installed."""
 
+import json
+import os
+import shutil
 import subprocess
-from pathlib import Path
 
 import pytest
 
-from protocol.process.exit_codes import ExitCode
+from deploy.conformance.clauses import CLAUSES
+from deploy.conformance.judge import ClauseResult
+from deploy.launch.programs import board_command
+from protocol.process.exit_codes import ExitCode, refused
+from protocol.wire.enrolment import EnrolmentVerdict
+from tests.commands import decmesh
+from tests.system.rig import CRAWL, PATIENCE_S, eventually, full_speed, moves, status_of
+from tests.system.test_conform import tried
 from tests.system.test_foreign import replayed, run
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
+PACKAGES = {"ZENOH_C": "zenohc", "ZENOH_PICO": "zenohpico"}
+"""The Makefile's variable for each library, and its name in pkg-config."""
 CUT = '{do="cut", link="ankle-knee", at_s=0.1, duration_s=0.05}'
-OUT = '{do="unplug", joint="hip", at_s=0.2}'
-IN = '{do="plug", joint="hip", at_s=0.3}'
+KNEE_OUT = '{do="unplug", joint="knee", at_s=0.2}, {do="plug", joint="knee", at_s=0.3}'
 
 
-@pytest.fixture(scope="module")
-def program() -> Path:
-    """The board, if zenoh-pico is installed where `ZENOH_PICO` or pkg-config says."""
-    done = subprocess.run(["make", "board"], capture_output=True, text=True, check=False)
-    if "make board ZENOH_PICO=" in done.stdout:
-        pytest.skip("zenoh-pico is not installed: ZENOH_PICO names the folder that it is in")
+def prefix_of(library):
+    if library in os.environ or shutil.which("pkg-config") is None:
+        return os.environ.get(library, "")
+    words = ["pkg-config", "--variable=prefix", PACKAGES[library]]
+    return subprocess.run(words, capture_output=True, text=True, check=False).stdout.strip()
+
+
+@pytest.fixture(scope="module", params=PACKAGES)
+def program(request, tmp_path_factory):
+    """The board; its file is named after the library."""
+    library, prefix = request.param, prefix_of(request.param)
+    if not prefix:
+        pytest.skip(f"{PACKAGES[library]} is not installed; set {library} to its prefix")
+    path = tmp_path_factory.mktemp("board") / library
+    variables = dict.fromkeys(PACKAGES, "") | {library: prefix, "BOARD_OUT": path}
+    words = ["make", "board", *(f"{name}={value}" for name, value in variables.items())]
+    done = subprocess.run(words, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
-    return Path("build/board").resolve()
+    return path
 
 
-@pytest.mark.parametrize(
-    ("source", "events"),
-    [("lossy", "[]"), ("storm", f"[{CUT}]"), ("hotplug", f"[{CUT}, {OUT}, {IN}]")],
-)
-def test_three_boards_in_c_are_proved_to_the_bit(
-    source: str, events: str, program: Path, tmp_path: Path
-) -> None:
-    """The plant, each other, and faults of their links: nothing of it is in Python."""
-    commands = {board: [str(program), "{board}"] for board in range(3)}
-    settings = ["run.duration_s=0.5", "rig.security=open", f"event={events}"]
-    run(tmp_path / "run", source, commands, *settings)
-    code, facts = replayed(tmp_path / "run")
+def security(program):
+    return "rig.security=" + ("open" if program.name == "ZENOH_PICO" else "secret")
+
+
+def commands(program, *boards):
+    return {board: [str(program), "{board}"] for board in boards}
+
+
+@pytest.mark.parametrize(("source", "boards"), [("storm", (0, 1, 2)), ("lossy", (0, 2))])
+def test_boards_reconnect_to_a_new_knee_and_are_bit_identical(source, boards, program, tmp_path):
+    """The folder's name needs every kind of JSON escape in the path of the session file."""
+    folder = tmp_path / 'rün "€𝄞"'
+    settings = ["run.duration_s=0.5", security(program), f"event=[{CUT}, {KNEE_OUT}]"]
+    run(folder, source, commands(program, *boards), *settings)
+    code, facts = replayed(folder)
     assert (code, facts["identical"]) == (ExitCode.OK, True), facts
+
+
+def test_realtime_statistics_come_from_its_traces(program, tmp_path):
+    settings = ["run.duration_s=2", "run.mode=realtime", "realtime.rate_hz=200", security(program)]
+    run(tmp_path / "run", "paper", commands(program, 0, 1, 2), *settings)
+    summary = json.loads((tmp_path / "run" / "summary.json").read_text())
+    for board in summary["realtime"]["boards"].values():
+        assert board["periods"] > 0
+        assert board["epochs_decided"] > 0
+        assert board["busy_ms"]["max"] > 0.0
+
+
+@pytest.mark.parametrize("name", ["storm", "given up", "another plant"])
+def test_it_conforms_at_the_knee(name, program, tmp_path):
+    (clause,) = (clause for clause in CLAUSES if clause.name == name)
+    verdict = tried([str(program), "{board}"], clause, "knee", tmp_path)
+    assert verdict.result is ClauseResult.PASSED, verdict.why
+
+
+def test_a_live_board_keeps_its_joint_and_a_killed_one_is_replaced(program, make_rig):
+    command = f"board.1.command={json.dumps([str(program), '{board}'])}"
+    rig = make_rig("run.duration_s=1", security(program), command)
+
+    def start_knee():
+        words = board_command(rig.scenario, "knee", file=rig.file)
+        rig.processes.append(subprocess.Popen(words, start_new_session=True))
+        return rig.processes[-1]
+
+    plant, first = rig.plant("--progress", *CRAWL), start_knee()
+    rig.board("ankle")
+    rig.board("hip")
+    eventually(lambda: moves(plant))
+    assert rig.board("knee").wait(PATIENCE_S) == refused(EnrolmentVerdict.JOINT_TAKEN)
+    assert first.poll() is None
+    first.kill()
+    first.wait()
+    second = start_knee()
+    eventually(lambda: status_of(rig.address)["boards"][1]["incarnation"] == 2)
+    full_speed(rig.address, plant)
+    assert second.wait(PATIENCE_S) == ExitCode.OK
+    assert plant.wait(PATIENCE_S) == ExitCode.PEER_LOST, "a board died during the run"
+
+
+def test_zenoh_pico_rejects_an_authenticated_run_before_it_starts(program, tmp_path):
+    if program.name != "ZENOH_PICO":
+        pytest.skip("zenoh-c authenticates")
+    command = f"board.2.command={json.dumps([str(program), '{board}'])}"
+    done = decmesh("run", "paper", "--out", str(tmp_path / "run"), "--set", command)
+    assert done.returncode == ExitCode.PEER_LOST
+    assert "rig.security=open" in done.stderr
