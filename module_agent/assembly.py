@@ -71,7 +71,21 @@ def assemble(
 def quickest(
     config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts = EXECUTED
 ) -> Firmware:
-    """Build a lockstep board with the backend that `choose_backend` selects."""
+    """Build a lockstep board: emulated if it has a microcontroller, otherwise `native`.
+
+    Raises `ScenarioError` if its firmware cannot be emulated.
+    """
+    if config.mcu is None:
+        return native(config, run_id, incarnation, custom=custom)
+    from module_agent.emulation import emulated  # noqa: PLC0415 - other boards start faster without
+
+    return emulated(assemble(config, run_id, incarnation))
+
+
+def native(
+    config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts = EXECUTED
+) -> Firmware:
+    """Build a lockstep board with the backend that `choose_backend` selects; never run an ELF."""
     if choose_backend(config).backend == "C":
         return BoardInC(config, run_id, incarnation)
     return assemble(config, run_id, incarnation, custom=custom)

@@ -115,6 +115,7 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
                     scenario.joints,
                     records=options.spool is not None,
                     traces=scenario.realtime is not None or bool(scenario.foreign),
+                    emulated=scenario.emulated,
                 )
             with _recording(scenario, options) as writer:
                 runtime = assemble(network, scenario, options, writer)

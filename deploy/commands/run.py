@@ -25,6 +25,7 @@ from deploy.commands.terminal import (
 from deploy.failure import FailedError
 from deploy.launch.cable_loss import CableLoss, parse_cable_losses
 from deploy.launch.disk_space import expected_size, size_notes, space_warnings
+from deploy.launch.emulation import check_emulation
 from deploy.launch.folders import give_up_claims, new_folder
 from deploy.launch.namespaces import Hosts
 from deploy.launch.processes import SPOOL, LaunchWatch, RunFailedError
@@ -148,6 +149,7 @@ def paper(
         load(scenario, [*(settings or []), f"election.enabled={elects}"])
         for elects in ("false", "true")
     ]
+    check_emulation(scenarios[0])
     folder = new_folder(out_folder, scenarios[0].name)
     parts = [new_folder(folder / name, name) for name in ("original", "distributed")]
     original, distributed = (
@@ -205,6 +207,7 @@ def run(
         twin=twin, by_hand=by_hand, namespaces=namespaces, clients=bool(zenoh_config or live)
     )
     losses = _checked_losses(resolved, cable_loss or [], namespaces=namespaces)
+    check_emulation(resolved)
     name = resolved.name
     options = [] if patience is None else ["--patience", patience]
     options += [] if zenoh_config is None else _checked_zenoh(resolved, zenoh_config)

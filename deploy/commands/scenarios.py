@@ -7,6 +7,7 @@ import typer
 
 from deploy.commands.terminal import JsonOption, SetOption, out, print_json, print_table, say
 from deploy.launch.disk_space import expected_size, size_notes, space_warnings
+from deploy.launch.emulation import check_emulation
 from deploy.launch.folders import RUNS
 from deploy.launch.rigs import boards_elsewhere
 from protocol.process.addresses import address_trouble, name_trouble
@@ -28,7 +29,7 @@ def _names(begun: str) -> list[str]:
     """For the completion of shells, which completes files by itself."""
     from deploy.scenario_file.reading import available  # noqa: PLC0415 - pydantic, needed only now
 
-    return [name for name in available() if name.startswith(begun)]
+    return [name for name in available(emulated=True) if name.startswith(begun)]
 
 
 ScenarioArgument = Annotated[
@@ -48,7 +49,7 @@ def scenarios(as_json: JsonOption = False) -> None:
     from deploy.scenario_file.reading import available  # noqa: PLC0415 - as above
     from deploy.scenario_file.summaries import summary_of  # noqa: PLC0415 - as above
 
-    shown = {name: summary_of(load(name)) for name in available()}
+    shown = {name: summary_of(load(name)) for name in available(emulated=True)}
     if as_json:
         print_json(shown)
         return
@@ -98,6 +99,8 @@ def check(
 
     try:
         found = load(scenario, settings or [], may_import)
+        if not (resolved or no_import):
+            check_emulation(found)
     except ScenarioError as error:
         if not as_json:
             raise
@@ -165,6 +168,11 @@ def _backends(scenario: Scenario) -> "dict[str, BackendChoice]":
     joints = scenario.joints[: len(scenario.built_in)]  # A socket's backend depends on its module.
     built_in = {joint: choose_backend(board_config(scenario, joint)) for joint in joints}
     external = BackendChoice("external", "the scenario specifies a command")
+    for board in scenario.boards:
+        if (mcu := board.mcu) is not None:
+            firmware = scenario.rig.firmware.get(board.joint, "built-in firmware")
+            reason = f"{firmware} on an emulated {mcu.core} at {mcu.clock_mhz:g} MHz"
+            built_in[board.joint] = BackendChoice("C", reason)
     return built_in | dict.fromkeys(scenario.rig.commands, external)
 
 

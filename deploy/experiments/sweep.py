@@ -15,6 +15,7 @@ from typing import Generic, TypeVar
 
 from deploy.experiments import user_inputs
 from deploy.experiments.study.journal import Entry, Journal
+from deploy.launch.emulation import built_in_firmware_hashes
 from deploy.launch.workers import Crew, LostWorkError, insist
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.scenario import Scenario
@@ -30,10 +31,11 @@ def journal_key(scenario: Scenario, **inputs: object) -> str:
     """Identify a result by its scenario and any other inputs (JSON values) that affect it.
 
     Inputs that are None are omitted, so a new input that defaults to None keeps existing journals
-    valid. Without inputs or an external engine, the key is the scenario digest.
+    valid. Without inputs, an external engine or emulation, the key is the scenario digest.
     """
     if scenario.run.engine == "mujoco":
         inputs["mujoco"] = version("mujoco")
+    inputs["firmware"] = built_in_firmware_hashes(scenario) or None
     given = {name: value for name, value in sorted(inputs.items()) if value is not None}
     if not given:
         return scenario.digest.hex()

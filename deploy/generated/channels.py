@@ -10,7 +10,7 @@ JOINTS, NEAR = ["knee", "hip"], in_line(2).near
 
 def channels() -> str:
     """Give every channel of a run in lockstep, and what differs in realtime."""
-    lockstep = channels_of(JOINTS, NEAR)
+    lockstep = channels_of(JOINTS, NEAR, emulated={0})
     realtime = channels_of(JOINTS, NEAR, in_realtime=True)
     both = {topic for topic in lockstep if realtime.get(topic) is lockstep[topic]}
     found = [(topic, "" if topic in both else "lockstep", lockstep[topic]) for topic in lockstep]

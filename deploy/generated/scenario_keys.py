@@ -28,6 +28,7 @@ UNITS = {
     "deg_nm": "°/(N m)",
     "nm_s": "N m/s",
     "kg_m2": "kg m²",
+    "mhz": "MHz",
     "cm2": "cm²",
     "cm": "cm",
     "deg_s": "°/s",

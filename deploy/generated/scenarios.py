@@ -8,5 +8,5 @@ from deploy.scenario_file.summaries import summary_of
 
 def scenarios() -> str:
     """Return the table of scenario names and summaries."""
-    rows = [(f"`{name}`", summary_of(load(name))) for name in available()]
+    rows = [(f"`{name}`", summary_of(load(name))) for name in available(emulated=True)]
     return table(("scenario", "description"), rows)

@@ -11,6 +11,7 @@ from deploy.outcome.realtime_summary import BoardKeys, RealtimeKeys
 from deploy.outcome.sole_needed import SoleNeeded
 from deploy.outcome.summary import SummaryKeys
 from deploy.outcome.verdicts import RunVerdict, VerdictKind
+from deploy.recording.mcu_load import McuLoad
 
 PARTS: dict[str, type] = {
     "": SummaryKeys,
@@ -23,6 +24,7 @@ PARTS: dict[str, type] = {
     "chatter.0": Chatter,
     "foot": FootMargin,
     "sole_needed": SoleNeeded,
+    "mcu.knee": McuLoad,
     "realtime": RealtimeKeys,
     "realtime.boards.knee": BoardKeys,
 }

@@ -90,6 +90,12 @@ def parts(scenario: Scenario, keys: Mapping[str, bytes]) -> list[HostPart]:
     if scenario.sockets:
         line = "socket: cannot package a robot with sockets; start its processes by hand instead"
         raise FailedError(ExitCode.BAD_INPUT, line)
+    if scenario.emulated:
+        line = (
+            f"board.{min(scenario.emulated)}.mcu: cannot package an emulated board; remove the"
+            " table or start the board by hand"
+        )
+        raise FailedError(ExitCode.BAD_INPUT, line)
     if scenario.rig.commands:
         line = (
             f"cannot package the external board program of {min(scenario.rig.commands)}; remove"

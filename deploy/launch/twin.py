@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Generic, Protocol, TypeVar
 
+from deploy.launch.twin_reports import TwinReports
 from module_agent.assembly import EXECUTED, CustomParts, assemble, quickest
 from module_agent.custom import sandbox
 from module_agent.firmware.board import Board
@@ -22,7 +23,7 @@ from plant_server.session.plant import Plant
 from plant_server.session.record import Outcome, TickRecord
 from protocol.robot.events import Plug, Unplug, Why
 from protocol.robot.scenario import Scenario, run_id
-from protocol.wire.frames import Observation
+from protocol.wire.frames import Observation, Report, decode_report
 
 F = TypeVar("F", bound=Firmware)
 F_co = TypeVar("F_co", bound=Firmware, covariant=True)
@@ -184,13 +185,20 @@ def no_collector() -> Iterator[None]:
             gc.enable()
 
 
-def run_twin(scenario: Scenario) -> tuple[list[TickRecord], Outcome]:
-    """Play a whole run and return what a spool would hold."""
+def run_twin(
+    scenario: Scenario, reports: list[tuple[int, Report]] | None = None
+) -> tuple[list[TickRecord], Outcome]:
+    """Play a whole run and return what a spool would hold; append board reports to `reports`."""
     twin = Twin(scenario, quickest)
-    records = []
+    records, sent = [], TwinReports(scenario, twin.boards)
+    payloads: list[tuple[int, bytes]] = []
     started = time.perf_counter()
     for record in twin.run():
         if record.tick == 0:
             started = time.perf_counter()
         records.append(record)
+        if scenario.emulated:
+            payloads += sent.loads(final=twin.lockstep.plant.over)
+    if reports is not None:
+        reports += ((board, decode_report(payload)) for board, payload in payloads)
     return records, twin.lockstep.plant.outcome(time.perf_counter() - started)

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from deploy.launch.twin import Twin, no_collector
+from deploy.launch.twin_reports import TwinReports
 from module_agent.assembly import quickest
 from module_agent.firmware.firmware import Firmware
 from module_agent.process.watchdog import Watchdog
@@ -65,6 +66,7 @@ def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> 
         tell(f"{joint}: an in-process run uses the built-in board instead of the external program")
     twin = Twin(scenario, quickest, empty=True)
     plant = twin.lockstep.plant
+    reports = TwinReports(scenario, twin.boards)
     released_s: float | None = None
     cut_short = None
 
@@ -83,6 +85,8 @@ def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> 
                     with undisturbed:
                         record = twin.lockstep.close()
                         spool.append(record, None)
+                        if scenario.emulated:
+                            _keep(reports, spool)
                     console.show(record.tick, released_s)
                     _tell_faults(twin, record, tell)
         except StoppedError:
@@ -90,11 +94,19 @@ def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> 
         with undisturbed:
             wall_s = 0.0 if released_s is None else time.monotonic() - released_s
             outcome = plant.outcome(wall_s, cut_short)
+            _keep(reports, spool, final=True)
             spool.close(outcome)
     console.say(f"{outcome.tick} {outcome.wall_s:.6f}")
     if outcome.ending not in (COMPLETE, STOPPED):
         tell(last_line(outcome, scenario.run.tick_s))
     return exit_code(outcome.ending, plant.lost)
+
+
+def _keep(reports: TwinReports, spool: SpoolWriter, *, final: bool = False) -> None:
+    for board, payload in reports.loads(final=final):
+        spool.keep_report(board, payload)
+    for board, payload in reports.forwarded():
+        spool.keep_realtime(board, payload)
 
 
 def _tell_faults(twin: Twin[Firmware], record: TickRecord, tell: Tell) -> None:

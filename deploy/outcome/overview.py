@@ -9,6 +9,7 @@ from rich.table import Table
 from rich.text import Text
 
 from deploy.outcome.indices import NEVER
+from deploy.outcome.mcu import mcu_lines
 from deploy.outcome.plugs import plug_lines
 from deploy.outcome.summary import Summary
 from deploy.outcome.verdicts import warning_lines
@@ -29,6 +30,8 @@ def overview(run: Summary, title: str = "Result") -> Table:
         grid.add_row(label, line)
     for line in plug_lines(run.get("plugs", []), run["simulated_s"] / max(run["ticks"], 1)):
         grid.add_row("Plug", Text(line))
+    for number, line in enumerate(mcu_lines(run.get("mcu") or {})):
+        grid.add_row("" if number else "MCU", Text(line))
     if run["ticks_per_s"] is not None:
         grid.add_row("Speed", f"{run['ticks_per_s']:,.0f} ticks/s, {MODES[run['mode']]}")
     return grid

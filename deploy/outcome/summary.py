@@ -65,6 +65,8 @@ class SummaryKeys(TypedDict):
     """Election statistics; null if elections are disabled."""
     realtime: RealtimeKeys | None
     """Timing statistics; null in lockstep."""
+    mcu: dict[str, dict[str, Any]] | None
+    """CPU load and memory use of each emulated board, by joint; null if there is none."""
     deaths: list[dict[str, Any]]
     """Boards that exited or timed out without being unplugged: joint, tick, why (`died` or
     `silent`)."""
@@ -118,6 +120,7 @@ def summary(
         "com_path": com_path(trajectory)._asdict(),
         "consensus": None if epochs is None else counted(epochs)._asdict(),
         "realtime": None if realtime is None else realtime_summary(realtime, trajectory.joints),
+        "mcu": {joint: load._asdict() for joint, load in trajectory.mcu.items()} or None,
         "deaths": [death._asdict() for death in lost.deaths],
         "faults": [fault._asdict() for fault in lost.faults],
         "plugs": [plug._asdict() for plug in plug_timings(trajectory, epochs)],

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import cached_property
+from math import ceil
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -57,6 +58,8 @@ class VerdictKind(StrEnum):
     SILENT_LINK = "silent-link"
     """In realtime, a link between two running boards delivered no frame for more than 0.5 s.
     Modelled faults do not count."""
+    OVERRUN = "overrun"
+    """An emulated board needed more cycles than a tick has."""
 
 
 class RunVerdict(NamedTuple):
@@ -164,6 +167,17 @@ def _faults(evidence: RunEvidence) -> Iterator[RunVerdict]:
         yield RunVerdict(VerdictKind.CONTROLLER_FAULT.value, message, board["joint"])
 
 
+def _overruns(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    for joint, load in evidence.run.mcu.items():
+        if load.first_overrun_tick is not None:
+            message = (
+                f"{joint} overran {load.overruns:,} of {_ticks(load.ticks)}, first"
+                f" {_at(evidence.run, load.first_overrun_tick)}; its worst tick needs"
+                f" {ceil(load.load_max * load.clock_mhz):,} MHz"
+            )
+            yield RunVerdict(VerdictKind.OVERRUN.value, message, joint)
+
+
 def _sway(evidence: RunEvidence) -> Iterator[RunVerdict]:
     if evidence.run.ending not in (FELL, DIVERGED) and (growth := growing_sway(evidence.run)):
         message = (
@@ -242,6 +256,7 @@ CHECKS: tuple[Callable[[RunEvidence], Iterable[RunVerdict]], ...] = (
     _deaths,
     _silent_links,
     _faults,
+    _overruns,
     _sway,
     _chatter,
     _sole,

@@ -2,7 +2,7 @@
 
 import hashlib
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import chain
 from typing import Self
 
@@ -10,7 +10,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from deploy.columns import ColumnBuffer, Floats, Integers, blocks
+from deploy.launch.twin import run_twin
 from deploy.recording.chunk import NO_FRAME, RecordChunk, chunked
+from deploy.recording.mcu_load import McuLoad, McuLoadBuilder
 from deploy.recording.support_motion import SupportState, support_motion
 from deploy.recording.time_range import ALL_TICKS, EXCERPT
 from plant_server.body.foot_state import FootState
@@ -19,7 +21,7 @@ from plant_server.session.record import CUT_OFF, Outcome, TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.events import Event
 from protocol.robot.scenario import Scenario
-from protocol.wire.frames import TorqueFrame
+from protocol.wire.frames import Report, TorqueFrame
 
 STATES = ("angles_rad", "rates_rad_s")
 FRAME_FIELDS = {
@@ -72,6 +74,8 @@ class Trajectory:
     """The fields of `FootState`, (T + 1, 8); None unless the foot is free."""
     start_tick: int = 0
     """The tick of row 0. It is positive only for a time range; events keep absolute ticks."""
+    mcu: dict[str, McuLoad] = field(default_factory=dict)
+    """The load of the emulated boards, by joint."""
 
     def rows(self, block: slice) -> Self:
         """Return a view of consecutive rows, with the state after the last and all events."""
@@ -165,14 +169,15 @@ class TrajectoryBuilder:
         self._scenario, self._ticks, joints = scenario, ticks, len(scenario.boards)
         self._motion = {name: ColumnBuffer(float, joints) for name in (*STATES, "torques_nm")}
         self._telemetry = {
-            name: ColumnBuffer(type(getattr(NO_FRAME, field)), joints)
-            for name, field in FRAME_FIELDS.items()
+            name: ColumnBuffer(type(getattr(NO_FRAME, source)), joints)
+            for name, source in FRAME_FIELDS.items()
         }
         self._support = ColumnBuffer(float, len(SupportState._fields))
         if scenario.run.free_foot:
             self._motion["foot"] = ColumnBuffer(float, len(FootState._fields))
         self._states = [name for name in self._motion if name not in PER_TICK]
         self._events: list[tuple[int, Event]] = []
+        self._mcu = McuLoadBuilder(scenario, ticks)
         self._opened_ns = 0
         self.end: Outcome | None = None
         """The final state. Without an outcome it is that at the start of the last known tick."""
@@ -181,6 +186,7 @@ class TrajectoryBuilder:
         """Take the next chunk. Raises ValueError or `ProtocolError` for an invalid frame."""
         records, first, stop = chunk.records, self._ticks.start, self._ticks.stop
         self._events += [entry for entry in chunk.events if entry[0] < stop]
+        self._mcu.add(chunk)
         self._support.append([state for at, state in chunk.support.items() if first <= at <= stop])
         if self._scenario.run.free_foot:
             _check_foot(records)
@@ -203,8 +209,8 @@ class TrajectoryBuilder:
         values = dict(zip(TorqueFrame._fields, zip(*chain(*answers), strict=True), strict=True))
         if (candidate := max(values["candidate"])) >= len(self._scenario.boards):
             raise ValueError(f"candidate {candidate} is not a board of this robot")
-        for name, field in FRAME_FIELDS.items():
-            self._telemetry[name].append(np.reshape(values[field], (len(ticks), -1)))
+        for name, source in FRAME_FIELDS.items():
+            self._telemetry[name].append(np.reshape(values[source], (len(ticks), -1)))
 
     def finish(self) -> Trajectory:
         """Return the trajectory."""
@@ -230,6 +236,7 @@ class TrajectoryBuilder:
             wall_s=end.wall_s,
             support=support,
             start_tick=first,
+            mcu=self._mcu.finish(),
             **{
                 name: column.finish(ticks + (name in self._states))
                 for name, column in columns.items()
@@ -243,13 +250,24 @@ def _check_foot(records: Spool) -> None:
         raise ValueError("the state of the foot is missing in some ticks")
 
 
-def trajectory(scenario: Scenario, records: Sequence[TickRecord], outcome: Outcome) -> Trajectory:
+def trajectory(
+    scenario: Scenario,
+    records: Sequence[TickRecord],
+    outcome: Outcome,
+    reports: Sequence[tuple[int, Report]] = (),
+) -> Trajectory:
     """Convert the records of an in-process run, including warm-up, to arrays."""
     builder = TrajectoryBuilder(scenario)
-    run = Spool(scenario, {}, [*records], [None] * len(records), [], outcome, complete=True)
+    run = Spool(scenario, {}, [*records], [None] * len(records), [*reports], outcome, complete=True)
     for chunk in chunked([run]):
         builder.add(chunk)
     return builder.finish()
+
+
+def simulated(scenario: Scenario) -> Trajectory:
+    """Run a scenario in this process and return its trajectory."""
+    reports: list[tuple[int, Report]] = []
+    return trajectory(scenario, *run_twin(scenario, reports), reports)
 
 
 def spans(true: NDArray[np.bool_]) -> Iterator[tuple[int, int]]:

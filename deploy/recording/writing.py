@@ -82,7 +82,13 @@ def _declare(writer: MessageWriter, recording: Recording) -> set[str]:
     facts = {k: v if isinstance(v, str) else encode(v).decode() for k, v in recording.facts.items()}
     writer.add_metadata("facts", facts)
     joints, realtime = scenario.joints, scenario.realtime is not None
-    kinds = channels(joints, scenario.near, in_realtime=realtime, foreign=scenario.foreign)
+    kinds = channels(
+        joints,
+        scenario.near,
+        in_realtime=realtime,
+        foreign=scenario.foreign,
+        emulated=scenario.emulated,
+    )
     # Upgraded messages lack the fields that were added since.
     relaxed: dict[str, list[str]] = {"required": []} if Origin(recording.facts).upgraded else {}
     schemas = {

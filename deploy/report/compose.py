@@ -17,6 +17,7 @@ from deploy.report.sections import motion_and_elections as sections
 from deploy.report.sections.agreement import agreement
 from deploy.report.sections.glance import differing, glance
 from deploy.report.sections.links import traffic
+from deploy.report.sections.mcu import microcontrollers
 from deploy.report.sections.plugs import plugs
 from deploy.report.sections.realtime import realtime
 from deploy.report.sections.time import effort
@@ -47,6 +48,7 @@ def compose(runs: Sequence[ReportedRun], epoch: int | None = None) -> tuple[Page
             sections.elections(runs, pictures),
             *(_of_lockstep(runs, pictures, epoch) if not all(by_the_wall) else ()),
             *([realtime(runs, pictures)] if any(by_the_wall) else ()),
+            *microcontrollers(runs),
             *plugs(runs),
             sections.happenings(runs),
         ],

@@ -22,6 +22,7 @@ from deploy.scenario_file.event_tables import (
     commands,
     standing_links,
 )
+from deploy.scenario_file.mcu_table import mcu_conflicts
 from deploy.scenario_file.module_file import read_module
 from deploy.scenario_file.parents import parent_misfits, standing_in, structure_from
 from deploy.scenario_file.realtime_tables import Rounds, realtime_misfits
@@ -68,6 +69,7 @@ def misfits(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
         for i, board in enumerate(boards):
             if board is not None:
                 yield from hardware_misfits(i, board, body_of(run, [], folders))
+                yield from mcu_conflicts(i, board)
     yield from _structure_misfits(tree, boards, run, election)
     if election is not None:
         yield from _air_misfits(election)

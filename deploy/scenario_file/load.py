@@ -32,6 +32,7 @@ from deploy.scenario_file.board_tables import (
 from deploy.scenario_file.complaints import complaints_of
 from deploy.scenario_file.conflicts import body_of, misfits
 from deploy.scenario_file.event_tables import commands, merged_links
+from deploy.scenario_file.mcu_table import mcu_sheet, settle_elf_paths
 from deploy.scenario_file.parents import structure_from
 from deploy.scenario_file.programs import settle
 from deploy.scenario_file.reading import WrittenScenario, written
@@ -69,6 +70,7 @@ from protocol.robot.scenario import (
     Security,
     check,
 )
+from protocol.robot.scenario_conflicts import ConflictError
 from protocol.robot.sole import plausible_sole
 
 COMPLAINTS_MAX = 100
@@ -110,6 +112,7 @@ def resolved(
     complaints = [line for override in overrides for line in change(tree, override)]
     settle(tree, Path())
     settle_keys(tree, Path())
+    settle_elf_paths(tree, Path())
     _check_size(path, tree)
     named = controllers.find(tree, folders, may_import)
     scenario = None
@@ -123,7 +126,10 @@ def resolved(
         last = [f"{path}: and {more} more errors"] if more > 0 else []
         raise ScenarioError("\n".join([*complaints[:COMPLAINTS_MAX], *last]))
     assert scenario is not None
-    found = _resolve(path.stem, scenario, named.sources, folders)
+    try:
+        found = _resolve(path.stem, scenario, named.sources, folders)
+    except ConflictError as error:
+        raise ScenarioError(f"{path}: {error}") from error
     try:
         json.dumps(to_builtins(found), ensure_ascii=False).encode()
     except UnicodeEncodeError as error:
@@ -189,6 +195,7 @@ def _resolve(
             transport=table.rig.transport,
             sources=_files(sources),
             commands={one.joint: tuple(one.command) for one in table.board if one.command},
+            firmware={one.joint: one.mcu.elf for one in table.board if one.mcu and one.mcu.elf},
         ),
         election=_election(table, sources),
         link_faults=tuple(link_faults),
@@ -308,4 +315,5 @@ def _board(
         foot=foot_sheet(board.foot),
         ticks_per_period=ticks_per_period,
         estimators=estimator_sheet(board.estimators, table.run.tick_ms),
+        mcu=mcu_sheet(board.mcu),
     )

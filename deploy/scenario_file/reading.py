@@ -11,11 +11,13 @@ from typing import Any, NamedTuple
 
 from deploy.scenario_file.addresses import settle_keys
 from deploy.scenario_file.formats import CURRENT_FORMAT, inherited_format, supported_format
+from deploy.scenario_file.mcu_table import settle_elf_paths
 from deploy.scenario_file.programs import settle
 from deploy.scenario_file.settings import change, hint
 from protocol.robot.scenario import ScenarioError
 
 SCENARIOS = Path(__file__).parents[1] / "scenarios"
+EMULATED = frozenset({"cortex-m"})
 EXTENDS_MAX = 8
 FILE_BYTES_MAX = 4 << 20
 KEY_PARTS_MAX = 32
@@ -35,9 +37,10 @@ class WrittenScenario(NamedTuple):
     """Where these files lie, and others that they name."""
 
 
-def available() -> list[str]:
-    """Names of the scenarios that come with decmesh."""
-    return sorted(path.stem for path in SCENARIOS.glob("*.toml"))
+def available(*, emulated: bool = False) -> list[str]:
+    """List the built-in scenarios; with `emulated`, also those that need the Arm toolchain."""
+    names = sorted(path.stem for path in SCENARIOS.glob("*.toml"))
+    return [name for name in names if emulated or name not in EMULATED]
 
 
 def written(source: str) -> WrittenScenario:
@@ -71,6 +74,7 @@ def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
         raise ScenarioError(f"{path}: format: {error}") from error
     settle(tree, path.parent)
     settle_keys(tree, path.parent)
+    settle_elf_paths(tree, path.parent)
     below, election = tree.get("extends"), tree.get("election")
     if isinstance(election, str):
         tree["election"] = {"rule": election}
@@ -135,5 +139,5 @@ def find(source: str, beside: Path = Path()) -> Path:
         return path
     path = SCENARIOS / f"{source}.toml"
     if not path.is_file():
-        raise ScenarioError(f"{source}: no such scenario; {hint(source, available())}")
+        raise ScenarioError(f"{source}: no such scenario; {hint(source, available(emulated=True))}")
     return path

@@ -16,6 +16,7 @@ SUMMARIES = {
     "blackout": "The ankle-knee link is cut in both directions for 1 s during the movement.",
     "bursty": "Links lose frames in bursts of 25 ms on average (Gilbert-Elliott model).",
     "computed-torque": "The hip runs a custom inverse-dynamics servo (computed_torque.py).",
+    "cortex-m": "The paper's experiment on three emulated Cortex-M4F boards at 170 MHz.",
     "dec-pendulum": "A single pendulum with a DEC estimator of support tilt (PRTS, 1°).",
     "hardware": "The paper's experiment with quantisation, noise, bias, lag and clock errors.",
     "hotplug": "The hip board, with the only IMU, is unplugged from 3 to 5 s; its joint is braked.",

@@ -29,6 +29,7 @@ from deploy.scenario_file.event_tables import (
 )
 from deploy.scenario_file.formats import FIRST_FORMAT, supported_format
 from deploy.scenario_file.link_tables import BodyLinkTable
+from deploy.scenario_file.mcu_table import McuTable
 from deploy.scenario_file.programs import checked
 from deploy.scenario_file.realtime_tables import Rate, RealtimeTable
 from protocol.arithmetic.functions import ArithmeticName
@@ -247,6 +248,7 @@ class BoardTable(StrictTable, BoardHardware):
     servo: ServoTable = ServoTable()
     """Optional; by default the gains are derived from the supported mass."""
     link: LinkTable
+    mcu: McuTable | None = None
     unattended: UnattendedTable | None = None
     """Behaviour of this joint without a board. Default: the scenario's `[unattended]`."""
 

@@ -9,7 +9,9 @@ import numpy as np
 from pydantic import TypeAdapter, ValidationError
 
 from deploy.columns import Floats
+from deploy.launch.emulation import check_emulation
 from deploy.launch.twin import Twin, no_collector
+from deploy.launch.twin_reports import TwinReports
 from deploy.scenario_file.event_tables import AnyEvent, BodyNames, commands
 from deploy.scenario_file.module_file import read_module
 from deploy.scenario_file.ticks import MeaningError
@@ -23,6 +25,7 @@ from plant_server.spool.facts import facts
 from plant_server.spool.spool import Spool
 from protocol.robot.events import EventError
 from protocol.robot.scenario import Scenario, ScenarioError
+from protocol.wire.frames import Report, decode_report
 
 _EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
 
@@ -64,14 +67,18 @@ class Robot:
             raise ScenarioError(
                 "run.mode: realtime needs processes; use decmesh.run(..., processes=True)"
             )
+        check_emulation(self.scenario)
         self._twin = Twin(self.scenario, quickest)
+        self._sent = TwinReports(self.scenario, self._twin.boards)
+        self._reports: list[tuple[int, Report]] = []
+        self._forwarded: list[tuple[int, bytes]] = []
         self._plant = self._twin.lockstep.plant
         self._watch = PlantWatch(self.scenario.joints)
         self._records: list[TickRecord] = []
         self._played_s = 0.0
         self._facts = facts("twin", self.scenario)
         while self._plant.tick < 0:
-            self._records.append(self._twin.tick())
+            self._advance()
 
     @property
     def joints(self) -> list[str]:
@@ -135,9 +142,18 @@ class Robot:
             for _ in range(ticks):
                 if self.over:
                     break
-                self._records.append(self._twin.tick())
+                self._advance()
         self._played_s += time.perf_counter() - began_s
         return not self.over
+
+    def _advance(self) -> None:
+        self._records.append(self._twin.tick())
+        if self.scenario.emulated:
+            self._keep_loads(final=False)
+            self._forwarded += self._sent.forwarded()
+
+    def _keep_loads(self, *, final: bool) -> None:
+        self._reports += ((i, decode_report(frame)) for i, frame in self._sent.loads(final=final))
 
     def push(self, force_n: float, *, segment: str | None = None, duration_s: float = 0.1) -> None:
         """Apply a horizontal force at a segment's centre of mass, starting in the next tick.
@@ -206,15 +222,17 @@ class Robot:
         """Return the result so far. Its data is available only after the first `step`."""
         outcome = self._plant.outcome(self._played_s, None if self.over else STOPPED)
         records = list(self._records)
+        self._keep_loads(final=True)
         return Result(
             Spool(
                 self.scenario,
                 self._facts,
                 records,
                 [None] * len(records),
-                [],
+                list(self._reports),
                 outcome,
                 complete=True,
+                realtime=tuple(self._forwarded),
             )
         )
 

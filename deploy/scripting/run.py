@@ -5,6 +5,7 @@ from os import PathLike
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from deploy.launch.emulation import check_emulation
 from deploy.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from deploy.launch.run import run as launch
 from deploy.progress import ticks_shown
@@ -76,6 +77,7 @@ def load(
 
 def _in_processes(scenario: Scenario) -> Result:
     """Start a process for each board; all have ended when this returns."""
+    check_emulation(scenario)
     with (
         TemporaryDirectory(prefix="decmesh-") as place,
         ticks_shown(scenario.name, scenario) as on_tick,

@@ -17,6 +17,7 @@ from protocol.robot.hardware import (
     PassiveElement,
     ServoGains,
 )
+from protocol.robot.mcu import McuSheet
 from protocol.robot.modules import Module, encode_module
 from protocol.robot.occupancy import with_module
 from protocol.robot.scenario import Controls, OutsideClass, Scenario
@@ -110,6 +111,10 @@ class BoardConfig:
     """Indices of the sockets on this board's segment."""
     module: str = ""
     """The line of this board's module (`protocol.robot.modules`); empty for an ordinary board."""
+    mcu: McuSheet | None = None
+    """The emulated microcontroller, or None for a board that runs on the host."""
+    elf: str | None = None
+    """Path of the custom ELF file on this host, or None for the built-in firmware."""
 
     @property
     def math(self) -> Arithmetic:
@@ -145,7 +150,7 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         boards=len(scenario.boards),
         scenario_digest=scenario.digest,
         seed=run.seed,
-        arithmetic=run.arithmetic,
+        arithmetic=run.arithmetic if own.mcu is None else "portable",
         standing_links=tuple(scenario.standing_link(sender, index) for sender in adjacent),
         neighbours=adjacent,
         neighbour_joints=tuple(scenario.joints[i] for i in adjacent),
@@ -179,6 +184,8 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         no_cable_to=tuple(other for other in adjacent if other not in cables),
         sockets=tuple(i for i in scenario.structure.children[index] if i in scenario.sockets),
         module="" if module is None else encode_module(module),
+        mcu=own.mcu,
+        elf=scenario.rig.firmware.get(joint),
     )
     return replace(config, file=encode_board_file(file_fields(config, scenario)))
 

@@ -88,6 +88,10 @@ class Firmware(ABC):
         """
         return []
 
+    def load_report(self, *, final: bool) -> bytes | None:  # noqa: ARG002 - for emulated boards
+        """Return an `Mcu` frame if one is due. Call it after each tick, and `final` at the end."""
+        return None
+
     def read(self, payload: bytes) -> Observation:
         """Check the observation of the next tick.
 

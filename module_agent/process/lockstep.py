@@ -24,6 +24,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.process.machine import EffortMeter, clock_id
 from protocol.wire.enrolment import EnrolmentReply
 from protocol.wire.frames import ProtocolError, Reason, encode
+from protocol.wire.mcu import Mcu
 from protocol.wire.timing import Timing
 from protocol.wire.wiring import Rig
 
@@ -48,6 +49,7 @@ class BoardLockstepLoop:
     ) -> None:
         self.config = config
         self._foreign_links = config.foreign_links
+        self._emulated = config.mcu is not None
         self._take_up(inbox)
         self.member = Membership(self, network, config, rig, trouble=trouble)
         self.pending_tick: int | None = None
@@ -116,6 +118,7 @@ class BoardLockstepLoop:
         """Tell the rest of when this board did what."""
         while self.timing.ticks:
             self._report_timing()
+        self._report_load(final=True)
 
     def _loop(self) -> NoReturn:
         while True:
@@ -155,6 +158,8 @@ class BoardLockstepLoop:
     def _tick(self, board: Firmware, tick: int) -> None:
         actuation = board.play()
         decided_ns = time.monotonic_ns()
+        if self._emulated:
+            self._report_load(final=False)  # First: after the torque this board may be unplugged.
         self.member.say(actuation)
         said_ns = time.monotonic_ns()
         if self.timing.ticked(tick, self._taken_up_ns, decided_ns, said_ns):
@@ -175,6 +180,11 @@ class BoardLockstepLoop:
             network.report(Timing, self.timing.frame(self.effort.read()))
         else:
             self.timing.ticks.clear()
+
+    def _report_load(self, *, final: bool) -> None:
+        board, network = self.member.board, self.member.network
+        if board is not None and network.records and (frame := board.load_report(final=final)):
+            network.report(Mcu, frame)
 
     def _observe(self, payload: bytes) -> None:
         board = self.member.board

@@ -20,7 +20,7 @@ from protocol.process.connections import Connections
 from protocol.process.fingerprint import BOARD_FUNCTIONS, libm_fingerprint
 from protocol.process.intake import SAMPLES_MAX, Intake
 from protocol.wire import keys
-from protocol.wire.frames import REPORTS, Report
+from protocol.wire.frames import Report, reports_of
 from protocol.wire.timing import Timing
 
 END, PLANT, REPLY, MATCHING = range(4)
@@ -133,7 +133,8 @@ class BoardNetwork:
         self._torque = publisher(session, keys.torque(rig, joint), datagram=datagram)
         self._stalled = publisher(session, keys.stalled(rig, joint))
         self._reports: dict[type, zenoh.Publisher] = {
-            kind: publisher(session, keys.report(rig, joint, kind)) for kind in REPORTS
+            kind: publisher(session, keys.report(rig, joint, kind))
+            for kind in reports_of(emulated=config.mcu is not None)
         }
         self._fault = publisher(session, keys.fault(rig, joint))
         tells = config.cadence is not None or config.foreign_links

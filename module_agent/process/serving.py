@@ -8,6 +8,7 @@ from typing import Any, NoReturn
 
 import zenoh
 
+from module_agent.assembly import quickest
 from module_agent.custom import sandbox
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolling import FinishedError, UnansweredError
@@ -33,9 +34,11 @@ def serve(config: BoardConfig, rig: Rig) -> int:
     """Run a board over Zenoh until its part is over; return the exit code.
 
     Raises `stopping.StoppedError` when it is to stop, and `ScenarioError` when a
-    controller's file is not the one that the scenario means.
+    controller's file is not the one that the scenario means or its firmware cannot be emulated.
     """
     sandbox.check(config)
+    if config.mcu is not None:
+        quickest(config, run_id=2**31, incarnation=1)  # Try the firmware before enrolling.
     if not rig.datagram:
         set_runtime_threads()
     lower = [rig.address(1 + other).port for other in config.neighbours if other < config.index]

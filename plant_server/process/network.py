@@ -16,7 +16,7 @@ from protocol.process.connections import Connections
 from protocol.process.intake import BACKLOG_MAX, Intake
 from protocol.wire import keys
 from protocol.wire.enrolment import decode_request
-from protocol.wire.frames import REPORTS, ProtocolError, Report
+from protocol.wire.frames import ProtocolError, Report, reports_of
 from protocol.wire.wiring import Rig
 
 ENROL, ALIVE, CONTROL, STALLED, FAULT, TRACE = range(6)
@@ -46,6 +46,7 @@ class PlantNetwork:
         *,
         records: bool,
         traces: bool,
+        emulated: frozenset[int] = frozenset(),
     ) -> None:
         self.rig = rig.name
         self._joints = frozenset(joints)
@@ -62,8 +63,8 @@ class PlantNetwork:
         """Whose torque frame comes with which key."""
         self._report_keys = {
             keys.report(name, joint, kind): (i, kind)
-            for kind in REPORTS
             for i, joint in enumerate(joints)
+            for kind in reports_of(emulated=i in emulated)
         }
         most = min(REPORTS_MAX, max(SMALL_REPORTS_MAX, ALL_REPORTS_MAX // len(joints)))
         self._reports = {key: deque[zenoh.Sample](maxlen=most) for key in self._report_keys}

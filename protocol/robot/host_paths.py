@@ -18,6 +18,7 @@ def without_host_paths(scenario: Scenario) -> Scenario:
         rig,
         keys=rig.keys and _shortened(rig.keys),
         sources={module: _shortened(path) for module, path in rig.sources.items()},
+        firmware={joint: _shortened(path) for joint, path in rig.firmware.items()},
         commands={joint: tuple(map(_shortened, words)) for joint, words in rig.commands.items()},
     )
     return scenario if shared == rig else replace(scenario, rig=shared)

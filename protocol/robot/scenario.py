@@ -6,7 +6,7 @@ Plant, boards and whoever reads a recording decode it once and take from it by n
 them (S23).
 
 Rule 1: nothing but this module and `protocol.robot.hardware` knows the keys of the JSON.
-Rule 2: values by themselves are bounded by their types, values beside each other by `_conflicts`.
+Rule 2: values by themselves are bounded by their types, values beside each other by `conflicts`.
         What breaks a bound is refused, with its path.
 Rule 3: the digest is of what a scenario means, as `canonical` writes it. It is part of enrolment,
         so processes started from different files refuse each other.
@@ -14,7 +14,7 @@ Rule 4: mark a new key `ADDED`, so that existing digests stay valid (`protocol.r
 """
 
 import hashlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from enum import StrEnum
 from functools import cached_property
 from typing import Annotated, Literal
@@ -29,12 +29,9 @@ from protocol.robot.decode_errors import with_key_path
 from protocol.robot.events import (
     PERFECT,
     Command,
-    EventError,
     LinkParameters,
-    LinkRepair,
     changed,
     check_changes,
-    check_event,
 )
 from protocol.robot.hardware import (
     BOARDS_MAX,
@@ -52,8 +49,10 @@ from protocol.robot.hardware import (
     Ticks,
     UnattendedJoint,
 )
+from protocol.robot.mcu import McuSheet
+from protocol.robot.scenario_conflicts import ConflictError, conflicts
 from protocol.robot.sensors import SensorName, SensorSheet, sensors_of
-from protocol.robot.structure import NEIGHBOURS_MAX, Near, Structure
+from protocol.robot.structure import Near, Structure
 
 TicksSome = Annotated[int, Meta(ge=1, lt=2**31)]
 PeriodTicks = Annotated[int, Meta(ge=1, le=1_000_000)]
@@ -180,6 +179,8 @@ class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     """Of boards that are other people's programs: what to start, by joint."""
     transport: Annotated[Literal["stream", "datagram"], ADDED] = "stream"
     """How periodic frames travel in realtime (`protocol.wire.datagrams`)."""
+    firmware: Annotated[dict[Name, Text], ADDED] = {}
+    """Path of each custom ELF file on this machine, by joint."""
 
 
 class AirSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -288,6 +289,8 @@ class BoardSettings(
     the first one the ground."""
     socket: Annotated[bool, ADDED] = False
     """True for a free socket, whose entry is a placeholder (`protocol.robot.modules`)."""
+    mcu: Annotated[McuSheet | None, ADDED] = None
+    """The emulated microcontroller that runs the firmware; None: it runs on the host."""
 
     @property
     def sensor_names(self) -> tuple[SensorName, ...]:
@@ -324,8 +327,8 @@ class Scenario(
 
     def __post_init__(self) -> None:
         """Refuse what does not go together. Raises ValueError."""
-        for conflict in _conflicts(self):
-            raise ValueError(conflict)
+        for conflict in conflicts(self):
+            raise ConflictError(conflict)
 
     @cached_property
     def joints(self) -> list[str]:
@@ -344,8 +347,13 @@ class Scenario(
 
     @cached_property
     def foreign(self) -> frozenset[int]:
-        """Boards that are other people's programs. The robot and the run are the same."""
-        return frozenset(map(self.joints.index, self.rig.commands))
+        """Boards whose output a replay cannot compute: external programs and custom ELF files."""
+        return frozenset(map(self.joints.index, (*self.rig.commands, *self.rig.firmware)))
+
+    @cached_property
+    def emulated(self) -> frozenset[int]:
+        """Boards that run on an emulated microcontroller."""
+        return frozenset(i for i, board in enumerate(self.boards) if board.mcu is not None)
 
     @cached_property
     def structure(self) -> Structure:
@@ -416,77 +424,6 @@ def decode(payload: bytes) -> Scenario:
         raise ScenarioError(with_key_path(str(error))) from error
     except RecursionError as error:
         raise ScenarioError("tables are nested too deeply") from error
-
-
-def _conflicts(scenario: Scenario) -> Iterator[str]:
-    """What does not go together, each as `path: reason`."""
-    boards, joints = scenario.boards, scenario.joints
-    misplaced = list(_parent_conflicts(boards)) or list(_socket_conflicts(scenario))
-    if misplaced:
-        yield from misplaced
-        return
-    near = scenario.near
-    election = scenario.election
-    realtime = scenario.realtime
-    round_ticks = 1 if realtime is None else realtime.ticks_per_round
-    if election.enabled and election.rounds >= election.period_ticks // round_ticks:
-        yield (
-            f"election.rounds: {election.rounds} rounds plus the opening round do not fit into a "
-            f"period of {election.period_ticks} ticks"
-        )
-    if len(scenario.link_names) != len(boards):
-        yield f"link_names: {len(scenario.link_names)} names for {len(boards)} boards"
-    first: dict[str, int] = {}
-    for i, board in enumerate(boards):
-        if first.setdefault(board.joint, i) != i:
-            yield f"board.{i}.joint: duplicate joint name {board.joint!r}"
-        if (board.ticks_per_period is None) != (scenario.realtime is None):
-            yield f"board.{i}.ticks_per_period: required in realtime and not allowed in lockstep"
-    for i, link in enumerate(scenario.link_faults):
-        pairs = ((link.sender, link.receiver),)
-        yield from _command_conflicts(f"link.{i}", LinkRepair(pairs), joints, near)
-    for i, event in enumerate(scenario.events):
-        yield from _command_conflicts(f"event.{i}", event.command, joints, near)
-    if scenario.run.free_foot and boards[0].foot is None:
-        yield 'board.0.foot: required with run.engine = "mujoco"'
-    yield from _rig_conflicts(scenario, joints)
-
-
-def _parent_conflicts(boards: Sequence[BoardSettings]) -> Iterator[str]:
-    for i, board in enumerate(boards):
-        if board.parent is not None and board.parent >= i:
-            yield f"board.{i}.parent: board {board.parent} must be listed before its child"
-            return
-    for i, others in enumerate(structure_of(boards).near):
-        if len(others) > NEIGHBOURS_MAX:
-            yield f"board.{i}: {len(others)} neighbours exceed the limit of {NEIGHBOURS_MAX}"
-
-
-def _socket_conflicts(scenario: Scenario) -> Iterator[str]:
-    built_in = scenario.built_in
-    for i in sorted(scenario.sockets):
-        if i in built_in or scenario.structure.parents[i] not in built_in:
-            yield f"board.{i}.socket: a socket must come after all boards and stand on one of them"
-        if scenario.realtime is not None:
-            yield f"board.{i}.socket: not allowed in realtime"
-
-
-def _rig_conflicts(scenario: Scenario, joints: list[str]) -> Iterator[str]:
-    for what in ("commands", "addresses"):
-        for joint in getattr(scenario.rig, what):
-            if joint not in joints:
-                yield f"rig.{what}: the body has no joint {joint!r}"
-    outside = [scenario.election.rule, *(board.controller for board in scenario.boards)]
-    for named in outside:
-        if named is not None and named.module not in scenario.rig.sources:
-            yield f"rig.sources: no file is listed for module {named.module}"
-
-
-def _command_conflicts(path: str, command: Command, joints: list[str], near: Near) -> Iterator[str]:
-    try:
-        check_event(command, joints, near)
-    except EventError as error:
-        yield f"{path}: {error}"
 
 
 def run_id(digest: bytes) -> int:

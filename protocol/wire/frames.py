@@ -21,6 +21,7 @@ from protocol.robot.states import COUNTERS, ON_WIRE, FaultCode
 from protocol.wire.errors import ProtocolError as ProtocolError  # noqa: PLC0414 - re-export
 from protocol.wire.errors import Reason as Reason  # noqa: PLC0414 - re-export
 from protocol.wire.fields import field, without_bounds
+from protocol.wire.mcu import Mcu
 from protocol.wire.timing import INT64_MAX, Timing
 from protocol.wire.trace import HeardFrame, Trace
 
@@ -316,7 +317,16 @@ class Fault(NamedTuple):
 
 
 AnyFrame = (
-    Observation | LinkFrame | TorqueFrame | End | StallReport | Timing | Fault | Trace | HeardFrame
+    Observation
+    | LinkFrame
+    | TorqueFrame
+    | End
+    | StallReport
+    | Timing
+    | Fault
+    | Trace
+    | HeardFrame
+    | Mcu
 )
 Frame = TypeVar("Frame", bound=AnyFrame)
 
@@ -330,12 +340,18 @@ KINDS: dict[type, int] = {
     Fault: 7,
     Trace: 8,
     HeardFrame: 9,
+    Mcu: 10,
 }
 
-Report = Timing
+Report = Timing | Mcu
 """What a board tells for the recording alone: the union of these kinds. Each begins with the run,
 the incarnation and the tick that it is of, or the first of its `ticks`; no tick comes twice."""
-REPORTS: tuple[type[Report], ...] = (Report,)
+REPORTS: tuple[type[Report], ...] = (Timing, Mcu)
+
+
+def reports_of(*, emulated: bool) -> tuple[type[Report], ...]:
+    """Return the kinds of report that a board can send."""
+    return REPORTS if emulated else (Timing,)
 
 
 def report_name(kind: type[Report]) -> str:

@@ -10,12 +10,11 @@ from typing import Any
 import numpy as np
 
 from deploy.columns import Flags, Floats, Integers
-from deploy.launch.twin import run_twin
 from deploy.recording.arrays import LinkHistory, Recording
 from deploy.recording.epochs import epochs
 from deploy.recording.frame_fate import FrameFate
 from deploy.recording.reading import read_recording
-from deploy.recording.trajectory import Trajectory, trajectory
+from deploy.recording.trajectory import Trajectory, simulated
 from deploy.scenario_file.load import load
 from deploy.scenario_file.reading import SCENARIOS
 from plant_server.spool.spool import Spool
@@ -30,7 +29,7 @@ START_NS = 5_000_000_000
 def run(name: str, *settings: str) -> Trajectory:
     """The motion of a scenario in the twin, played once for all tests that look at it."""
     scenario = load(name, list(settings))
-    return trajectory(scenario, *run_twin(scenario))
+    return simulated(scenario)
 
 
 def read_back(of: Spool) -> Recording:

@@ -29,10 +29,9 @@ from deploy.experiments.posture.excitation import (
 from deploy.experiments.posture.run import PostureCase, bodies_on, of_all
 from deploy.experiments.posture.step_response import StepResponse, step_response
 from deploy.experiments.run_status import RunStatus, status_of
-from deploy.launch.twin import run_twin
 from deploy.outcome.indices import SAMPLES_PER_S
 from deploy.recording.posture import com_m
-from deploy.recording.trajectory import Trajectory, trajectory
+from deploy.recording.trajectory import Trajectory, simulated
 from deploy.scenario_file.load import load
 from plant_server.session.record import COMPLETE
 from protocol.robot.scenario import ScenarioError
@@ -93,7 +92,7 @@ def grid(
 
 def measure(case: PostureCase) -> StepResult:
     """Run one case in the twin, and judge it."""
-    return judged(case, trajectory(case.resolved, *run_twin(case.resolved)))
+    return judged(case, simulated(case.resolved))
 
 
 def judged(case: PostureCase, run: Trajectory) -> StepResult:

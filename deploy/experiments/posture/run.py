@@ -32,11 +32,10 @@ from deploy.experiments.posture.humans import HumanLikeness
 from deploy.experiments.posture.passive_body import passive_settings
 from deploy.experiments.posture.sway import Sway, path_m, sway
 from deploy.experiments.run_status import RunStatus, status_of
-from deploy.launch.twin import run_twin
 from deploy.outcome.indices import SAMPLES_PER_S
 from deploy.recording.changing_body import as_it_was
 from deploy.recording.posture import com_m
-from deploy.recording.trajectory import Trajectory, trajectory
+from deploy.recording.trajectory import Trajectory, simulated
 from deploy.scenario_file.load import load
 from plant_server.session.record import COMPLETE
 from protocol.robot.scenario import Scenario, ScenarioError
@@ -146,7 +145,7 @@ def bodies_on(scenario: str, common: Sequence[str], number: int) -> Iterator[Pos
 
 def measure(case: PostureCase) -> PostureResult:
     """Run one case in the twin, and judge it."""
-    return judged(case, trajectory(case.resolved, *run_twin(case.resolved)))
+    return judged(case, simulated(case.resolved))
 
 
 def judged(case: PostureCase, run: Trajectory) -> PostureResult:

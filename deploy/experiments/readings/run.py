@@ -26,9 +26,8 @@ from deploy.experiments.readings.score import Score, score
 from deploy.experiments.readings.search import SearchEffort, search
 from deploy.experiments.run_status import RunStatus, joined_kinds
 from deploy.experiments.sweep import Experiment, journal_key
-from deploy.launch.twin import run_twin
 from deploy.outcome.summary import Summary, summary
-from deploy.recording.trajectory import trajectory
+from deploy.recording.trajectory import simulated
 from deploy.scenario_file.load import load
 
 CSV = "readings.csv"
@@ -143,7 +142,7 @@ def write_csv(results: Sequence[ReadingResult], path: Path) -> None:
 
 def _run(settings: list[str]) -> Summary:
     scenario = load(SCENARIO, settings)
-    return summary(trajectory(scenario, *run_twin(scenario)), mode="twin")
+    return summary(simulated(scenario), mode="twin")
 
 
 def _flat(result: ReadingResult) -> dict[str, Any]:

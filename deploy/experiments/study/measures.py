@@ -69,6 +69,19 @@ class RunMeasures(NamedTuple):
     """Fraction of board ticks that estimated the orientation from the foot up (dead reckoning)."""
 
 
+class McuMeasures(NamedTuple):
+    """Measures of a run with emulated boards. Each is that of the worst board."""
+
+    cpu_load_p50: float
+    """Median CPU load of a tick; 1 is the whole tick. Needs `[board.mcu]`, as do the next three."""
+    cpu_load_p99: float
+    """99th percentile of the CPU load."""
+    cpu_load_max: float
+    """Largest CPU load."""
+    overruns: float
+    """Fraction of ticks over budget."""
+
+
 class FurtherMeasures(NamedTuple):
     """Measures that need a second run and are computed only on request."""
 
@@ -81,7 +94,8 @@ def names_for(scenario: Scenario) -> list[str]:
     upright_rad = np.zeros((1, len(scenario.boards)))
     variables = [one.name for one in variables_of(scenario, upright_rad)]
     of_each = [f"{name}_{index}" for name in variables for index in Indices._fields]
-    return [*RunMeasures._fields, *FurtherMeasures._fields, *of_each]
+    emulated = McuMeasures._fields if scenario.emulated else ()
+    return [*RunMeasures._fields, *emulated, *FurtherMeasures._fields, *of_each]
 
 
 def measures(run: Trajectory) -> RunMeasures:
@@ -110,6 +124,19 @@ def measures(run: Trajectory) -> RunMeasures:
         extrapolating=_share(run, State.EXTRAPOLATING),
         reckoning=_share(run, State.RECKONING),
     )
+
+
+def mcu_measures(run: Trajectory) -> dict[str, float | None]:
+    """Return the `McuMeasures` by name; nothing if no board is emulated."""
+    if not run.mcu:
+        return dict.fromkeys(McuMeasures._fields if run.scenario.emulated else ())
+    loads = run.mcu.values()
+    return McuMeasures(
+        cpu_load_p50=max(load.load_p50 for load in loads),
+        cpu_load_p99=max(load.load_p99 for load in loads),
+        cpu_load_max=max(load.load_max for load in loads),
+        overruns=max(load.overruns / load.ticks for load in loads),
+    )._asdict()
 
 
 def further_measures(run: Trajectory) -> FurtherMeasures:

@@ -20,13 +20,14 @@ from deploy.experiments.study.journal import DIGEST, Entry
 from deploy.experiments.study.measures import (
     FurtherMeasures,
     further_measures,
+    mcu_measures,
     measures,
     of_variables,
 )
 from deploy.experiments.sweep import Experiment, Sweep, journal_key
-from deploy.launch.twin import run_twin
+from deploy.launch.emulation import check_emulation
 from deploy.outcome.summary import summary
-from deploy.recording.trajectory import trajectory
+from deploy.recording.trajectory import simulated
 from deploy.scenario_file.load import load
 from deploy.scenario_file.settings import value_of
 from module_agent.firmware.config import Source
@@ -111,6 +112,7 @@ class Study:
             for number, point in enumerate(points):
                 try:
                     scenario = load(self._source, self.settings_of(point), self._may_import)
+                    check_emulation(scenario)
                 except ScenarioError as error:
                     keep(number, failure(str(error)))
                     continue
@@ -140,9 +142,9 @@ class Study:
 def play(piece: StudyPiece) -> Row:
     """Run a scenario in the twin, and measure it."""
     try:
-        run = trajectory(piece.scenario, *run_twin(piece.scenario))
+        run = simulated(piece.scenario)
         status = status_of(run)
-        result = measures(run)._asdict() | of_variables(run)
+        result = measures(run)._asdict() | mcu_measures(run) | of_variables(run)
         if piece.further:
             result |= further_measures(run)._asdict()
         if piece.summarise:

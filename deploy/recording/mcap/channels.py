@@ -274,7 +274,12 @@ HEARD_FRAME = _derived(
 
 
 def channels(
-    joints: list[str], near: Near, *, in_realtime: bool = False, foreign: Container[int] = ()
+    joints: list[str],
+    near: Near,
+    *,
+    in_realtime: bool = False,
+    foreign: Container[int] = (),
+    emulated: Container[int] = (),
 ) -> dict[str, ChannelKind[Any]]:
     """Return the channels of a robot by topic. `foreign` are the external boards."""
     found: dict[str, ChannelKind[Any]] = {
@@ -291,7 +296,8 @@ def channels(
     for board, joint in enumerate(joints):
         found[topics.observation(joint)] = OBSERVATION
         found[topics.torque(joint)] = IN_FORCE if in_realtime else TORQUE
-        found |= {topics.report(joint, frame): kind for frame, kind in REPORTS.items()}
+        reports = frames.reports_of(emulated=board in emulated)
+        found |= {topics.report(joint, frame): REPORTS[frame] for frame in reports}
         if in_realtime or any(other in foreign for other in near[board]):
             found[topics.heard(joint)] = HEARD_FRAME
         if in_realtime:

@@ -17,11 +17,12 @@ from msgspec import Struct
 from deploy.launch.twin import Twin
 from deploy.recording.replay.foreign import ForeignBoards
 from deploy.upgrade.origin import Origin
-from module_agent.assembly import CustomParts, assemble, quickest
+from module_agent.assembly import CustomParts, assemble, native
 from module_agent.firmware.board import Board
 from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.firmware import Firmware
 from module_agent.firmware.link_model import Fate, LinkModel
+from module_agent.firmware.overrun import OverrunRule
 from plant_server.session.record import TickRecord
 from protocol.robot.events import (
     Admission,
@@ -117,9 +118,11 @@ class Replay:
         self.foreign = foreign
         """None: all boards are ours."""
         # Who came, and when, is in the recording.
-        factory = quickest if quick else assemble
+        factory = native if quick else assemble
         self.twin: Twin[Any] = Twin(scenario, factory, empty=True, custom=custom)
         self.witnesses: list[list[RecordingLinkModel]] = [[] for _ in self.twin.boards]
+        self._overruns: dict[int, OverrunRule] = {}
+        """Of each emulated board. It runs natively here; the recording shows its late ticks."""
         self._hushed = redirect_stdout(NOWHERE)
         self.everybody: list[Firmware] = []
         """All boards there have been, also those that are gone."""
@@ -171,6 +174,8 @@ class Replay:
         except ProtocolError as error:
             raise UnplayableError(f"board {board} rejects its observation: {error}") from error
         actuation = self.origin.actuation(firmware.play())
+        if board in self._overruns:
+            actuation = self._overruns[board].as_recorded(actuation, recorded.answers[board])
         if self.foreign is not None and board in self.foreign.boards:
             actuation = self.foreign.said(firmware, recorded, actuation)
             faults = (event for event in recorded.events if isinstance(event, BoardFault))
@@ -223,6 +228,8 @@ class Replay:
         firmware = self.twin.assembled(board, incarnation)
         if isinstance(firmware, Board):
             self._watch_links(board, firmware)
+        if firmware.config.mcu is not None:
+            self._overruns[board] = OverrunRule()
         self.everybody.append(firmware)
         self.twin.admit(firmware)
 

@@ -65,9 +65,11 @@ class ForeignAccount(NamedTuple):
 
 def played_back(spool: Spool) -> list[ForeignAccount]:
     """The foreign boards of a run in which nothing of theirs is compared."""
+    rig = spool.scenario.rig
+    programs = {joint: " ".join(command) for joint, command in rig.commands.items()} | rig.firmware
     return [
-        ForeignAccount(joint, one_line(" ".join(command))[:SHOWN_MAX], proved=False, why="")
-        for joint, command in spool.scenario.rig.commands.items()
+        ForeignAccount(joint, one_line(program)[:SHOWN_MAX], proved=False, why="")
+        for joint, program in programs.items()
     ]
 
 

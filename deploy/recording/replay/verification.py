@@ -42,6 +42,8 @@ class Verification:
     """Bug fixes since the recording was made that can explain the mismatch."""
     other_engine: str | None = None
     """The recorded and the installed MuJoCo version in words, if they differ."""
+    emulated: list[str] = field(default_factory=list)
+    """The joints of emulated boards, whose instruction counts are not verified."""
 
     @property
     def mismatches(self) -> list[str]:
@@ -70,6 +72,7 @@ class Verification:
             "largest_deviation": asdict(self.deviation),
             "fixes": self.fixes,
             "other_engine": self.other_engine,
+            "emulated": self.emulated,
         }
         if self.realtime is None:
             return {**common, "difference": self.difference and self.difference.facts}
@@ -94,6 +97,11 @@ class Verification:
             return
         yield self._headline()
         yield from map(str, self.foreign)
+        if self.emulated:
+            yield (
+                f"no ELF was executed: the CPU load and late ticks of {', '.join(self.emulated)}"
+                " are taken from the recording"
+            )
         for controller in self.not_executed:
             yield f"not verified: the output of {controller} is taken from the recording"
         if self.not_executed:
@@ -152,6 +160,7 @@ def verify(
             complete=seen.last.complete,
             other_arithmetic=other_arithmetic(seen.last.facts),
             other_engine=_other_engine(head),
+            emulated=[head.scenario.joints[board] for board in sorted(head.scenario.emulated)],
             not_executed=custom.standing_in,
             foreign=played_back(head),
             difference=ticks.first,

@@ -19,7 +19,7 @@ def kd(*values: float) -> list[str]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", available())
+@pytest.mark.parametrize("name", available(emulated=True))
 def test_every_scenario_that_comes_with_it_is_stable(name: str) -> None:
     """Unless its controller is somebody's own, or is not linear, which is said."""
     found = stability(load(name))

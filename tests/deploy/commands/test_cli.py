@@ -199,7 +199,7 @@ def test_scenarios_are_listed_with_what_they_show() -> None:
     done = decmesh("scenarios")
     assert done.returncode == ExitCode.OK
     told = json.loads(decmesh("scenarios", "--json").stdout)
-    assert sorted(told) == available()
+    assert sorted(told) == available(emulated=True)
     listed = " ".join(done.stdout.split())
     assert all(f"{name} {description}" in listed for name, description in told.items())
 

@@ -112,6 +112,7 @@ def test_a_replay_says_identical_and_how_many_ticks(whole: Path) -> None:
         "difference": None,
         "other_arithmetic": [],
         "other_engine": None,
+        "emulated": [],
         "fixes": [],
         "largest_deviation": {"angle_rad": 0.0, "rate_rad_s": 0.0, "torque_nm": 0.0},
     }

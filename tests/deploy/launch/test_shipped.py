@@ -17,13 +17,13 @@ from deploy.outcome.summary import summary
 from deploy.recording.epochs import epochs
 from deploy.recording.trajectory import Trajectory, trajectory
 from deploy.scenario_file.load import load
-from deploy.scenario_file.reading import available
 from plant_server.session.record import COMPLETE, FELL, Outcome, TickRecord, last_line
 from plant_server.session.status import ONE_WAY_AFTER_TICKS
 from protocol.robot.events import Sides, Tipping, tag_of
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import State
 from protocol.wire.frames import TorqueFrame, decode
+from tests.deploy.emulation import shipped
 
 pytestmark = pytest.mark.slow
 
@@ -43,6 +43,7 @@ EARLY = {
     "short-foot": ["run.duration_s=6"],
     "storm": ["run.duration_s=7"],
     "tilt-and-push": ["event.1.at_s=2", "event.2.at_s=4", "run.duration_s=6"],
+    "cortex-m": ["run.duration_s=0.2"],
     "two-arms": ["run.duration_s=6"],
 }
 """All others last two seconds."""
@@ -172,7 +173,7 @@ SHOWS: dict[str, Callable[[Played], None]] = {
 }
 
 
-@pytest.mark.parametrize("name", available())
+@pytest.mark.parametrize("name", shipped())
 def test_a_scenario_that_comes_along_runs_to_its_end_and_shows_what_it_is_for(name: str) -> None:
     """Finite numbers, no refused answers, no chatter, and only what is named for it falls."""
     of = played(name)

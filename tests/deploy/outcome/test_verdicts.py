@@ -9,11 +9,11 @@ from deploy.outcome.growing_sway import growing_sway
 from deploy.outcome.summary import summary
 from deploy.report.compose import compose
 from deploy.report.runs import look_at
-from deploy.scenario_file.reading import available
 from deploy.scripting.run import run as run_script
 from protocol.robot.events import Departure, Push, ReferenceChange, Tilt
 from protocol.robot.stimuli import Sines
 from tests.deploy import recordings
+from tests.deploy.emulation import shipped
 
 GROWS = ("board.*.servo.gravity_weight=0.3", "election.period_s=0.02", "board.*.initial_deg=0.1")
 FALLS = ("hotplug-limp", 'event=[{at_s=0.0, do="unplug", joint="knee"}]')
@@ -37,9 +37,10 @@ def kinds(run):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", available())
+@pytest.mark.parametrize("name", shipped())
 def test_the_verdicts_of_the_shipped_scenarios(name):
-    assert kinds(recordings.run(name)) == SHIPPED.get(name, set())
+    shorter = ["run.duration_s=0.2"] if name == "cortex-m" else []  # Emulation is slow.
+    assert kinds(recordings.run(name, *shorter)) == SHIPPED.get(name, set())
 
 
 @pytest.mark.parametrize(("elections", "expected"), [("true", {"growing-sway"}), ("false", set())])

@@ -387,7 +387,7 @@ def test_a_body_may_have_any_number_of_links(links: int, tmp_path: Path) -> None
     assert [board.imu for board in found.boards] == [False] * (links - 1) + [True]
 
 
-@pytest.mark.parametrize("name", available())
+@pytest.mark.parametrize("name", available(emulated=True))
 def test_every_scenario_that_comes_along_is_fine_and_says_what_it_shows(name: str) -> None:
     found = load(name)
     assert len(found.description) > 20

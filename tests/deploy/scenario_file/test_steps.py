@@ -78,7 +78,7 @@ def test_what_no_number_of_steps_follows_is_refused(substeps: str) -> None:
     assert f"{SUBSTEPS_MAX}; reduce run.tick_ms" in line
 
 
-@pytest.mark.parametrize("name", available())
+@pytest.mark.parametrize("name", available(emulated=True))
 def test_the_scenarios_that_come_along_need_no_more_steps_than_they_have(name: str) -> None:
     written = load(name)
     assert load(name, ["run.substeps=auto"]).digest == written.digest

@@ -6,7 +6,7 @@ from deploy.scenario_file.summaries import SUMMARIES, summary_of
 
 
 def test_every_built_in_scenario_has_a_summary():
-    assert {name: summary_of(load(name)) for name in available()} == SUMMARIES
+    assert {name: summary_of(load(name)) for name in available(emulated=True)} == SUMMARIES
 
 
 def test_a_custom_description_is_kept():

@@ -30,6 +30,7 @@ INTEGER_SUMS = {
     "module_agent/mcu/image.py": 3,
     "module_agent/firmware/board.py": 1,
     "module_agent/firmware/enrolling.py": 1,
+    "module_agent/firmware/load_reporter.py": 1,
     "module_agent/firmware/own_time/mailbox.py": 1,
     "plant_server/session/telemetry.py": 1,
     "protocol/robot/stimuli.py": 1,

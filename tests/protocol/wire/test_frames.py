@@ -41,6 +41,7 @@ from protocol.wire.frames import (
     seal,
     shortened,
 )
+from protocol.wire.mcu import NAME_LENGTH_MAX, FunctionShare, Mcu
 from protocol.wire.timing import TickTiming, Timing
 from protocol.wire.trace import HeardFrame, TakenFrames, TickTrace, Trace
 
@@ -68,6 +69,7 @@ SAMPLES: list[Any] = [
     Fault(2**31, 1, 7, 2, 0, 1, "nan, which is no finite number"),
     Trace(2**31, 1, (TickTrace(7, 10**12, 80, 310, 700, 14, 0, 3, (TakenFrames(12, 1),) * 2),) * 2),
     HeardFrame(2**31, 1, 2, bytes(100)),
+    Mcu(2**31, 1, 7, 50_000, 40_000, 1_500, (FunctionShare(0, "crc32", 2_000),), (41_900, 42_000)),
 ]
 ENROLMENTS: list[Any] = [
     EnrolmentRequest(VERSION, "robot", "knee", 0, bytes(32), 2**63 - 1, 3, 0, 10.0, 0.5, 0.25, 0.2),
@@ -229,7 +231,7 @@ def test_an_int_stands_for_the_float_that_it_is() -> None:
 @pytest.mark.parametrize("frame", SAMPLES, ids=lambda frame: type(frame).__name__)
 def test_every_entry_has_its_number_of_ints(frame: Any) -> None:
     fields = _array(frame)[2]
-    if isinstance(fields[-1], list):
+    if isinstance(fields[-1], list) and isinstance(fields[-1][0], list):
         entry = fields[-1][0]
         for wrong in ([], entry[:-1], [*entry, 1], [*entry[:-1], 1.0], [*entry[:-1], ["1"]], None):
             told = [*fields[:-1], [entry, wrong]]
@@ -288,11 +290,15 @@ def test_a_float_is_sent_as_float_64_whatever_its_value() -> None:
 
 def _worst(message: Any) -> Any:
     """Every int as long as can be, and as many neighbours as a chain has."""
-    text_bytes = FAULT_TEXT_BYTES_MAX if message is Fault else TEXT_BYTES_MAX
+    text_bytes = {Fault: FAULT_TEXT_BYTES_MAX, FunctionShare: NAME_LENGTH_MAX}.get(
+        message, TEXT_BYTES_MAX
+    )
     plain: dict[type, Any] = {str: "x" * text_bytes, bytes: bytes(LONGEST_COMMAND)}
     values: list[Any] = []
     for of in fields_of(message):
-        if of.repeats:
+        if of.repeats and of.type is int and message is Mcu:
+            values.append((of.le,) * 2)
+        elif of.repeats:
             values.append((_worst(of.type),) * 2)
         elif of.type is int:
             values.append(2**64 - 1 if of.le is None else int(of.le))

@@ -1,0 +1,36 @@
+"""Collects, in an in-process run, what the processes of a robot with emulated boards would send."""
+
+from collections.abc import Iterator, Sequence
+
+from module_agent.firmware.firmware import Firmware
+from protocol.robot.scenario import Scenario
+from protocol.wire.frames import encode
+
+Sent = Iterator[tuple[int, bytes]]
+"""Frames, each with the board that sends it."""
+
+
+class TwinReports:
+    """Call `loads` and `forwarded` after every tick. They do nothing without emulated boards."""
+
+    def __init__(self, scenario: Scenario, boards: Sequence[Firmware | None]) -> None:
+        """`boards` is the run's own list, which changes with every plug."""
+        self._boards, self._emulated = boards, sorted(scenario.emulated)
+        self._custom_links = [
+            (receiver, scenario.near[receiver].index(sender))
+            for sender in map(scenario.joints.index, scenario.rig.firmware)
+            for receiver in scenario.near[sender]
+        ]
+
+    def loads(self, *, final: bool = False) -> Sent:
+        """Yield the `Mcu` frames that are due; at the end of the run, also incomplete ones."""
+        for board in self._emulated:
+            firmware = self._boards[board]
+            if firmware is not None and (frame := firmware.load_report(final=final)):
+                yield board, frame
+
+    def forwarded(self) -> Sent:
+        """Yield the link frames received from custom ELF files, which a replay cannot compute."""
+        for board, link in self._custom_links:
+            if (firmware := self._boards[board]) is not None:
+                yield from ((board, encode(heard)) for heard in firmware.heard_frames(link))

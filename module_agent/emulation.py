@@ -1,0 +1,88 @@
+"""Runs a board on the microcontroller that its scenario describes, within its time budget."""
+
+from functools import lru_cache
+
+from module_agent.firmware.board import Board
+from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.firmware import Actuation
+from module_agent.firmware.load_reporter import LoadReporter, MemoryUse
+from module_agent.firmware.overrun import OverrunRule
+from module_agent.mcu.board import EmulatedBoard
+from module_agent.mcu.build import buffer_sizes, cached_firmware
+from module_agent.mcu.cores import McuError, require_extra
+from module_agent.mcu.image import FirmwareImage, load_image
+from protocol.robot.mcu import CoreName
+from protocol.robot.scenario import ScenarioError
+from protocol.wire.frames import Observation
+
+
+class BudgetedBoard(EmulatedBoard):
+    """An emulated board that is late in every tick with more instructions than its budget.
+
+    The warm-up and a board's first tick are neither late nor reported.
+    """
+
+    def __init__(self, host: Board, image: FirmwareImage) -> None:
+        """Raise `McuError` if the firmware cannot start."""
+        super().__init__(host, image)
+        assert host.config.mcu is not None
+        self._budget = host.config.mcu.budget(host.config.tick_s)
+        self._overrun = OverrunRule()
+        self._reporter = LoadReporter(host.run_id, host.incarnation)
+
+    def tick(self, observation: Observation) -> Actuation:
+        """Run one tick on the chip and apply the overrun rule."""
+        first = self.next_tick is None
+        computed = super().tick(observation)
+        if first or observation.tick < 0 or self.fault is not None:
+            return self._overrun.on_time(computed)
+        self._reporter.add(observation.tick, self.instructions)
+        if self.instructions > self._budget:
+            return self._overrun.late(computed)
+        return self._overrun.on_time(computed)
+
+    def load_report(self, *, final: bool) -> bytes | None:
+        """Return an `Mcu` frame if one is full, or if no more ticks will be counted."""
+        if not self._reporter.is_due(final=final or self.fault is not None):
+            return None
+        memory = MemoryUse(self.image.flash_bytes, self.image.ram_bytes, self.stack_bytes)
+        return self._reporter.frame(memory, self.instructions_by_function)
+
+
+def emulated(host: Board) -> BudgetedBoard:
+    """Boot the firmware of a newly assembled board. Raises `ScenarioError`."""
+    try:
+        return BudgetedBoard(host, _image(host.config))
+    except McuError as error:
+        raise _scenario_error(host.config, error) from None
+
+
+def firmware_sha256(config: BoardConfig) -> str:
+    """Return the hash of the ELF that a board runs; build it if needed. Raises `ScenarioError`."""
+    try:
+        return _image(config).sha256
+    except McuError as error:
+        raise _scenario_error(config, error) from None
+
+
+def _image(config: BoardConfig) -> FirmwareImage:
+    mcu = config.mcu
+    assert mcu is not None
+    require_extra()
+    if config.elf is not None:
+        return _custom_image(config.elf, mcu.core, mcu.elf_sha256)
+    return load_image(cached_firmware(mcu.core, buffer_sizes(config)), mcu.core)
+
+
+@lru_cache(maxsize=16)
+def _custom_image(path: str, core: CoreName, sha256: str) -> FirmwareImage:
+    """Cached, so that an in-process run can plug in a board after the file has been rebuilt."""
+    image = load_image(path, core)
+    if image.sha256 != sha256:
+        raise McuError(f"{path} has changed since the scenario was loaded; start the run again")
+    return image
+
+
+def _scenario_error(config: BoardConfig, error: McuError) -> ScenarioError:
+    key = "mcu" if config.elf is None else "mcu.elf"
+    return ScenarioError(f"board.{config.index}.{key}: {error}")

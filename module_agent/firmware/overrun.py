@@ -1,0 +1,58 @@
+"""The overrun rule of `lateness`, applied on the host to the encoded frames of any firmware.
+
+The firmware is not told that it is late. It computes every tick, and the host replaces the payload
+of its frames with that of the last tick that ended in time. Ticks, receipts and counters stay
+current.
+"""
+
+from module_agent.firmware.firmware import Actuation
+from protocol.wire.frames import CRC_BYTES, LinkFrame, TorqueFrame, decode, encode
+
+_LINK_PAYLOAD = LinkFrame._fields.index("epoch")
+_TORQUE_PAYLOAD = TorqueFrame._fields[
+    TorqueFrame._fields.index("torque_nm") : TorqueFrame._fields.index("counter")
+]
+
+
+class OverrunRule:
+    """Remembers the last output that was on time."""
+
+    def __init__(self) -> None:
+        self._last: Actuation | None = None
+
+    def on_time(self, computed: Actuation) -> Actuation:
+        """Return the output of a tick that met its deadline."""
+        self._last = computed
+        return computed
+
+    def late(self, computed: Actuation) -> Actuation:
+        """Return the output of a late tick. Raises `ProtocolError` for an invalid frame."""
+        if self._last is None:
+            return self.on_time(computed)
+        links = tuple(map(_repeated_link, computed.links, self._last.links))
+        now, last = decode(TorqueFrame, computed.torque), decode(TorqueFrame, self._last.torque)
+        repeated = {name: getattr(last, name) for name in _TORQUE_PAYLOAD}
+        receipts = tuple(
+            receipt._replace(sent_crc=int.from_bytes(frame[-CRC_BYTES:], "little"))
+            for receipt, frame in zip(now.links, links, strict=False)
+        )
+        torque = now._replace(links=receipts, **repeated)
+        return Actuation(encode(torque), links, computed.faults)
+
+    def as_recorded(self, computed: Actuation, recorded_torque: bytes) -> Actuation:
+        """Return the late output if it explains a recorded torque frame, else the computed one."""
+        if recorded_torque and computed.torque != recorded_torque:
+            late = self.late(computed)
+            if _sent(late.torque) == _sent(recorded_torque):
+                return late
+        return self.on_time(computed)
+
+
+def _repeated_link(now: bytes, last: bytes) -> bytes:
+    head, payload = decode(LinkFrame, now)[:_LINK_PAYLOAD], decode(LinkFrame, last)[_LINK_PAYLOAD:]
+    return encode(LinkFrame._make((*head, *payload)))
+
+
+def _sent(torque: bytes) -> bytes:
+    """Drop the counter, whose count of rejected frames depends on the real network."""
+    return encode(decode(TorqueFrame, torque)._replace(counted=0))

@@ -1,0 +1,105 @@
+"""Constraints between the values of a resolved scenario."""
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from protocol.robot.events import Command, EventError, LinkRepair, check_event
+from protocol.robot.structure import NEIGHBOURS_MAX, Near
+
+if TYPE_CHECKING:
+    from protocol.robot.scenario import Scenario
+
+
+class ConflictError(ValueError):
+    """Values of a scenario contradict each other."""
+
+
+def conflicts(scenario: "Scenario") -> Iterator[str]:
+    """Yield each conflict as `path: reason`."""
+    boards, joints = scenario.boards, scenario.joints
+    misplaced = list(_parent_conflicts(scenario)) or list(_socket_conflicts(scenario))
+    if misplaced:
+        yield from misplaced
+        return
+    near = scenario.near
+    election = scenario.election
+    realtime = scenario.realtime
+    round_ticks = 1 if realtime is None else realtime.ticks_per_round
+    if election.enabled and election.rounds >= election.period_ticks // round_ticks:
+        yield (
+            f"election.rounds: {election.rounds} rounds plus the opening round do not fit into a "
+            f"period of {election.period_ticks} ticks"
+        )
+    if len(scenario.link_names) != len(boards):
+        yield f"link_names: {len(scenario.link_names)} names for {len(boards)} boards"
+    first: dict[str, int] = {}
+    for i, board in enumerate(boards):
+        if first.setdefault(board.joint, i) != i:
+            yield f"board.{i}.joint: duplicate joint name {board.joint!r}"
+        if (board.ticks_per_period is None) != (scenario.realtime is None):
+            yield f"board.{i}.ticks_per_period: required in realtime and not allowed in lockstep"
+    for i, link in enumerate(scenario.link_faults):
+        pairs = ((link.sender, link.receiver),)
+        yield from _command_conflicts(f"link.{i}", LinkRepair(pairs), joints, near)
+    for i, event in enumerate(scenario.events):
+        yield from _command_conflicts(f"event.{i}", event.command, joints, near)
+    if scenario.run.free_foot and boards[0].foot is None:
+        yield 'board.0.foot: required with run.engine = "mujoco"'
+    yield from _rig_conflicts(scenario, joints)
+    yield from _mcu_conflicts(scenario)
+
+
+def _parent_conflicts(scenario: "Scenario") -> Iterator[str]:
+    for i, board in enumerate(scenario.boards):
+        if board.parent is not None and board.parent >= i:
+            yield f"board.{i}.parent: board {board.parent} must be listed before its child"
+            return
+    for i, others in enumerate(scenario.structure.near):
+        if len(others) > NEIGHBOURS_MAX:
+            yield f"board.{i}: {len(others)} neighbours exceed the limit of {NEIGHBOURS_MAX}"
+
+
+def _socket_conflicts(scenario: "Scenario") -> Iterator[str]:
+    built_in = scenario.built_in
+    for i in sorted(scenario.sockets):
+        if i in built_in or scenario.structure.parents[i] not in built_in:
+            yield f"board.{i}.socket: a socket must come after all boards and stand on one of them"
+        if scenario.realtime is not None:
+            yield f"board.{i}.socket: not allowed in realtime"
+
+
+def _rig_conflicts(scenario: "Scenario", joints: list[str]) -> Iterator[str]:
+    for what in ("commands", "addresses", "firmware"):
+        for joint in getattr(scenario.rig, what):
+            if joint not in joints:
+                yield f"rig.{what}: the body has no joint {joint!r}"
+    outside = [scenario.election.rule, *(board.controller for board in scenario.boards)]
+    for named in outside:
+        if named is not None and named.module not in scenario.rig.sources:
+            yield f"rig.sources: no file is listed for module {named.module}"
+
+
+def _mcu_conflicts(scenario: "Scenario") -> Iterator[str]:
+    for i, board in enumerate(scenario.boards):
+        custom_elf = board.mcu is not None and board.mcu.elf_sha256 is not None
+        if custom_elf != (board.joint in scenario.rig.firmware):
+            yield f"board.{i}.mcu.elf_sha256: requires a file in rig.firmware, and vice versa"
+        if board.mcu is None:
+            continue
+        unsupported = {
+            "in realtime; set run.mode=lockstep": scenario.realtime is not None,
+            "with a custom controller; write it in C and set mcu.elf": bool(board.controller),
+            "with election.rule; write it in C and set mcu.elf": bool(scenario.election.rule),
+            f"with board.{i}.command; remove one of them": board.joint in scenario.rig.commands,
+            "for a socket": board.socket,
+        }
+        for why, applies in unsupported.items():
+            if applies:
+                yield f"board.{i}.mcu: emulation is not supported {why}"
+
+
+def _command_conflicts(path: str, command: Command, joints: list[str], near: Near) -> Iterator[str]:
+    try:
+        check_event(command, joints, near)
+    except EventError as error:
+        yield f"{path}: {error}"
