@@ -4,6 +4,7 @@
 # make test         lint and run all tests
 # make bench        run the benchmarks; BENCH="--quick" for a short run
 # make board        build the standalone C board; ZENOH_C or ZENOH_PICO is the library's installation prefix
+# make firmware     build the Cortex-M firmware into build/ and print its sizes
 # make docs         regenerate documentation tables, test vectors and C tables
 # make lock         update the lock files (needs uv)
 # make clean        delete .venv, build output and runs/
@@ -15,7 +16,7 @@ CORES := $(shell getconf _NPROCESSORS_ONLN)
 # on because the tests start thousands of processes.
 PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/pytest --dist worksteal -n
 
-.PHONY: board run check test bench docs lint lock clean
+.PHONY: board firmware run check test bench docs lint lock clean
 
 run: .venv/run
 	$(BIN)/decmesh paper
@@ -60,6 +61,9 @@ board:
 	@test -n "$(ZENOH_PICO)$(ZENOH_C)" || { echo "make board ZENOH_PICO=… or ZENOH_C=…: the folder with the library's include/ and lib/"; exit 2; }
 	mkdir -p $(dir $(BOARD_OUT))
 	$(CC) -std=c11 -O2 -ffp-contract=off -Wall -Wextra -Werror $(BOARD) $(BACKEND) -o $(BOARD_OUT) -lpthread -lm
+
+firmware: .venv/dev
+	$(BIN)/decmesh firmware
 
 bench: .venv/bench
 	$(BIN)/python -m tests.bench $(BENCH)

@@ -11,6 +11,7 @@ from typer.core import TyperGroup
 from deploy.commands import cable as cable_cli
 from deploy.commands import conform as conform_cli
 from deploy.commands import deploy as deploy_cli
+from deploy.commands import firmware as firmware_cli
 from deploy.commands import import_robot as import_cli
 from deploy.commands import keys as keys_cli
 from deploy.commands import live as live_cli
@@ -160,6 +161,7 @@ def doctor(as_json: JsonOption = False) -> None:
 
 
 app.command(rich_help_panel=MEASURE)(conform_cli.conform)
+app.command(rich_help_panel=MEASURE)(firmware_cli.firmware)
 for watching in (live_page_cli.live, top_cli.top):
     app.command(rich_help_panel=LIVE)(watching)
 for panel, commands in (

@@ -24,12 +24,15 @@ if TYPE_CHECKING:
 RoleOption = Annotated[
     str, typer.Option("--role", help="Conformance level: smallest, standing or whole (full).")
 ]
+JunitOption = Annotated[
+    Path | None, typer.Option("--junit", help="Also write JUnit XML to this file.")
+]
 
 
 def conform(
     command: Annotated[
         str,
-        typer.Argument(help="Program to test and its arguments, as in a board's `command` key."),
+        typer.Argument(help="Program and arguments, as in a board's `command` key, or an ELF."),
     ],
     joint: Annotated[str, typer.Option("--joint", help="Joint that the program drives.")],
     scenario: Annotated[
@@ -49,25 +52,25 @@ def conform(
         int,
         typer.Option("--ticks", min=0, help="Ticks to run per scenario; 0 skips the scenarios."),
     ] = 1000,
-    junit: Annotated[
-        Path | None, typer.Option("--junit", help="Also write JUnit XML to this file.")
-    ] = None,
+    junit: JunitOption = None,
     settings: SetOption = None,
     as_json: JsonOption = False,
 ) -> None:
     """Test a board program against the wire specification.
 
     A scripted plant and scripted neighbours exercise each clause. The program's
-    frames are compared with those of the built-in board.
+    frames are compared with those of the built-in board. A firmware ELF runs in
+    the emulator, with portable arithmetic.
 
     Example: decmesh conform "build/board {board}" --joint hip
     """
     from deploy.conformance.clauses import Role  # noqa: PLC0415 - pydantic and zenoh, needed only now
-    from deploy.conformance.examination import Examination, asked_for, run_clauses  # noqa: PLC0415 - as above
+    from deploy.conformance.examination import asked_for, run_clauses  # noqa: PLC0415 - as above
+    from deploy.conformance.firmware import PORTABLE, is_firmware  # noqa: PLC0415 - as above
     from deploy.launch.programs import NoProgramError  # noqa: PLC0415 - as above
     from deploy.launch.rigs import NoPortsError  # noqa: PLC0415 - as above
 
-    robot = _robot(scenario, settings or [], joint)
+    robot = _robot(scenario, [*(settings or []), *[PORTABLE] * is_firmware(command)], joint)
     if role not in list(Role):
         raise typer.BadParameter(
             f"unknown role {role!r}; choose from {', '.join(Role)}", param_hint="--role"
@@ -75,7 +78,7 @@ def conform(
     within_s = None if within is None else quantity(within, "time")
     clauses = asked_for(Role(role))
     runs = run_clauses(robot, ticks) if role == Role.WHOLE and ticks else []
-    exam = Examination(robot, partial(_perform, _words(command)), tolerance=tolerance)
+    exam = _examination(robot, command, tolerance, timed=within is not None)
     try:
         with progress("conform", len(clauses) + len(runs), "left") as advance:
             for _verdict in exam.examine(clauses, runs):
@@ -86,6 +89,20 @@ def conform(
 
     _tell(exam, joint, junit, as_json=as_json)
     raise typer.Exit(ExitCode.FAILED if exam.failed else ExitCode.OK)
+
+
+def _examination(
+    robot: "ScriptedRobot", command: str, tolerance: float, *, timed: bool
+) -> "Examination":
+    from deploy.conformance.examination import Examination  # noqa: PLC0415 - as above
+    from deploy.conformance.firmware import FirmwareExamination, is_firmware  # noqa: PLC0415 - as above
+
+    if not is_firmware(command):
+        return Examination(robot, partial(_perform, _words(command)), tolerance=tolerance)
+    if timed:
+        line = "an emulated chip has no response time; measure its load with [board.mcu]"
+        raise typer.BadParameter(line, param_hint="--within")
+    return FirmwareExamination(robot, Path(command), tolerance=tolerance)
 
 
 def _tell(exam: "Examination", joint: str, junit: Path | None, *, as_json: bool) -> None:

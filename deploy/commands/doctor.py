@@ -33,6 +33,7 @@ def examine() -> list[Check]:
         *(look.package(name, least) for name, least in wanted.packages.items()),
         look.own_packages(),
         look.boards_in_c(),
+        look.firmware_tools(),
         look.cores(machine.cores()),
         look.memory(machine.free_memory_mb()),
         look.loopback(),

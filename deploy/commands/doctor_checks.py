@@ -25,6 +25,8 @@ import psutil
 from deploy.decmesh import packages
 from deploy.launch import rigs
 from module_agent.firmware.board_in_c import THERE
+from module_agent.mcu.build import find_compiler
+from module_agent.mcu.cores import McuError, require_extra
 from protocol.process.streams import child_environment
 
 Verdict = Literal["ok", "mind", "wrong"]
@@ -101,6 +103,15 @@ def boards_in_c(*, there: bool = THERE) -> Check:
         return Check("boards in C", "ok", "compiled")
     how = "for faster runs, install a C compiler and reinstall decmesh"
     return Check("boards in C", "mind", "not compiled; boards run in Python", how)
+
+
+def firmware_tools() -> Check:
+    """Whether Cortex-M firmware can be built and emulated. Only `[board.mcu]` needs that."""
+    try:
+        require_extra()
+        return Check("firmware", "ok", find_compiler())
+    except McuError as error:
+        return Check("firmware", "ok", f"optional; {error}")
 
 
 def cores(count: int) -> Check:

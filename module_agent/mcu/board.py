@@ -36,18 +36,17 @@ REJECTED = struct.Struct(f"<{len(Reason)}q")
 class EmulatedBoard(Board):
     """One incarnation of a board, on a chip that has just been reset."""
 
-    def __init__(self, host: Board, image: FirmwareImage, *, counting: bool = True) -> None:
+    def __init__(self, host: Board, image: FirmwareImage) -> None:
         """Boot `image` and admit it. `host` is the unused result of `assemble` for this board.
 
         Raises `McuError` if the firmware cannot start or rejects the board's configuration.
-        Without `counting`, which is for benchmarks, an endless loop never ends.
         """
         parts = Parts(*(getattr(host, name) for name in Parts._fields))
         super().__init__(host.config, parts, run_id=host.run_id, incarnation=host.incarnation)
         self.image = image
         self.instructions = 0
         """Instructions executed in the last tick; 0 once the chip has faulted."""
-        self._chip = Chip(image, counting=counting)
+        self._chip = Chip(image)
         self._start()
 
     @property

@@ -24,7 +24,10 @@ CACHE = "DECMESH_CACHE"
 ROOT = Path(__file__).parents[2]
 """The folder that contains our packages, in a checkout or an installation."""
 BOARD_SOURCES = "module_agent/c"
-HOST_ONLY = ("main.c", "python.c", "hal_*", "hal.h", "fingerprint.*")
+ARITHMETIC = "protocol/arithmetic"
+LINKER_SCRIPT = "mcu/firmware.ld"
+HOST_ONLY = ("main.c", "python.c", "hal_*", "hal.h", "fingerprint.*", "trace.*", "own_time.*")
+"""Parts of the Python extension and of the standalone board, which a lockstep chip does not use."""
 FLAGS = (
     "-std=c11",
     "-O2",
@@ -39,13 +42,16 @@ FLAGS = (
     "--specs=nano.specs",
     "-Wl,--gc-sections",
     "-Wl,--wrap=link_take,--wrap=link_can_simulate",  # See received_frames.c.
-    f"-T{BOARD_SOURCES}/mcu/firmware.ld",
+    "-Wl,--wrap=__aeabi_dadd,--wrap=__aeabi_dsub",  # See soft_double.c.
 )
 DEFAULT_OPTIONS = {
     "BOARD_ON_CHIP": 1,
+    "BRANCHES_MAX": 1,
+    "ESTIMATOR_DELAY_MAX": 32,
     "LATE_FRAMES": 8,
     "LINKS_MAX": 2,
     "MAILBOX_BYTES": 3072,
+    "OVERRUNS_MAX": 16,
     "SAMPLES": 160,
     "STACK_BYTES": 2048,
 }
@@ -63,27 +69,60 @@ class CompileError(McuError):
         self.output = output
 
 
-def buffer_sizes(config: BoardConfig) -> dict[str, int]:
-    """Return the compile-time options that a board needs beyond the defaults."""
-    links = len(config.neighbours)
-    needed = {
-        "LINKS_MAX": links,
-        "MAILBOX_BYTES": MAILBOX_BYTES_PER_LINK * links,
-        "SAMPLES": config.lumped_delay_ticks + HISTORY_SAMPLES,
-    }
-    return {name: size for name, size in needed.items() if size > DEFAULT_OPTIONS[name]}
+def buffer_sizes(*configs: BoardConfig) -> dict[str, int]:
+    """Return the compile-time options that these boards need beyond the defaults."""
+    options = dict(DEFAULT_OPTIONS)
+    for config in configs:
+        links, estimators = len(config.neighbours), config.estimators
+        needed = {
+            "BRANCHES_MAX": len(config.standing),
+            "ESTIMATOR_DELAY_MAX": estimators.further_delay_ticks if estimators else 0,
+            "LINKS_MAX": links,
+            "MAILBOX_BYTES": max(MAILBOX_BYTES_PER_LINK * links, _mailbox_for(config.file)),
+            "OVERRUNS_MAX": len(config.clock.overrun_ticks),
+            "SAMPLES": config.lumped_delay_ticks + HISTORY_SAMPLES,
+        }
+        options |= {name: size for name, size in needed.items() if size > options[name]}
+    return {name: size for name, size in options.items() if size != DEFAULT_OPTIONS[name]}
+
+
+def _mailbox_for(board_file: bytes) -> int:
+    """Round up, with room for the other records, so that similar boards share one build."""
+    return (len(board_file) + 64 + 1023) // 1024 * 1024
 
 
 def source_files(root: Path = ROOT) -> list[Path]:
-    """List the firmware's sources, headers and linker script, relative to `root`."""
-    board = root / BOARD_SOURCES
+    """List the firmware's sources, headers and linker script, relative to `root`.
+
+    `root` contains our packages, or is a folder made by `export_sources`.
+    """
+    board = _board_folder(root)
+    excluded = () if board == root else HOST_ONLY
     files = [
-        *(file for file in board.glob("*.[ch]") if not any(map(file.match, HOST_ONLY))),
+        *(file for file in board.glob("*.[ch]") if not any(map(file.match, excluded))),
         *board.glob("mcu/*.[ch]"),
-        *board.glob("mcu/*.ld"),
-        *root.glob("protocol/arithmetic/*.h"),
+        *board.glob(LINKER_SCRIPT),
+        *root.glob(f"{ARITHMETIC}/*.h"),
     ]
     return sorted(file.relative_to(root) for file in files)
+
+
+def has_sources(root: Path) -> bool:
+    """Whether `build_firmware` can build this folder."""
+    return (_board_folder(root) / LINKER_SCRIPT).is_file()
+
+
+def export_sources(folder: Path) -> None:
+    """Copy the built-in firmware into a folder that builds without our packages. Raises OSError."""
+    for file in source_files():
+        name = file.as_posix().removeprefix(f"{BOARD_SOURCES}/").removeprefix("protocol/")
+        content = (ROOT / file).read_bytes().replace(b'#include "../../protocol/', b'#include "')
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_bytes(content)
+
+
+def _board_folder(root: Path) -> Path:
+    return root / BOARD_SOURCES if (root / BOARD_SOURCES).is_dir() else root
 
 
 def find_compiler() -> str:
@@ -146,8 +185,9 @@ def _arguments(root: Path, core: CoreName, options: Mapping[str, int]) -> list[s
     options = {**DEFAULT_OPTIONS, **options}
     definitions = [f"-D{name}={value}" for name, value in sorted(options.items())]
     stack = f"-Wl,--defsym=STACK_BYTES={options['STACK_BYTES']}"
-    sources = [file.as_posix() for file in source_files(root) if file.suffix == ".c"]
-    return [*CORE_FLAGS[core], stack, *FLAGS, *definitions, *sources, "-lm"]
+    sources = [f"./{file.as_posix()}" for file in source_files(root) if file.suffix == ".c"]
+    script = (_board_folder(root) / LINKER_SCRIPT).relative_to(root).as_posix()
+    return [*CORE_FLAGS[core], stack, f"-T{script}", *FLAGS, *definitions, *sources, "-lm"]
 
 
 def _first_error(output: str) -> str:

@@ -56,7 +56,10 @@ class Chip:
     """One emulated microcontroller."""
 
     def __init__(self, image: FirmwareImage, *, counting: bool = True) -> None:
-        """Load `image`. Raises `McuError`."""
+        """Load `image`. Raises `McuError`.
+
+        Without `counting`, which is for benchmarks, an endless loop never ends.
+        """
         require_extra()
         import unicorn  # noqa: PLC0415 - optional dependency
         from unicorn import arm_const  # noqa: PLC0415

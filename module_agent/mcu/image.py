@@ -147,7 +147,7 @@ def _image(elf: bytes) -> FirmwareImage:
         if segment["p_flags"] & WRITABLE and not 0 <= segment["p_vaddr"] - flash_start < len(flash)
     )
     mailbox = _mailbox(by_name, variables)
-    stack_top, reset_handler = struct.unpack_from("<II", flash)
+    stack_top, reset_handler = struct.unpack_from("<II", flash[:8].ljust(8))
     if not reset_handler & 1 or not 0 <= reset_handler - flash_start < len(flash):
         raise McuError(f"no vector table at {flash_start:#010x}; link it at the start of flash")
     stack = _stack(stack_top, by_name, variables)

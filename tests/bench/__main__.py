@@ -14,6 +14,7 @@ from rich.console import Console
 
 from tests.bench import (
     commands,
+    emulator,
     growth,
     in_c,
     loss,
@@ -49,6 +50,7 @@ GROUPS = {
     "memory": startup.memory,
     "security": security.group,
     "c": in_c.group,
+    "emulator": emulator.group,
     "live": watched.group,
     "path": path.group,
     "realtime": realtime.group,

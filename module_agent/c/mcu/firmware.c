@@ -42,7 +42,6 @@ static void tick(void) {
 }
 
 int main(void) {
-  crc32_of(NULL, 0); /* Fills its table now, instead of in the first tick. */
   for (;;) {
     mailbox_wait();
     const char *error = NULL;

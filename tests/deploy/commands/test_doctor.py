@@ -174,6 +174,7 @@ def test_where_the_tests_run_a_robot_can_too() -> None:
     assert looked == packages | {
         "Python",
         "boards in C",
+        "firmware",
         "own packages",
         "cores",
         "memory",

@@ -11,7 +11,15 @@ from deploy.scenario_file.load import load
 from module_agent.assembly import assemble
 from module_agent.firmware.config import board_config
 from module_agent.mcu.board import EmulatedBoard
-from module_agent.mcu.build import COMPILER, ROOT, buffer_sizes, cached_firmware, source_files
+from module_agent.mcu.build import (
+    COMPILER,
+    ROOT,
+    buffer_sizes,
+    build_firmware,
+    cached_firmware,
+    export_sources,
+    source_files,
+)
 from module_agent.mcu.image import load_image
 from protocol.wire.frames import Observation, decode
 
@@ -36,10 +44,10 @@ def admission(script):
     return board_config(script.scenario, script.joint), decode(Observation, first).run_id, 1
 
 
-def emulated(script, core="cortex-m4f", elf=None, **options):
+def emulated(script, core="cortex-m4f", elf=None):
     config, run_id, incarnation = admission(script)
     image = load_image(elf or cached_firmware(core, buffer_sizes(config)))
-    return EmulatedBoard(assemble(config, run_id, incarnation), image, **options)
+    return EmulatedBoard(assemble(config, run_id, incarnation), image)
 
 
 def ticks_of(board, script, *, copies=1):
@@ -60,3 +68,14 @@ def copy_sources(folder):
         (folder / file).parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(ROOT / file, folder / file)
     return folder
+
+
+def image_with_main(folder, source):
+    """Build an M4F firmware with our start-up code and mailbox, but without the board."""
+    require_toolchain()
+    export_sources(folder)
+    for file in [*folder.glob("*.c"), folder / "mcu" / "received_frames.c"]:
+        file.unlink()
+    (folder / "mcu" / "firmware.c").write_text(source)
+    build_firmware(folder / "test.elf", "cortex-m4f", root=folder)
+    return load_image(folder / "test.elf")

@@ -61,3 +61,13 @@ def test_a_lost_frame_costs_the_chip_nothing():
     received = [one.instructions_by_function()["receive_frame"] for one in (board, perfect)]
     assert received[0] < 0.8 * received[1]
     assert "link_take" not in {function.name for function in board.image.functions}
+
+
+@pytest.mark.parametrize(
+    ("scenario", "joint"), [("add-module", "hip"), ("dec-pendulum", "ankle"), ("wireless", "hip")]
+)
+def test_sockets_estimators_and_wireless_elections_are_bit_identical(scenario, joint):
+    script = script_of(scenario, joint=joint, ticks=300)
+    ticks = list(ticks_of(emulated(script), script))
+    assert len(ticks) == 300
+    assert all((actual.torque, actual.links) == (due.frame, due.links) for actual, due in ticks)

@@ -5,14 +5,13 @@ import pytest
 from module_agent.mcu.build import build_firmware
 from module_agent.mcu.chip import Chip, ChipFaultError
 from module_agent.mcu.cores import McuError
-from module_agent.mcu.image import load_image
 from module_agent.mcu.mailbox import MailboxRecord
 from protocol.robot.states import State
 from protocol.wire.frames import Fault, LinkFrame, TorqueFrame, decode
 from tests.module_agent.mcu.firmware import (
     copy_sources,
     emulated,
-    require_toolchain,
+    image_with_main,
     script_of,
     ticks_of,
 )
@@ -58,13 +57,7 @@ int main(void) {
 
 @pytest.fixture(scope="module")
 def image(tmp_path_factory):
-    require_toolchain()
-    root = copy_sources(tmp_path_factory.mktemp("chip"))
-    for file in [*root.glob("module_agent/c/*.c"), root / "module_agent/c/mcu/received_frames.c"]:
-        file.unlink()
-    (root / "module_agent/c/mcu/firmware.c").write_text(MAIN)
-    build_firmware(root / "test.elf", "cortex-m4f", root=root)
-    return load_image(root / "test.elf")
+    return image_with_main(tmp_path_factory.mktemp("chip"), MAIN)
 
 
 def _run(image, line, argument=0):

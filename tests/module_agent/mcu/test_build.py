@@ -1,0 +1,56 @@
+"""Builds are reproducible, cached, and safe in parallel."""
+
+import subprocess
+import sys
+import tomllib
+from fnmatch import fnmatch
+
+import pytest
+
+from module_agent.mcu.build import CACHE, COMPILER, ROOT, cached_firmware, source_files
+from module_agent.mcu.cores import MCU_REQUIREMENTS, McuError
+from tests.module_agent.mcu.firmware import copy_sources
+
+pytestmark = pytest.mark.slow
+
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
+BUILD = """import pathlib, sys
+from module_agent.mcu.build import build_firmware
+build_firmware(pathlib.Path(sys.argv[1]), "cortex-m7", root=pathlib.Path(sys.argv[2]))"""
+
+
+def test_parallel_builds_in_another_folder_give_the_same_bytes(tmp_path):
+    elf, root = tmp_path / "out" / "same.elf", copy_sources(tmp_path / "another folder")
+    builds = [subprocess.Popen([sys.executable, "-c", BUILD, elf, root]) for _ in range(2)]
+    assert [build.wait() for build in builds] == [0, 0]
+    assert list(elf.parent.iterdir()) == [elf]
+    assert elf.read_bytes() == cached_firmware("cortex-m7").read_bytes()
+
+
+def test_a_cached_firmware_is_not_built_again(monkeypatch):
+    elf = cached_firmware("cortex-m7")
+    monkeypatch.delattr(subprocess, "run")
+    assert cached_firmware("cortex-m7", {"SAMPLES": 160}) == elf
+
+
+def test_a_missing_toolchain_is_named(monkeypatch, tmp_path):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    with pytest.raises(McuError, match=f"{COMPILER}.*apt install"):
+        cached_firmware("cortex-m7")
+
+
+def test_an_unwritable_cache_is_named(monkeypatch):
+    monkeypatch.setenv(CACHE, __file__)
+    with pytest.raises(McuError, match=CACHE):
+        cached_firmware("cortex-m7")
+
+
+def test_a_wheel_has_all_sources_and_the_hint_matches_the_extra():
+    patterns = [
+        f"{package.replace('.', '/')}/{pattern}"
+        for package, patterns in PROJECT["tool"]["setuptools"]["package-data"].items()
+        for pattern in patterns
+    ]
+    for file in source_files():
+        assert any(file.match(one) and fnmatch(str(file), one) for one in patterns), file
+    assert list(MCU_REQUIREMENTS.values()) == PROJECT["project"]["optional-dependencies"]["mcu"]

@@ -1,0 +1,92 @@
+"""An unsuitable ELF gets one line that names the file and the problem."""
+
+import random
+import subprocess
+import sys
+from contextlib import suppress
+
+import pytest
+
+from module_agent.mcu import cores
+from module_agent.mcu.build import COMPILER, cached_firmware
+from module_agent.mcu.chip import Chip
+from module_agent.mcu.cores import CORE_FLAGS, McuError
+from module_agent.mcu.image import FILE_BYTES_MAX, image_of, load_image
+
+pytestmark = pytest.mark.slow
+
+M4F = CORE_FLAGS["cortex-m4f"]
+
+
+def _rejects(path, problem, core=None):
+    with pytest.raises(McuError, match=problem) as caught:
+        load_image(path, core)
+    assert str(path) in str(caught.value)
+    assert "\n" not in str(caught.value)
+
+
+@pytest.mark.parametrize("core", CORE_FLAGS)
+def test_sizes_are_those_of_binutils(core):
+    elf = cached_firmware(core)
+    printed = subprocess.check_output(["arm-none-eabi-size", elf], text=True)
+    text, data, bss = map(int, printed.splitlines()[1].split()[:3])
+    image = load_image(elf)
+    assert image.core == core
+    assert image.flash_bytes == pytest.approx(text + data, abs=8)  # Alignment.
+    assert image.ram_bytes == pytest.approx(data + bss, abs=8)
+
+
+def test_the_wrong_core():
+    _rejects(cached_firmware("cortex-m7"), "cortex-m7, not cortex-m4f", "cortex-m4f")
+
+
+@pytest.mark.parametrize("kept", [4, 52, 5000, -1])
+def test_a_truncated_file(tmp_path, kept):
+    (elf := tmp_path / "cut.elf").write_bytes(cached_firmware("cortex-m7").read_bytes()[:kept])
+    _rejects(elf, "truncated")
+
+
+def test_files_that_are_not_firmware(tmp_path):
+    _rejects(tmp_path / "absent.elf", "no such file")
+    _rejects(tmp_path, "no such file")
+    _rejects(__file__, "not an ELF")
+    _rejects(sys.executable, "Cortex-M|not an ELF")
+    with (huge := tmp_path / "huge.elf").open("wb") as file:
+        file.truncate(FILE_BYTES_MAX + 1)
+    _rejects(huge, str(FILE_BYTES_MAX))
+
+
+@pytest.mark.parametrize(
+    ("flags", "source", "problem"),
+    [
+        (M4F, "", "no symbol decmesh_mailbox"),
+        (M4F, "char decmesh_mailbox[8];", "8 bytes"),
+        (M4F, "char decmesh_mailbox[2048];", "no vector table"),
+        (M4F, "const char table[5 << 20] = {1};", "more than 4194304"),
+        ((*M4F, "-c"), "", "object file"),
+        (("-mcpu=cortex-m0", "-mthumb"), "", "6S-M"),
+    ],
+)
+def test_other_arm_programs(tmp_path, flags, source, problem):
+    elf, source = tmp_path / "other.elf", f"void _start(void) {{ for (;;); }} {source}"
+    command = [COMPILER, *flags, "-nostdlib", "-xc", "-", "-o", elf]
+    subprocess.run(command, input=source, text=True, check=True)
+    _rejects(elf, problem)
+
+
+def test_damaged_headers_raise_nothing_else():
+    whole, draw = cached_firmware("cortex-m7").read_bytes(), random.Random(1)
+    loaded = 0
+    for _ in range(40):
+        damaged = bytearray(whole)
+        damaged[draw.randrange(16, 160)] = draw.randrange(256)
+        with suppress(McuError):
+            Chip(image_of(bytes(damaged)))
+            loaded += 1
+    assert 0 < loaded < 40
+
+
+def test_a_missing_extra_is_named(monkeypatch):
+    monkeypatch.setattr(cores, "find_spec", lambda _: None)
+    with pytest.raises(McuError, match=r"pip install 'unicorn.*'pyelftools"):
+        load_image("any.elf")
