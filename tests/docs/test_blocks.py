@@ -12,6 +12,7 @@ Differences from a reader's session:
 - Robots use a private port range.
 """
 
+import json
 import os
 import re
 import signal
@@ -24,6 +25,7 @@ import pytest
 
 from deploy.launch import rigs
 from protocol.wire.wiring import Rig
+from tests.deploy.emulation import needs_emulator
 from tests.docs.documents import CHAPTERS, ROOT, Block, blocks
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
@@ -154,3 +156,25 @@ def test_the_tutorial_does_what_it_says(tmp_path: Path) -> None:
     assert "four.toml: valid; boards ankle, knee, hip, neck" in everything
     assert "exactly one in 30 elections" in " ".join(everything.split())
     assert (tmp_path / "decmesh/cable/report.html").is_file()
+
+
+@needs_emulator
+def test_the_microcontroller_page_changes_the_law_and_finds_a_clock_rate(tmp_path: Path) -> None:
+    start = Block(
+        "bash",
+        "git clone … decmesh\nSHORTER=\nexport SHORTER\n. decmesh/.venv/bin/activate\n",
+        None,
+    )
+    found = [
+        block._replace(text=re.sub(r"duration_s=[\d.]+", "duration_s=0.03", block.text))
+        for block in blocks(CHAPTERS / "mcu.md")
+        if block.kind
+    ]
+    out = printed([start, *found], tmp_path)
+    source = tmp_path / "my-firmware" / "servo.c"
+    assert source.read_bytes() != source.with_suffix(".c.bak").read_bytes()
+    summary = json.loads((tmp_path / "stiffer" / "summary.json").read_bytes())
+    assert summary["mcu"]["hip"]["elf_sha256"] is not None
+    assert summary["verdicts"] == []
+    assert "overrun in" in out[-1]
+    assert (tmp_path / "clock" / "runs.png").is_file()
