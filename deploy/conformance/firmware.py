@@ -4,6 +4,8 @@ The board under test is the ELF together with the emulator's host side, which ha
 retransmission and the validation of link frames.
 """
 
+import shutil
+from contextlib import suppress
 from pathlib import Path
 
 from deploy.conformance.clauses import Clause
@@ -28,18 +30,19 @@ MACHINE_OFFSET = 18
 
 
 def is_firmware(command: str) -> bool:
-    """Whether `command` is a file named *.elf, or a 32-bit Arm ELF without a host's C library."""
-    if command.endswith(".elf") and (" " not in command or Path(command).is_file()):
-        return True
-    try:
-        if not Path(command).is_file():
-            return False
-        with Path(command).open("rb") as file:
-            head = file.read(1024)
-    except (OSError, ValueError):
-        return False
-    is_arm = head.startswith(ARM_ELF_PREFIX) and head.startswith(ARM_MACHINE, MACHINE_OFFSET)
-    return is_arm and b"/ld-" not in head
+    """Whether `command` names an Arm ELF without a dynamic loader, or a *.elf that is no program.
+
+    An invalid *.elf counts as firmware so that the error explains what is wrong with it.
+    """
+    head = b""
+    with suppress(OSError, ValueError):
+        if Path(command).is_file():
+            with Path(command).open("rb") as file:
+                head = file.read(1024)
+    if head.startswith(ARM_ELF_PREFIX) and head.startswith(ARM_MACHINE, MACHINE_OFFSET):
+        return b"/ld-" not in head
+    is_one_file = bool(head) or " " not in command
+    return command.endswith(".elf") and is_one_file and shutil.which(command) is None
 
 
 class EmulatedRehearsal(Rehearsal):

@@ -6,6 +6,7 @@ import sys
 
 import pytest
 
+from deploy.conformance.firmware import is_firmware
 from module_agent.mcu.build import cached_firmware
 from protocol.process.exit_codes import ExitCode
 
@@ -63,3 +64,10 @@ def test_bad_input_gets_one_line_and_overwrites_nothing(tmp_path):
         (line,) = done.stderr.splitlines()
         assert value in line
     assert list(tmp_path.iterdir()) == [notes]
+
+
+def test_a_host_program_named_elf_is_still_a_program(tmp_path):
+    (program := tmp_path / "board.elf").symlink_to(sys.executable)
+    assert not is_firmware(str(program))
+    assert not is_firmware("emulate board.elf")
+    assert is_firmware(str(tmp_path / "absent.elf"))
