@@ -18,7 +18,7 @@ class DeadlineKeys(TypedDict):
     rate_hz: float
     """Control loop rate."""
     periods: int
-    """Number of loop periods: the sum of `in_time`, `late` and `skipped`."""
+    """Number of traced loop periods: the sum of `in_time`, `late` and `skipped`."""
     in_time: int
     """Periods whose torque was sent before the deadline (the end of the period)."""
     late: int
@@ -41,7 +41,7 @@ class ElectionKeys(TypedDict):
     """How a board's elections went."""
 
     epochs_decided: int | None
-    """Elections that the board completed; null if elections are disabled."""
+    """Elections that the board completed; null without elections or without its traces."""
     epochs_missed: int | None
     """Elections that the board did not complete."""
     decision_ms: Spread
@@ -138,6 +138,7 @@ def _deadlines(board: OwnTimeBoardTimes) -> DeadlineKeys:
 
 
 def _elections(board: OwnTimeBoardTimes, epochs: int | None) -> ElectionKeys:
+    epochs = epochs if board.traced else None
     decided_ms = board.decision_ms[np.isfinite(board.decision_ms)]
     return {
         "epochs_decided": None if epochs is None else len(decided_ms),

@@ -30,7 +30,9 @@ def realtime_table(realtime: dict[str, Any]) -> Group:
         title_style="bold",
     )
     for joint, board in realtime["boards"].items():
-        missed = f"{board['late'] + board['skipped']} of {board['periods']}"
+        missed = (
+            f"{board['late'] + board['skipped']} of {board['periods']}" if board["periods"] else "-"
+        )
         table.add_row(joint, missed, *(_spread(board[key]) for key in COLUMNS.values()))
     return Group(table, Text(verdict(realtime)))
 
@@ -48,6 +50,7 @@ def verdict(realtime: dict[str, Any]) -> str:
         troubles.append(f"the plant slipped {realtime['slipped_s']:.2f} s behind the wall clock")
     stale = sum(board["torque_stale_ticks"] for board in boards.values())
     links = list(dict.fromkeys(entry["link"] for entry in realtime.get("silent_links", ())))
+    untraced = [joint for joint, board in boards.items() if board.get("periods") == 0]
     sentences = []
     if links:
         noun = "Link" if len(links) == 1 else "Links"
@@ -57,8 +60,12 @@ def verdict(realtime: dict[str, Any]) -> str:
         sentences.append(
             f"{lead} host was too slow for the configured rates: {'; '.join(troubles)}."
         )
-    else:
+    elif not untraced:
         sentences.append("The host kept up with the configured rates.")
+    if untraced:
+        sentences.append(
+            f"No traces arrived from {', '.join(untraced)}, so timing is unknown there."
+        )
     if stale:
         cause = "" if troubles else ", after a short stall or a fault on a link to the plant"
         sentences.append(f"A torque command had expired in {stale} ticks{cause}.")

@@ -64,6 +64,11 @@ class OwnTimeBoardTimes:
     board did not get to decide, (E,)."""
 
     @property
+    def traced(self) -> bool:
+        """Whether the board sent traces. If not, nothing is known about its timing."""
+        return len(self.late) > 0
+
+    @property
     def periods(self) -> int:
         """How many there were."""
         return len(self.late) + int(self.skipped.sum())
@@ -152,8 +157,10 @@ class RealtimeBuilder:
         assert settings is not None
         sent_ms = self._sent_ms.finish(self._sent_ms.rows + 1)
         unused = self._unused.finish(len(sent_ms))
-        analysis = _TimingAnalysis(run, sent_ms, self._torque_tick.finish(run.ticks), unused)
         tables = [turns.finish() for turns in self._turns]
+        traced = [len(table) > 0 for table in tables]
+        torque_tick = self._torque_tick.finish(run.ticks)
+        analysis = _TimingAnalysis(run, sent_ms, torque_tick, unused, traced)
         silent = [one for i, table in enumerate(tables) for one in analysis.silent_links(i, table)]
         return RealtimeTimes(
             boards=[analysis.board(i, table) for i, table in enumerate(tables)],
@@ -185,9 +192,14 @@ class _Turns:
 
 class _TimingAnalysis:
     def __init__(
-        self, run: Trajectory, sent_ms: Floats, torque_tick: Integers, unused: Integers
+        self,
+        run: Trajectory,
+        sent_ms: Floats,
+        torque_tick: Integers,
+        unused: Integers,
+        traced: list[bool],
     ) -> None:
-        self._unused = unused
+        self._unused, self._traced = unused, traced
         self._run, self._sent_ms, self._torque_tick = run, sent_ms, torque_tick
         self.tick_ms = run.tick_s * 1e3
         self.epochs = epoch_numbers(run) if run.scenario.election.enabled else range(0)
@@ -244,7 +256,12 @@ class _TimingAnalysis:
                     yield SilentLink(name, sender, receiver, from_s, until_s, gap.recovered)
 
     def _ages_ms(self, now_ms: Any, sender: int, ticks: Integers) -> Floats:
-        """Return the ages of a board's frames. Without a trace, a frame dates from its tick."""
+        """Return the ages of a board's frames; none if the board sends no traces.
+
+        A frame whose trace was lost dates from its tick.
+        """
+        if not self._traced[sender]:
+            return np.empty(0)
         now_ms, ticks = now_ms[ticks != NO_TICK], ticks[ticks != NO_TICK]
         rows = np.clip(ticks - self._run.start_tick, -1, len(self._sent_ms) - 1)
         sent_ms = self._sent_ms[rows, sender]  # The last row is NaN.

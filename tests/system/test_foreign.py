@@ -75,3 +75,12 @@ def test_what_a_program_says_is_shown_under_its_name(tmp_path: Path) -> None:
     assert done.returncode == ExitCode.PEER_LOST
     assert "ankle: it is broken" in done.stderr
     assert "ankle ended with code 3" in done.stderr
+
+
+def test_a_board_without_traces_gets_no_realtime_statistics(tmp_path):
+    run(tmp_path / "run", "paper", {2: SMALLEST}, "run.duration_s=1", "run.mode=realtime")
+    boards = json.loads((tmp_path / "run" / "summary.json").read_text())["realtime"]["boards"]
+    hip, knee = boards["hip"], boards["knee"]
+    assert hip["epochs_decided"] is hip["epochs_missed"] is hip["missed_share"] is None
+    assert hip["torque_age_ms"]["p50"] is knee["neighbour_age_ms"]["hip"]["p50"] is None
+    assert knee["torque_age_ms"]["p50"] is not None

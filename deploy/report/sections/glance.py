@@ -118,7 +118,7 @@ def _missed(run: ReportedRun) -> str:
         return NONE
     missed = sum(board.missed for board in times.boards)
     periods = sum(board.periods for board in times.boards)
-    return f"{missed:,} of {periods:,} ({100.0 * missed / max(periods, 1):.2f} %)"
+    return f"{missed:,} of {periods:,} ({100.0 * missed / periods:.2f} %)" if periods else NONE
 
 
 def _tick(run: ReportedRun) -> str:

@@ -270,7 +270,8 @@ def _election_tables(
             rounds = spread(known[known != NOT_KNOWN].astype(np.float64))
             after = NONE if rounds is None else f"{rounds.p50:g} / {rounds.most:g}"
             missed = f"{len(board.decision_ms) - decided:,}"
-            cells = [joint, f"{decided:,}", missed, after]
+            counts = [f"{decided:,}", missed] if board.traced else [NONE, NONE]
+            cells = [joint, *counts, after]
             rows.append((run, [*cells, *spread_cells(board.decision_ms, ".3f")[1:]]))
     if rows:
         yield run_table(
