@@ -133,6 +133,11 @@ def _print_report(
     warnings += space_warnings(size, RUNS)
     robot = fixed_robot(found)
     warnings += words.election_warnings(robot, loop)
+    if emulated := [board.joint for board in found.boards if board.mcu is not None]:
+        warnings.append(
+            f"the firmware and clock rate of {', '.join(emulated)} are not analysed: the verdicts"
+            " assume the built-in control law without overruns; run the scenario to test them"
+        )
     if as_json:
         about: dict[str, Any] = {"boards": found.joints, "digest": found.digest.hex()}
         about |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}

@@ -33,7 +33,7 @@ def mcu_lines(boards: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
         load = loads[joint]
         yield (
             f"{joint}: load p50 {percent(load.load_p50)}, p99 {percent(load.load_p99)},"
-            f" max {percent(load.load_max)}; overruns {load.overruns:,}"
+            f" max {percent(load.load_max)}; overruns {load.overruns:,} in {load.ticks:,} ticks"
         )
         yield (
             f"  stack {kilobytes(load.stack_bytes)}, flash {kilobytes(load.flash_bytes)},"

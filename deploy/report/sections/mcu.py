@@ -17,7 +17,8 @@ def microcontrollers(runs: Sequence[ReportedRun]) -> Iterator[Section]:
     loads = run_table(
         runs,
         "CPU load and memory",
-        f"A tick with a load above 100 % is an overrun: its output is late. {CAVEAT}",
+        "A tick with a load above 100 % is an overrun: its output is late. The figures of a board"
+        f" that faulted cover only the ticks before its fault. {CAVEAT}",
         ["joint", "core", "MHz", "p50", "p99", "max", "overruns", "stack", "flash", "RAM"],
         [(run, [joint, *_cells(load)]) for run, joint, load in boards],
     )
@@ -25,11 +26,16 @@ def microcontrollers(runs: Sequence[ReportedRun]) -> Iterator[Section]:
         runs,
         "Most expensive functions",
         "Share of all executed instructions, without callees. Inlined code counts for its caller.",
-        ["joint", "functions"],
-        [(run, [joint, profile_line(load) or NONE]) for run, joint, load in boards],
+        ["joint", "firmware", "cycles per instruction", "functions"],
+        [(run, [joint, *_profile_cells(load)]) for run, joint, load in boards],
         last_is_text=True,
     )
     yield Section("mcu", "Microcontrollers", [loads, profiles])
+
+
+def _profile_cells(load: McuLoad) -> list[str]:
+    firmware = "built-in" if load.elf_sha256 is None else f"ELF {load.elf_sha256[:12]}"
+    return [firmware, f"{load.cycles_per_instruction:g}", profile_line(load) or NONE]
 
 
 def _cells(load: McuLoad) -> list[str]:

@@ -1,5 +1,6 @@
 """Emulated boards in runs, recordings and studies."""
 
+import json
 import re
 import shutil
 
@@ -17,6 +18,7 @@ from deploy.scripting.run import run
 from module_agent.mcu.build import ROOT, build_firmware, source_files
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import ScenarioError
+from tests.commands import decmesh
 from tests.deploy.emulation import needs_emulator
 
 pytestmark = [needs_emulator, pytest.mark.slow]
@@ -127,3 +129,9 @@ def test_a_missing_toolchain_is_an_error_before_the_run(monkeypatch):
     monkeypatch.setenv("PATH", "")
     with pytest.raises(ScenarioError, match=r"^board\.0\.mcu: .*arm-none-eabi-gcc"):
         run("cortex-m")
+
+
+def test_check_warns_that_it_does_not_analyse_firmware():
+    (warning,) = json.loads(decmesh("check", "cortex-m", "--json").stdout)["warnings"]
+    assert "ankle, knee, hip" in warning
+    assert "overruns" in warning
