@@ -68,7 +68,7 @@ class LiveRun(NamedTuple):
     def step(self, ticks: int) -> None:
         """Play some ticks, and see the last of them."""
         tick = int(self.browser.evaluate(f"{CLOCK}.match(/tick (\\d+)/)[1]"))
-        self.command(f"step {ticks}", "paused before tick")
+        self.command(f"step {ticks}", "running from tick")
         self.see(f"{CLOCK}.includes('tick {tick + ticks},')")
 
 
@@ -89,7 +89,19 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveRun]:
             launcher.communicate()
 
 
-def test_a_running_robot_is_watched_pushed_cut_and_unplugged(run: LiveRun) -> None:
+def test_a_run_is_controlled_watched_played_back_and_replayed(run: LiveRun) -> None:
+    """One test, because each step needs the previous ones and workers may split a module."""
+    check_commands(run)
+    check_top(run)
+    check_foxglove(run)
+    check_playback(run)
+    check_width(run, TELEPHONE)
+    check_width(run, DESK)
+    check_console_and_requests(run)
+    check_replay(run)
+
+
+def check_commands(run: LiveRun) -> None:
     run.see(f"{CLOCK}.match(/tick [1-9]\\d*$/)")  # It was let go when it was seen.
     run.click("[data-words=pause]", "pause: paused")
     run.see("document.body.classList.contains('held')")
@@ -118,7 +130,7 @@ def test_a_running_robot_is_watched_pushed_cut_and_unplugged(run: LiveRun) -> No
     assert run.count("#said.refused") == 1
 
 
-def test_a_terminal_shows_the_same_until_q(run: LiveRun) -> None:
+def check_top(run: LiveRun) -> None:
     ours, its = pty.openpty()
     command = [sys.executable, "-m", "deploy", "top", "--rig", str(run.folder.resolve())]
     environment = {**os.environ, "TERM": "xterm", "COLUMNS": "100", "LINES": "40"}
@@ -132,7 +144,7 @@ def test_a_terminal_shows_the_same_until_q(run: LiveRun) -> None:
     os.close(ours)
 
 
-def test_foxglove_is_told_of_the_same_robot(run: LiveRun) -> None:
+def check_foxglove(run: LiveRun) -> None:
     """By somebody else's client, in the published schemas; the body is held, so it is the same."""
     serve = ["live", "--foxglove", "--rig", str(run.folder.resolve())]
     command = [sys.executable, "-m", "deploy", *serve]
@@ -172,7 +184,7 @@ def told(viewer: ClientConnection) -> dict[str, list[Any]]:
     return found
 
 
-def test_when_the_run_is_over_the_page_plays_its_recording(run: LiveRun) -> None:
+def check_playback(run: LiveRun) -> None:
     run.command("resume", "running")
     run.see("document.body.className == 'recorded'")
     run.click("[data-next=election]")
@@ -184,14 +196,13 @@ def test_when_the_run_is_over_the_page_plays_its_recording(run: LiveRun) -> None
     run.see(f"!{CLOCK}.includes('tick 103')")
 
 
-@pytest.mark.parametrize("width", [TELEPHONE, DESK])
-def test_the_page_is_not_wider_than_the_window(run: LiveRun, width: int) -> None:
+def check_width(run: LiveRun, width: int) -> None:
     size = {"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": width < 600}
     run.browser.ask("Emulation.setDeviceMetricsOverride", **size)
     assert run.browser.evaluate("document.documentElement.scrollWidth") <= width
 
 
-def test_nothing_failed_and_nobody_else_was_asked_for_anything(run: LiveRun) -> None:
+def check_console_and_requests(run: LiveRun) -> None:
     events = run.browser.events
     assert [event for event in events if event["method"] in CONSOLE] == []
     requests = [one["params"] for one in events if one["method"] == "Network.requestWillBeSent"]
@@ -199,7 +210,7 @@ def test_nothing_failed_and_nobody_else_was_asked_for_anything(run: LiveRun) -> 
     assert len(places) == 1
 
 
-def test_what_was_done_on_the_page_replays_to_the_bit(run: LiveRun) -> None:
+def check_replay(run: LiveRun) -> None:
     """Ctrl-C ends a page that shows a recording; the exit code is the run's own."""
     run.launcher.send_signal(signal.SIGINT)
     assert run.launcher.wait(60.0) == 0
