@@ -89,11 +89,9 @@ def is_free(address: Address, port: int) -> bool:
 def udp_port_in_use(host: str, port: int) -> bool:
     """Whether a socket is bound to a UDP port of an address of this machine."""
     try:
-        family, kind, _, _, address = socket.getaddrinfo(
-            host.strip("[]"), port, type=socket.SOCK_DGRAM
-        )[0]
-        with socket.socket(family, kind) as probe:
-            probe.bind(address)
+        family, (ip, _, *rest) = addresses(host)[0]
+        with socket.socket(family, socket.SOCK_DGRAM) as probe:
+            probe.bind((ip, port, *rest))
     except OSError as error:
         return error.errno == errno.EADDRINUSE
     return False
