@@ -2,12 +2,15 @@
 
 from typing import Any, NamedTuple
 
+import numpy as np
+
 from deploy.columns import Floats
 from deploy.outcome.indices import counted
 from deploy.recording.arrays import Recording
 from deploy.recording.election_latency import ElectionLatency, election_latency
 from deploy.recording.epochs import Epochs
 from deploy.recording.latency import spread
+from deploy.recording.time_to_leader import TimeToLeader, time_to_leader
 from deploy.recording.trajectory import Trajectory
 
 Percentiles = dict[str, float]
@@ -30,26 +33,60 @@ class LatencySummary(NamedTuple):
     """Link frames that carried a vote, including lost ones; in a wireless election, broadcasts."""
     bytes_per_election: Percentiles | None
     """Total size of those frames; None in a wireless election, which is analogue."""
+    elections_covered: dict[str, int]
+    """For each of the six keys above, the number of elections that its percentiles cover."""
+
+
+class LeaderSummary(NamedTuple):
+    """The time to leader of a run. Unlike the time to agreement, it includes failed elections."""
+
+    time_to_leader_ms: Percentiles | None
+    """Simulated time from the start of each epoch to the first correct decision, in its election or
+    a later one: p50, p99 and max. If none follows, the time to the end of the run. None if no epoch
+    was completed."""
+    time_to_leader_lower_bound: dict[str, bool] | None
+    """For p50, p99 and max, whether it is only a lower bound, which a longer run could raise."""
+    time_to_leader_samples: int
+    """Number of epochs in `time_to_leader_ms`, including any in which no board took part."""
+    time_to_leader_lower_bound_samples: int
+    """Number of those epochs that no correct decision followed."""
 
 
 def consensus_summary(
     run: Trajectory, epochs: Epochs, recording: Recording | None = None
 ) -> dict[str, Any]:
-    """Return the keys of `Elections` and `LatencySummary`."""
+    """Return the keys of `Elections`, `LatencySummary` and `LeaderSummary`."""
     latency = latency_summary(election_latency(run, epochs, recording))
-    return counted(epochs)._asdict() | latency._asdict()
+    leader = leader_summary(time_to_leader(run, epochs))
+    return counted(epochs)._asdict() | latency._asdict() | leader._asdict()
 
 
 def latency_summary(latency: ElectionLatency) -> LatencySummary:
     """Return the percentiles of a run's elections."""
+    columns = {
+        "latency_ms": latency.agreement_ms,
+        "decision_ms": latency.decision_ms,
+        "wall_latency_ms": latency.wall_agreement_ms,
+        "wall_decision_ms": latency.wall_decision_ms,
+        "messages_per_election": latency.messages,
+        "bytes_per_election": latency.bytes,
+    }
     return LatencySummary(
-        latency_ms=_percentiles(latency.agreement_ms),
-        decision_ms=_percentiles(latency.decision_ms),
-        wall_latency_ms=_percentiles(latency.wall_agreement_ms),
-        wall_decision_ms=_percentiles(latency.wall_decision_ms),
-        messages_per_election=_percentiles(latency.messages, int),
-        bytes_per_election=_percentiles(latency.bytes, int),
+        **{
+            key: _percentiles(values, float if key.endswith("_ms") else int)
+            for key, values in columns.items()
+        },
+        elections_covered={key: int(np.isfinite(values).sum()) for key, values in columns.items()},
     )
+
+
+def leader_summary(samples: TimeToLeader) -> LeaderSummary:
+    """Return the percentiles of the time to leader, and which of them are lower bounds."""
+    lowest = _percentiles(samples.time_ms)
+    # A percentile is exact if it stays the same however late the missing decisions come.
+    highest = _percentiles(np.where(samples.lower_bound, np.finfo(float).max, samples.time_ms))
+    bounds = {name: highest[name] > lowest[name] for name in lowest} if lowest and highest else None
+    return LeaderSummary(lowest, bounds, len(samples.time_ms), int(samples.lower_bound.sum()))
 
 
 def _percentiles(values: Floats, kind: type[float] = float) -> Percentiles | None:
