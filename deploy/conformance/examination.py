@@ -6,13 +6,13 @@ Rule 2: where a clause is broken, what rests on it is not tried. Whole scenarios
 """
 
 from collections.abc import Callable, Iterator
-from statistics import quantiles
 from typing import NamedTuple
 
 from deploy.conformance.clauses import CLAUSES, Clause, Role, run_clause
 from deploy.conformance.judge import ClauseResult, Performance, Verdict, judged
 from deploy.conformance.recipes import Recipe, ScriptedRobot, calm
 from deploy.conformance.script import Script
+from deploy.percentiles import percentiles
 from deploy.scenario_file.load import load
 from deploy.scenario_file.reading import available
 from module_agent.firmware.config import board_file
@@ -90,13 +90,10 @@ class Examination:
 
     @property
     def answer_times(self) -> AnswerTimes | None:
-        """Of all torques so far; None: there are too few."""
+        """Percentiles of the response times of all torques so far; None if there are none."""
         heard = (played[1].answer_s for played in self._played.values() if played is not None)
         times_s = [time_s for one in heard for time_s in one]
-        if len(times_s) < 2:  # noqa: PLR2004 - what `quantiles` needs
-            return None
-        hundredths = quantiles(times_s, n=100)
-        return AnswerTimes(hundredths[49], hundredths[98])
+        return AnswerTimes(*percentiles(times_s, (50, 99))) if times_s else None
 
     def time(self, within_s: float | None) -> Verdict:
         """See whether torques come soon enough, when all has been tried."""

@@ -4,12 +4,13 @@ from typing import TypedDict, cast
 
 import numpy as np
 
-from deploy.column_statistics import finite_values, integer_sum
+from deploy.column_statistics import integer_sum
 from deploy.columns import Floats
+from deploy.recording.latency import spread
 from deploy.recording.realtime_times import OwnTimeBoardTimes, RealtimeTimes
 
 Spread = dict[str, float | None]
-"""p50, p99 and max."""
+"""p50, p99 and max, by nearest rank."""
 
 
 class DeadlineKeys(TypedDict):
@@ -153,8 +154,6 @@ def _share(part: int, of: int) -> float | None:
 
 def _spread(column: Floats) -> Spread:
     """Return the median, 99th percentile and maximum; each is None for an empty column."""
-    values = finite_values(column)
-    if not values.size:
+    if (found := spread(column)) is None:
         return {"p50": None, "p99": None, "max": None}
-    p50, p99, most = np.percentile(values, [50.0, 99.0, 100.0], overwrite_input=True)
-    return {"p50": round(float(p50), 3), "p99": round(float(p99), 3), "max": round(float(most), 3)}
+    return {"p50": round(found.p50, 3), "p99": round(found.p99, 3), "max": round(found.most, 3)}

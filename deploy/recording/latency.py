@@ -20,10 +20,11 @@ from deploy.columns import (
     blockwise,
     take,
 )
+from deploy.percentiles import percentiles
 from deploy.recording.arrays import LinkHistory, Recording
 from deploy.recording.epochs import Epochs
 
-PERCENTILES = (50.0, 90.0, 99.0)
+PERCENTILES = (50, 90, 99, 100)
 
 
 class Distribution(NamedTuple):
@@ -59,10 +60,7 @@ def spread(*columns: Floats) -> Distribution | None:
     known = finite_values(*columns)
     if not len(known):
         return None
-    p50, p90, p99 = np.percentile(
-        known, PERCENTILES, method="inverted_cdf", overwrite_input=True
-    ).tolist()
-    return Distribution(len(known), p50, p90, p99, float(known.max()))
+    return Distribution(len(known), *percentiles(known, PERCENTILES))
 
 
 def between_ns(first_ns: Integers, then_ns: Integers) -> Floats:

@@ -6,6 +6,7 @@ from typing import NamedTuple
 import numpy as np
 
 from deploy.columns import ColumnBuffer, Floats
+from deploy.percentiles import histogram_percentiles
 from deploy.recording.chunk import AHEAD_TICKS_MAX, RecordChunk
 from protocol.process.streams import one_line
 from protocol.robot.mcu import McuSheet
@@ -144,10 +145,4 @@ class _BoardLoad:
         )
 
     def _percentile(self, percent: int) -> int:
-        """Use the nearest-rank method."""
-        remaining = self.histogram.total() * percent
-        for instructions, count in sorted(self.histogram.items()):
-            remaining -= 100 * count
-            if remaining <= 0:
-                return instructions
-        return self._most
+        return histogram_percentiles(self.histogram, (percent,))[0] if self.histogram else 0

@@ -6,7 +6,6 @@ Rule: a row of the file is a case, and says all that it takes to play it again, 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate, compress, cycle, islice, product
-from math import ceil
 from pathlib import Path
 from statistics import fmean
 from typing import NamedTuple
@@ -18,6 +17,7 @@ from deploy.experiments.consensus.graphs import GRAPHS, Topology, arc_table
 from deploy.experiments.consensus.network import BatchResult
 from deploy.experiments.consensus.round_cost import arc_bytes, round_ticks
 from deploy.experiments.consensus.width import rounds_needed, rounds_to_watch
+from deploy.percentiles import nearest_rank_index
 from module_agent.firmware.superposition import FULL
 from protocol.wire.frames import TICK_MAX
 
@@ -134,7 +134,7 @@ def spread(values: Iterable[float | None]) -> Quantiles:
     ordered = sorted(values, key=lambda value: (value is None, value))
     if not ordered:
         return Quantiles(None, None, None, None)
-    return Quantiles(*(ordered[ceil(share * len(ordered)) - 1] for share in (0.5, 0.9, 0.99, 1.0)))
+    return Quantiles(*(ordered[nearest_rank_index(len(ordered), p)] for p in (50, 90, 99, 100)))
 
 
 def write_csv(found: Sequence[ConsensusRow], path: Path) -> None:
