@@ -6,16 +6,24 @@ Rule: what comes from a file or a network is shown with its control characters a
 
 import sys
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout
 from html import escape
-from typing import Any
+from typing import IO, Any, TextIO, cast
 
 from rich.console import Console, ConsoleOptions, RenderableType
-from rich.progress import BarColumn, Progress, TaskProgressColumn, TextColumn, TimeRemainingColumn
+from rich.progress import (
+    BarColumn,
+    Progress,
+    ProgressColumn,
+    SpinnerColumn,
+    TaskProgressColumn,
+    TextColumn,
+    TimeRemainingColumn,
+)
 from rich.segment import Segment
 from rich.text import Text
 
-from protocol.process.streams import one_line, printable
+from protocol.process.streams import EscapedText, Unescaped, one_line, printable
 from protocol.robot.scenario import Scenario
 
 NOTEBOOK_STEPS = 100
@@ -27,6 +35,19 @@ class PlainConsole(Console):
 
     To style text, pass `style` or a `rich.text.Text`.
     """
+
+    @property
+    def file(self) -> IO[str]:
+        """The stream beneath all proxies, which passes the console's own control codes.
+
+        `rich` removes only one proxy, but a live display adds its own to the escaping stream.
+        """
+        file = super().file
+        return cast("IO[str]", Unescaped(file)) if isinstance(file, EscapedText) else file
+
+    @file.setter
+    def file(self, new_file: IO[str]) -> None:
+        self._file = new_file
 
     def render_str(self, text: str, **options: Any) -> Text:
         """Convert a string, such as a table cell or title, without interpreting it."""
@@ -63,9 +84,63 @@ def progress(
         TimeRemainingColumn(),
         TextColumn("{task.fields[note]}", style="dim", markup=False),
     )
-    with Progress(*columns, console=err, transient=True) as bar:
+    with _displayed(*columns) as bar:
         task = bar.add_task(one_line(label), total=total, note=note)
         yield lambda done: bar.advance(task, done)
+
+
+@contextmanager
+def spinner(label: str) -> Iterator[None]:
+    """Show a spinner in a terminal during work of unknown length."""
+    if not err.is_terminal:
+        yield
+        return
+    with _displayed(SpinnerColumn(), TextColumn("{task.description}", markup=False)) as display:
+        display.add_task(one_line(label), total=None)
+        yield
+
+
+@contextmanager
+def _displayed(*columns: ProgressColumn) -> Iterator[Progress]:
+    """Draw a transient line on standard error; printed lines appear above it.
+
+    The redirection of `rich` is not used: it interprets escape codes in printed text, and it
+    diverts standard output to the terminal even if that is a pipe or a file.
+    """
+    with ExitStack() as stack:
+        for stream, redirect in ((sys.stdout, redirect_stdout), (sys.stderr, redirect_stderr)):
+            if stream.isatty() and not isinstance(stream, _AboveDisplay):
+                above = _AboveDisplay(stream)
+                stack.callback(above.finish)
+                stack.enter_context(redirect(cast("TextIO", above)))
+        with Progress(
+            *columns, console=err, transient=True, redirect_stdout=False, redirect_stderr=False
+        ) as display:
+            yield display
+
+
+class _AboveDisplay:
+    """A text stream that prints complete lines, escaped, above the progress display."""
+
+    def __init__(self, stream: TextIO) -> None:
+        self._stream = stream
+        self._pending = ""
+
+    def write(self, text: str) -> int:
+        lines, newline, self._pending = (self._pending + text).rpartition("\n")
+        if newline:
+            err.print(lines, highlight=False, soft_wrap=True)
+        return len(text)
+
+    def writelines(self, lines: Iterable[str]) -> None:
+        self.write("".join(lines))
+
+    def finish(self) -> None:
+        """Pass an incomplete last line on to the stream."""
+        self._stream.write(self._pending)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._stream, name)
 
 
 @contextmanager

@@ -11,7 +11,7 @@ from deploy.commands.live import quantity
 from deploy.commands.recordings import EndOption, StartOption, time_range
 from deploy.commands.terminal import JsonOption, print_dim, print_files, print_json, writing
 from deploy.launch.folders import new_folder
-from deploy.progress import err, progress
+from deploy.progress import progress, spinner
 from deploy.recording.time_range import TimeRange
 
 if TYPE_CHECKING:
@@ -64,9 +64,9 @@ def report(
     _check_stills(times_s, selected)
     with writing(Path(scratch_folder() or gettempdir()), "TMPDIR"):
         found = read_runs(runs, selected)
-        with err.status("analysing ..."):
+        with spinner("analysing ..."):
             page, pictures = compose(found, epoch)
-        pictures.draw()  # Forks, so the status thread must have ended.
+        pictures.draw()  # Forks, so the spinner's thread must have ended.
     folder = _folder(runs, out_folder)
     with writing(folder):
         written, *drawn = write(page, pictures, folder)
