@@ -7,7 +7,10 @@ compatible release elsewhere: numpy, for example, has no release that spans all 
 
 import re
 import sys
+from collections.abc import Iterable, Sequence
 from importlib import metadata
+
+from deploy.extras import REQUIREMENTS
 
 OLDEST_MINOR = 11
 """The oldest supported Python is 3.11."""
@@ -15,14 +18,20 @@ _REQUIREMENT = re.compile(r"(?P<library>[A-Za-z0-9._-]+)\s*(?:\[[^]]*\])?\s*(?P<
 _UNIVERSAL_TAG = re.compile(r"Tag: (?:py3-none|cp3(?P<minor>\d+)-abi3)-")
 
 
-def pinned(*names: str) -> tuple[str, ...]:
-    """Return requirement lines for libraries and their dependencies, without decmesh itself."""
+def pinned(*names: str, extras: Sequence[str] = ()) -> tuple[str, ...]:
+    """Return requirement lines for libraries and their dependencies, without decmesh itself.
+
+    The library of an extra that is not installed here gets its version range instead of a pin.
+    """
     own = metadata.distributions(name="decmesh")
     ranges = {_key(name): versions for one in own for name, versions in _needs(one)}
-    direct = {*map(_key, names), *(ranges if "decmesh" in names else ())}
+    optional = dict(_parsed(REQUIREMENTS[extra] for extra in extras))
+    direct = {*map(_key, (*names, *optional)), *(ranges if "decmesh" in names else ())}
+    ranges |= {_key(name): versions for name, versions in optional.items()}
     here = '"{}.{}"'.format(*sys.version_info)
-    lines = []
-    for key, library in _closure(names).items():
+    installed = _closure((*names, *optional))
+    lines = [name + versions for name, versions in optional.items() if _key(name) not in installed]
+    for key, library in installed.items():
         pin = f"{library.name}=={library.version}"
         if key == "decmesh":
             continue
@@ -57,7 +66,11 @@ def _closure(names: tuple[str, ...]) -> dict[str, metadata.Distribution]:
 
 def _needs(library: metadata.Distribution) -> list[tuple[str, str]]:
     """Return the name and version range of each dependency, except optional ones."""
-    needs = (_REQUIREMENT.match(need) for need in library.requires or () if "extra ==" not in need)
+    return _parsed(need for need in library.requires or () if "extra ==" not in need)
+
+
+def _parsed(requirements: Iterable[str]) -> list[tuple[str, str]]:
+    needs = map(_REQUIREMENT.match, requirements)
     return [(need["library"], need["range"].strip(" ()")) for need in needs if need]
 
 

@@ -112,7 +112,7 @@ def parts(scenario: Scenario, keys: Mapping[str, bytes]) -> list[HostPart]:
             **_files(keys, [rigs.PLACE_FILE, *(pem_file("", role).name for role in ROLES)]),
         },
         packages=PACKAGES,
-        libraries=pinned("decmesh"),
+        libraries=pinned("decmesh", extras=["mujoco"] if scenario.run.free_foot else []),
     )
     return [plant, *(_board(scenario, joint, keys) for joint in scenario.joints)]
 
