@@ -16,6 +16,7 @@ from itertools import groupby, islice
 from typing import NamedTuple
 
 import numpy as np
+from msgspec.structs import replace
 
 from deploy.analysis import wireless_elections
 from deploy.analysis.bus import BusForecast, behind_bus, bus_forecast, without_bus
@@ -35,6 +36,8 @@ from deploy.analysis.gains import with_upright_gains
 from deploy.analysis.linear_plant import standing_posture_rad
 from deploy.analysis.switched import BOARDS_MAX, LARGE_STATES, not_modelled, postures_rad
 from deploy.analysis.switched_loop import SwitchedLoop
+from plant_server.bus.links import largest_frame_sizes
+from protocol.robot.compact_limits import ROUND_MAX
 from protocol.robot.events import PERFECT, LinkChange, LinkRepair, changed
 from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from protocol.robot.quorum import rounds_min
@@ -82,7 +85,7 @@ def agreement(scenario: Scenario) -> Agreement | None:
     election = scenario.election
     if not election.enabled:
         return None
-    with_modules = _rounds_with_modules(scenario)
+    whole, with_modules = scenario, _rounds_with_modules(scenario)
     bus, scenario = bus_forecast(scenario), fixed_robot(scenario)
     phases = list(_phases(scenario))
     if bus is not None:  # Sockets take part in the bus, but not in this analysis.
@@ -93,15 +96,14 @@ def agreement(scenario: Scenario) -> Agreement | None:
     starved = bus is not None and any(link.starved for link in bus.links)
     needed = None if starved else _rounds_needed(scenario, slowest)
     needed = None if needed is None else max(needed, with_modules)
+    if needed is not None and needed > election.rounds and bus is not None:
+        needed = _rounds_with_longer_frames(whole, needed)
     timing = epoch_timing(scenario)
     late = any(timing.rounds_for(late_ticks_max(link)) > 1 for link in slowest.values())
     never_complete = late and election.incomplete == "keep-last"
     fix = ["election.incomplete=each-side"] if never_complete else []
     if needed is not None and needed > election.rounds:
-        fix.append(f"election.rounds={needed}")
-        period_ticks = (needed + 1) * timing.round_ticks
-        if period_ticks > election.period_ticks:
-            fix.append(f"election.period_s={period_ticks * scenario.run.tick_s:.12g}")
+        fix += _round_overrides(scenario, needed)
     found = Agreement(needed, tuple(fix), never_complete)
     worst = max(phases, key=lambda phase: _severity(phase.links))
     if election.in_python_only or len(scenario.boards) > BOARDS_MAX:
@@ -117,6 +119,33 @@ def agreement(scenario: Scenario) -> Agreement | None:
     if election.has_quorum:
         return found._replace(several_winners=0.0, no_winner=share, basis=basis)
     return found._replace(several_winners=share, basis=basis)
+
+
+def _round_overrides(scenario: Scenario, rounds: int) -> Iterator[str]:
+    """Yield the override of the rounds, and those without which it would be rejected."""
+    yield f"election.rounds={rounds}"
+    if rounds > ROUND_MAX and scenario.run.link_frame == "compact":
+        yield "run.link_frame=full"
+    period_ticks = (rounds + 1) * epoch_timing(scenario).round_ticks
+    if period_ticks > scenario.election.period_ticks:
+        yield f"election.period_s={period_ticks * scenario.run.tick_s:.12g}"
+
+
+def _rounds_with_longer_frames(scenario: Scenario, rounds: int) -> int | None:
+    """Return the rounds needed on a bus once `rounds` are set, which can enlarge the frames."""
+    period_ticks = max(scenario.election.period_ticks, rounds + 1)
+    advised = replace(
+        scenario,
+        election=replace(scenario.election, rounds=rounds, period_ticks=period_ticks),
+        run=replace(scenario.run, link_frame="full") if rounds > ROUND_MAX else scenario.run,
+    )
+    before, after = largest_frame_sizes(scenario), largest_frame_sizes(advised)
+    if all(after[link] <= size for link, size in before.items()):
+        return rounds
+    found = agreement(advised)
+    return (
+        None if found is None or found.rounds_needed is None else max(rounds, found.rounds_needed)
+    )
 
 
 def _rounds_with_modules(scenario: Scenario) -> int:

@@ -1,12 +1,13 @@
 """What a scenario's bus will do if every link always sends its largest frame.
 
-The scheduler is run for a while, with all sockets occupied. On a line with priorities that is not
-overloaded, response-time analysis then extends the result to every phase of the background traffic.
+The scheduler is run for a while, with all sockets occupied. On a line with priorities,
+response-time analysis extends the result to smaller frames and every phase of background traffic.
 The other analyses see the bus as link delay and jitter, which span the ages of the newest frame.
 """
 
 from collections.abc import Iterator
 from contextlib import suppress
+from decimal import ROUND_CEILING, Context
 from math import ceil
 from typing import NamedTuple
 
@@ -14,8 +15,8 @@ from msgspec.structs import replace
 
 from deploy.recording.chunk import NO_FRAME
 from plant_server.bus.frame_times import NS_PER_S, fragment_times_ns, frame_time_ns
-from plant_server.bus.links import BusLayout, bus_layout, election_frame_sizes
-from plant_server.bus.response_times import Stream, response_times_ns
+from plant_server.bus.links import BusLayout, bus_layout, largest_frame_sizes
+from plant_server.bus.response_times import Stream, completion_ns, response_times_ns
 from plant_server.bus.robot_bus import BusStatus, RobotBus, starves
 from plant_server.bus.scheduler import Link, background_frames
 from protocol.robot.bus import AGE_TICKS_MAX, CAN_BIT_RATE_MAX, BusSettings
@@ -26,10 +27,18 @@ from protocol.robot.scenario_conflicts import ConflictError
 from protocol.wire.frames import LinkUse
 
 TICKS_MIN, TICKS_MAX, FRAMES_MAX = 200, 1000, 20_000
-SHORT_RUN_TICKS = 65_535
-"""Beyond this, the ticks in a full link frame need more bytes."""
 NAMED_MAX = 4
 INTERVALS_TRIED = 4
+LATE_TICKS_MAX = 2 * AGE_TICKS_MAX
+ROUNDED_UP = Context(prec=3, rounding=ROUND_CEILING)
+
+
+class LinkBound(NamedTuple):
+    """Upper bounds for a link, in addition to the simulated values."""
+
+    delay_ns: int
+    age_ns: int
+    """From queuing a delivered frame until the arrival of the next."""
 
 
 class LinkForecast(NamedTuple):
@@ -55,6 +64,7 @@ class BusForecast(NamedTuple):
     load: float
     """Offered load of the busiest line, background included; above 1 is an overload."""
     delay_max_ms: float | None
+    """No frame that arrives takes longer; None if the robot has no links."""
     links: tuple[LinkForecast, ...]
 
     @property
@@ -71,20 +81,19 @@ def bus_forecast(scenario: Scenario) -> BusForecast | None:
     robot, ages = _simulated(layout, sizes)
     period_ns = bus.every_ticks * robot.tick_ns
     load = bus.background_load + _frame_load(scenario, bus)
-    dropping = any(tally.dropped for tally in robot.tallies.values())
-    bounds_ns = {} if dropping else _bounds_ns(bus, sizes, period_ns)
-    links = []
+    ready_ns = round(bus.ready_s * NS_PER_S)
+    lifetime_ns = AGE_TICKS_MAX * robot.tick_ns - ready_ns
+    bounds = _slot_bounds(robot, sizes) if _has_slots(bus) else _bounds(bus, sizes, period_ns)
+    links, delays_ms = [], []
     for link, tally in robot.tallies.items():
-        delay_ns, late_ticks = max(tally.delay_ns_max, bounds_ns.get(link) or 0), max(ages[link])
-        if not dropping:
-            ticks = ceil((round(bus.ready_s * NS_PER_S) + delay_ns) / robot.tick_ns)
-            late_ticks = max(late_ticks, bus.every_ticks + ticks - 2)
-        delay_ms = delay_ns / 1e6 if tally.delivered else None
-        least = min(ages[link])
+        bound = bounds[link] or LinkBound(lifetime_ns, LATE_TICKS_MAX * robot.tick_ns)
+        delays_ms.append(max(tally.delay_ns_max, min(bound.delay_ns, lifetime_ns)) / 1e6)
+        late_ticks = min(ceil((ready_ns + bound.age_ns) / robot.tick_ns) - 2, LATE_TICKS_MAX)
+        late = min(ages[link]), max(late_ticks, *ages[link])
         losses = tally.dropped / tally.sent, starves(bus, tally.gap_ticks_max)
-        links.append(LinkForecast(*link, sizes[link], delay_ms, least, late_ticks, *losses))
-    delay_max_ms = max((one.delay_max_ms for one in links if one.delay_max_ms), default=None)
-    return BusForecast(bus.title, load, delay_max_ms, tuple(links))
+        delay_ms = delays_ms[-1] if tally.delivered else None
+        links.append(LinkForecast(*link, sizes[link], delay_ms, *late, *losses))
+    return BusForecast(bus.title, load, max(delays_ms, default=None), tuple(links))
 
 
 def behind_bus(link: LinkParameters, forecast: LinkForecast) -> LinkParameters:
@@ -139,7 +148,8 @@ def forecast_line(forecast: BusForecast, rounds_needed: int | None) -> str:
     if any(link.starved for link in forecast.links):
         parts.append("worst-case frame delay unbounded")
     elif forecast.delay_max_ms is not None:
-        parts.append(f"worst-case frame delay {forecast.delay_max_ms:.3g} ms")
+        delay_ms = float(ROUNDED_UP.create_decimal(repr(forecast.delay_max_ms)))
+        parts.append(f"worst-case frame delay {delay_ms:g} ms")
     if rounds_needed is not None:
         parts.append(f"election rounds needed: {rounds_needed}")
     return "; ".join(parts)
@@ -172,9 +182,16 @@ def bus_warnings(scenario: Scenario, forecast: BusForecast) -> Iterator[str]:
     election = scenario.election
     omits = forecast.overloaded or scenario.bus.every_ticks > 1
     if omits and election.enabled and election.protocol == "event-triggered":
+        params = " --set 'election.params={}'" * bool(election.params)
         yield (
             "election.protocol: 'event-triggered' does not repeat a message that the bus skips or"
-            " drops; use 'max-consensus', or a bus that carries every frame"
+            f" drops; use --set election.protocol=max-consensus{params}, or a bus that carries"
+            " every frame"
+        )
+    if _exceeds_slot(scenario, scenario.bus):
+        yield (
+            "election.rule: a compact frame with 2 or 3 payload numbers exceeds its time slot and"
+            " is dropped; if the rule sends that many, pad its payload to 4 numbers"
         )
 
 
@@ -193,20 +210,55 @@ def _simulated(layout: BusLayout, sizes: dict[Link, int]) -> tuple[RobotBus, dic
             if status is BusStatus.DELIVERED:
                 newest[link] = sent_tick
         for link, seen in ages.items():
-            seen.add(min(tick - newest[link], 2 * AGE_TICKS_MAX))
+            seen.add(min(tick - newest[link], LATE_TICKS_MAX))
     return robot, ages
 
 
-def _bounds_ns(bus: BusSettings, sizes: dict[Link, int], period_ns: int) -> dict[Link, int | None]:
-    """Time slots need no bounds, because their schedule repeats."""
-    if bus.arbitration == "slots":
-        return {}
+def _has_slots(bus: BusSettings) -> bool:
+    return bus.arbitration == "slots"
+
+
+def _slot_bounds(robot: RobotBus, sizes: dict[Link, int]) -> dict[Link, LinkBound | None]:
+    """Time slots repeat, so the simulation is exact unless a frame's size decides on its drop."""
+    bus = robot.layout.settings
+    bounds: dict[Link, LinkBound | None] = {}
+    for link, tally in robot.tallies.items():
+        delay_ns = bus.queue_frames * bus.every_ticks * robot.tick_ns + frame_time_ns(
+            bus, sizes[link]
+        )
+        expires = tally.dropped and delay_ns > (AGE_TICKS_MAX - 1) * robot.tick_ns
+        bounds[link] = LinkBound(delay_ns if expires or not tally.delivered else 0, 0)
+    return bounds
+
+
+def _bounds(
+    bus: BusSettings, sizes: dict[Link, int], period_ns: int
+) -> dict[Link, LinkBound | None]:
+    """Bound each link on lines with priorities; None if higher priorities fill its line."""
     other = background_frames(bus)
     first = [] if other is None else [Stream(other.period_ns, (other.length_ns,))]
     streams = [Stream(period_ns, fragment_times_ns(bus, size)) for size in sizes.values()]
-    lines = [streams] if bus.shared else [[stream] for stream in streams]
-    bounds = [bound for line in lines for bound in response_times_ns(first + line)[len(first) :]]
+    lines = [first + streams] if bus.shared else [[*first, stream] for stream in streams]
+    bounds = [
+        _queue_bound(bus, line, i)
+        if delay_ns is None
+        else LinkBound(delay_ns, period_ns + delay_ns)
+        for line in lines
+        for i, delay_ns in enumerate(response_times_ns(line))
+        if i >= len(first)
+    ]
     return dict(zip(sizes, bounds, strict=True))
+
+
+def _queue_bound(bus: BusSettings, line: list[Stream], index: int) -> LinkBound | None:
+    """Bound an overloaded link: a frame starts before newer ones have displaced it, or never."""
+    own, higher = line[index], line[:index]
+    one_ns, two_ns = (completion_ns(count * own.fragments_ns, higher) for count in (1, 2))
+    if one_ns is None or two_ns is None:
+        return None
+    queued_ns = bus.queue_frames * own.period_ns
+    blocking_ns = max((max(low.fragments_ns) for low in line[index + 1 :]), default=0)
+    return LinkBound(queued_ns + one_ns, queued_ns + two_ns + blocking_ns)
 
 
 def _data_ages(scenario: Scenario, forecast: BusForecast) -> list[int]:
@@ -259,8 +311,20 @@ def _frame_load(scenario: Scenario, bus: BusSettings) -> float:
 
 
 def _frame_sizes(scenario: Scenario) -> dict[Link, int]:
-    layout = bus_layout(scenario) if scenario.run.ticks > SHORT_RUN_TICKS else None
-    return election_frame_sizes(scenario) if layout is None else layout.sizes
+    """Leave out the compact frames that fit no slot, for which `bus_warnings` has a warning."""
+    layout = bus_layout(scenario)
+    assert layout is not None
+    if _has_slots(layout.settings) and scenario.run.link_frame == "compact":
+        return layout.sizes
+    return largest_frame_sizes(scenario)
+
+
+def _exceeds_slot(scenario: Scenario, bus: BusSettings) -> bool:
+    largest = largest_frame_sizes(scenario)
+    return any(
+        frame_time_ns(bus, largest[link]) > frame_time_ns(bus, size)
+        for link, size in _frame_sizes(scenario).items()
+    )
 
 
 def _name(scenario: Scenario, link: LinkForecast) -> str:

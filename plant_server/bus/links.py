@@ -8,10 +8,12 @@ from protocol.robot.quorum import WORD_BITS
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import Near, all_pairs
 from protocol.wire.compact import link_frame_bytes
-from protocol.wire.frames import PAYLOAD_MAX
+from protocol.wire.frames import PAYLOAD_MAX, encode_link
+from protocol.wire.link_frame import BODY_VALUES, NO_EPOCH, NO_TICK, LinkFrame
 
 LONG_INTEGERS_BYTES = 12
 """A full link frame grows by at most this much as ticks, epochs and indices get larger."""
+RUN_ID_MAX = 2**32 - 1
 
 
 class BusLayout(NamedTuple):
@@ -21,7 +23,7 @@ class BusLayout(NamedTuple):
     tick_s: float
     near: Near
     sizes: dict[Link, int]
-    """The largest frame of each link, in order of priority."""
+    """The frame size that each link's time slot holds, in order of priority."""
 
 
 def bus_layout(scenario: Scenario) -> BusLayout | None:
@@ -49,6 +51,38 @@ def election_frame_sizes(scenario: Scenario) -> dict[Link, int]:
         )
         for link in (*down, *sorted(link for link in pairs if link[0] < link[1]))
     }
+
+
+def largest_frame_sizes(scenario: Scenario) -> dict[Link, int]:
+    """Return the largest frame that each link can carry during the run, in order of priority."""
+    election, sizes = scenario.election, election_frame_sizes(scenario)
+    if scenario.run.link_frame != "compact":
+        return dict.fromkeys(sizes, _largest_full_frame(scenario))
+    if not election.enabled or election.rule is None:
+        return sizes
+    # The longest payload displaces the forces, so a shorter one can give a larger frame.
+    return {
+        link: max(
+            link_frame_bytes(compact=True, downward=link[0] > link[1], payload=numbers)
+            for numbers in range(PAYLOAD_MAX + 1)
+        )
+        for link in sizes
+    }
+
+
+def _largest_full_frame(scenario: Scenario) -> int:
+    """Encode a frame in which every variable-length integer has its longest value."""
+    election, ticks = scenario.election, scenario.run.ticks
+    vote, payload, silent = (NO_EPOCH, 0, 0.0, 0), 0, False
+    if election.enabled:
+        vote = ticks // election.period_ticks, election.rounds, 0.0, len(scenario.boards) - 1
+        payload = _payload_numbers(scenario)
+        silent = not payload and election.protocol == "event-triggered"
+    # Each event can replace a board. NO_TICK, sent after a fault, is as long as any tick.
+    head = RUN_ID_MAX, 1 + len(scenario.events), ticks, NO_TICK
+    body = NO_TICK, 1, *(0.0,) * (BODY_VALUES.stop - BODY_VALUES.start)
+    frame = LinkFrame._make((*head, *vote, *body, (0.0,) * payload, int(silent)))
+    return len(encode_link(frame, compact=False))
 
 
 def _payload_numbers(scenario: Scenario) -> int:

@@ -11,6 +11,8 @@ from fractions import Fraction
 from typing import NamedTuple
 
 INSTANCES_MAX = 1000
+ONCE_NS = 10**12
+"""A period in which no second instance can interfere."""
 
 
 class Stream(NamedTuple):
@@ -33,6 +35,14 @@ def response_times_ns(streams: Sequence[Stream]) -> list[int | None]:
         )
         for i, stream in enumerate(streams)
     ]
+
+
+def completion_ns(fragments_ns: tuple[int, ...], higher: Sequence[Stream]) -> int | None:
+    """Bound the time from the start of the first fragment to the end of the last; None: no bound.
+
+    This also holds for a stream whose own backlog grows, which has no response time.
+    """
+    return _response_ns(Stream(ONCE_NS, fragments_ns), higher, 0)
 
 
 def _response_ns(own: Stream, higher: Sequence[Stream], blocking_ns: int) -> int | None:
