@@ -2,7 +2,7 @@
 
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -18,6 +18,9 @@ from deploy.commands.terminal import (
     writing,
 )
 from protocol.process.streams import one_line
+
+if TYPE_CHECKING:
+    from protocol.robot.scenario import Scenario
 
 
 def deploy(
@@ -40,6 +43,7 @@ def deploy(
     """
     from deploy.hosts import compose, folders, parts  # noqa: PLC0415 - needed only now
     from deploy.scenario_file.load import load  # noqa: PLC0415 - pydantic, needed only now
+    from protocol.process.resolving import is_resolved  # noqa: PLC0415 - needed only now
 
     loaded = load(scenario, settings or [])
     placed = parts.placed(loaded)
@@ -55,10 +59,7 @@ def deploy(
     for line in warnings:
         say(one_line(line))
     if not placed.run.math.portable:
-        say(
-            "hosts with different C libraries or processors may round differently;"
-            " --set run.arithmetic=portable gives bit-identical results on all of them"
-        )
+        say(_rounding_note(placed, resolved=is_resolved(scenario)))
     if as_json:
         print_json({"files": files, "warnings": warnings})
         return
@@ -70,3 +71,16 @@ def deploy(
         )
         out.print(line, markup=False, highlight=False)
     out.print("Copy each folder to its host, and run ./start in it.", highlight=False)
+
+
+def _rounding_note(scenario: "Scenario", *, resolved: bool) -> str:
+    """Warn about platform arithmetic, with the remedy that this scenario accepts."""
+    problem = "hosts with different C libraries or processors may round differently"
+    if scenario.run.free_foot:
+        return f"{problem}; the MuJoCo engine has no portable arithmetic, so use identical hosts"
+    fix = "--set run.arithmetic=portable"
+    if resolved:
+        fix = "deploying the original TOML scenario with portable arithmetic"
+    if scenario.realtime is not None:
+        return f"{problem}; {fix} lets any machine replay the recording"
+    return f"{problem}; {fix} gives bit-identical results on all of them"

@@ -87,9 +87,12 @@ def replay(
     with ticks_shown("replay", source.scenario) as on_tick:
         result = verify(source, custom, on_tick, python_boards=python_boards)
     if result.other_arithmetic:
+        fix = 'record with run.arithmetic = "portable" to replay anywhere'
+        if source.scenario.run.free_foot:
+            fix = "the MuJoCo engine has no portable arithmetic, so replay where it was recorded"
         say(
             f"the arithmetic fingerprint of {one_line(', '.join(result.other_arithmetic))} differs"
-            ' from this machine\'s; record with run.arithmetic = "portable" to replay anywhere'
+            f" from this machine's; {fix}"
         )
     if as_json:
         print_json(result.as_json())

@@ -10,6 +10,7 @@ from deploy.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 from protocol.process.resolving import is_resolved
 from protocol.robot.scenario import ScenarioError
+from protocol.robot.scenario_conflicts import lockstep_overrides
 
 if TYPE_CHECKING:
     from deploy.experiments.tuning_gains import Kind
@@ -83,6 +84,7 @@ def _tunable(name: str, settings: list[str]) -> "WrittenScenario":
         line = f"{name}: socket: tuning does not support sockets; remove them and their events"
         raise FailedError(ExitCode.BAD_INPUT, line)
     if scenario.realtime is not None:
-        line = f"{name}: tuning does not support realtime mode; add --set run.mode=lockstep"
+        options = " --set ".join(lockstep_overrides(scenario.rig.transport))
+        line = f"{name}: tuning does not support realtime mode; add --set {options}"
         raise FailedError(ExitCode.BAD_INPUT, line)
     return source

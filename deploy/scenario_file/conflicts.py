@@ -62,7 +62,7 @@ def misfits(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
     yield from socket_errors
     if rig is not None and all(boards):
         yield from _rig_misfits(rig, with_all_sockets or there_are)
-        yield from _transport_misfits(rig, run, there_are)
+        yield from _transport_misfits(rig, run, there_are, tree)
     if run is not None:
         yield from _run_misfits(run, election)
         yield from _engine_misfits(run, len(boards))
@@ -95,7 +95,8 @@ def _sockets(
     if not (all(boards) and all(tables)):
         return [], None
     valid, sockets = list(filter(None, boards)), list(filter(None, tables))
-    errors = list(socket_misfits(sockets, valid, run)) if sockets else []
+    transport = rig.get("transport") if isinstance(rig := tree.get("rig"), dict) else None
+    errors = list(socket_misfits(sockets, valid, run, transport)) if sockets else []
     return errors, None if errors else with_sockets(valid, sockets)
 
 
@@ -124,9 +125,11 @@ def _structure_misfits(
         return
     hops = -(-structure.diameter // election.reach)
     if election.enabled and election.rounds < hops:
+        too_short = run is not None and round(election.period_s * 1e3 / run.tick_ms) <= hops
+        longer = ", and increase election.period_s" * too_short
         yield (
             f"election.rounds: {election.rounds} is less than the {hops} hops across the network,"
-            f" so the boards cannot agree; use at least {hops}"
+            f" so the boards cannot agree; use at least {hops}{longer}"
         )
 
 
@@ -162,14 +165,16 @@ def _rig_misfits(rig: RigTable, boards: list[BoardTable]) -> Iterator[str]:
 
 
 def _transport_misfits(
-    rig: RigTable, run: RunTable | None, boards: list[BoardTable]
+    rig: RigTable, run: RunTable | None, boards: list[BoardTable], tree: dict[str, Any]
 ) -> Iterator[str]:
     if rig.transport != "datagram":
         return
     if run is not None and run.mode != "realtime":
+        needs_lockstep = any(tree.get(key) for key in ("bus", "socket")) or run.pace is not None
+        needs_stream = needs_lockstep or any(board.mcu or board.command for board in boards)
         yield (
             'rig.transport: "datagram" cannot be used in lockstep, which needs every frame; set'
-            " run.mode=realtime or rig.transport=stream"
+            f" {'' if needs_stream else 'run.mode=realtime or '}rig.transport=stream"
         )
     for joint in [board.joint for board in boards if board.command][:1]:
         yield (
@@ -322,9 +327,11 @@ def _run_misfits(run: RunTable, election: ElectionTable | None) -> Iterator[str]
 def _engine_misfits(run: RunTable, boards: int) -> Iterator[str]:
     if run.engine != "mujoco":
         if run.ground_friction != RunTable().ground_friction:
+            libm = " and run.arithmetic=libm" * (run.arithmetic == "portable")
+            other = f"set run.engine=mujoco{libm} or " * (boards <= MUJOCO_BOARDS_MAX)
             yield (
                 f"run.ground_friction: {run.ground_friction:g} has no effect, because the foot of"
-                " the built-in engine cannot slip; set run.engine=mujoco or remove the key"
+                f" the built-in engine cannot slip; {other}remove the key"
             )
         return
     if run.arithmetic == "portable":
@@ -333,9 +340,11 @@ def _engine_misfits(run: RunTable, boards: int) -> Iterator[str]:
             " results depend on the machine; set run.arithmetic=libm"
         )
     if boards > MUJOCO_BOARDS_MAX:
+        default = RunTable().ground_friction
+        friction = f" and run.ground_friction={default:g}" * (run.ground_friction != default)
         yield (
             f'run.engine: "mujoco" supports up to {MUJOCO_BOARDS_MAX} boards, not {boards}; set'
-            " run.engine=built-in"
+            f" run.engine=built-in{friction}"
         )
 
 

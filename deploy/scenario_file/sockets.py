@@ -13,16 +13,18 @@ from deploy.scenario_file.tables import (
 )
 from protocol.robot.hardware import BOARDS_MAX
 from protocol.robot.modules import PLACEHOLDER
+from protocol.robot.scenario_conflicts import lockstep_overrides
 from protocol.robot.structure import NEIGHBOURS_MAX
 from protocol.wire.access import PLANT
 
 
 def socket_misfits(
-    sockets: Sequence[SocketTable], boards: Sequence[BoardTable], run: RunTable
+    sockets: Sequence[SocketTable], boards: Sequence[BoardTable], run: RunTable, transport: object
 ) -> Iterator[str]:
     """Yield the errors of the sockets, each as `path: reason`."""
     if sockets and run.mode == "realtime":
-        yield "socket: sockets are not supported in realtime mode; set run.mode=lockstep"
+        fix = " and ".join(lockstep_overrides(transport))
+        yield f"socket: sockets are not supported in realtime mode; set {fix}"
     if len(sockets) + len(boards) > BOARDS_MAX:
         yield f"socket: boards and sockets together exceed the limit of {BOARDS_MAX}"
         return

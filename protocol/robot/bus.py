@@ -95,10 +95,16 @@ def _with_rates(kind: BusKind, bit_rate: int, data_bit_rate: int = 0, **rest: An
 def bus_conflicts(bus: BusSettings, tick_s: float) -> Iterator[str]:
     """Yield each setting that contradicts another, as `key: problem; fix`."""
     if bus.is_can and bus.bit_rate > CAN_BIT_RATE_MAX:
-        fix = "set bus.data_bit_rate instead" if bus.kind == "can-fd" else "use can-fd"
+        fix = f"set bus.bit_rate={CAN_BIT_RATE_MAX}"
+        if bus.kind == "can":
+            fix += ", and bus.kind=can-fd for a faster data phase"
+        else:
+            fix += ", and bus.data_bit_rate for a faster data phase"
         yield f"bus.bit_rate: {bus.bit_rate} exceeds the CAN limit of {CAN_BIT_RATE_MAX}; {fix}"
     if bus.kind != "can-fd" and bus.data_bit_rate != bus.bit_rate:
-        yield f"bus.data_bit_rate: {bus.kind} has one bit rate; remove this key or use can-fd"
+        fits = bus.bit_rate <= min(CAN_BIT_RATE_MAX, bus.data_bit_rate)
+        other = " or set bus.kind=can-fd" if fits else ""
+        yield f"bus.data_bit_rate: {bus.kind} has one bit rate; remove this key{other}"
     if bus.data_bit_rate < bus.bit_rate:
         yield f"bus.data_bit_rate: {bus.data_bit_rate} must be at least bit_rate {bus.bit_rate}"
     if bus.kind == "rs485" and bus.arbitration != "slots":

@@ -33,7 +33,9 @@ def default_rounds(crossing_rounds: int, fitting_rounds: int) -> int:
     return max(least, min(ATTEMPTS * least, fitting_rounds))
 
 
-def quorum_conflicts(*, voters: int, hops: int, rounds: int, keeps_last: bool) -> Iterator[str]:
+def quorum_conflicts(
+    *, voters: int, hops: int, rounds: int, keeps_last: bool, fitting_rounds: int
+) -> Iterator[str]:
     """Yield each setting that a quorum election cannot work with, as `path: reason`."""
     if keeps_last:
         yield (
@@ -46,8 +48,9 @@ def quorum_conflicts(*, voters: int, hops: int, rounds: int, keeps_last: bool) -
             f" {voters}; use 'max-consensus'"
         )
     if rounds < rounds_min(hops):
+        longer = ", and increase election.period_s" * (rounds_min(hops) > fitting_rounds)
         yield (
             f"election.rounds: {rounds} is too few for a quorum election, in which first the"
             f" candidates and then the votes cross the network; use at least {rounds_min(hops)},"
-            " or remove the key for the default"
+            f" or remove the key for the default{longer}"
         )

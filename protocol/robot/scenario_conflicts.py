@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 from protocol.robot.bus import bus_conflicts
 from protocol.robot.compact_limits import compact_conflicts
 from protocol.robot.events import Command, EventError, LinkRepair, check_event
-from protocol.robot.quorum import quorum_conflicts
+from protocol.robot.quorum import quorum_conflicts, rounds_min
 from protocol.robot.structure import NEIGHBOURS_MAX, Near, Structure
 
 if TYPE_CHECKING:
@@ -15,6 +15,11 @@ if TYPE_CHECKING:
 
 class ConflictError(ValueError):
     """Values of a scenario contradict each other."""
+
+
+def lockstep_overrides(transport: object) -> tuple[str, ...]:
+    """Return the overrides that run a realtime scenario with this `rig.transport` in lockstep."""
+    return ("run.mode=lockstep", *["rig.transport=stream"] * (transport == "datagram"))
 
 
 def conflicts(scenario: "Scenario") -> Iterator[str]:
@@ -59,7 +64,7 @@ def _election_conflicts(scenario: "Scenario") -> Iterator[str]:
     if election.air is not None and election.protocol != "max-consensus":
         yield (
             f"election.protocol: {election.protocol} needs individual messages, but the wireless"
-            " channel delivers only sums; set election.medium to 'wired'"
+            f" channel delivers only sums; set {_to_wired(scenario)}"
         )
     if election.has_quorum:
         voters = len(scenario.built_in)
@@ -68,6 +73,7 @@ def _election_conflicts(scenario: "Scenario") -> Iterator[str]:
             hops=Structure(scenario.structure.parents[:voters]).diameter,
             rounds=election.rounds,
             keeps_last=election.incomplete == "keep-last",
+            fitting_rounds=election.period_ticks // round_ticks - 1,
         )
 
 
@@ -109,7 +115,7 @@ def _mcu_conflicts(scenario: "Scenario") -> Iterator[str]:
         if board.mcu is None:
             continue
         unsupported = {
-            "in realtime; set run.mode=lockstep": scenario.realtime is not None,
+            f"in realtime; set {_to_lockstep(scenario)}": scenario.realtime is not None,
             "with a custom controller; write it in C and set mcu.elf": bool(board.controller),
             "with election.rule; write it in C and set mcu.elf": bool(scenario.election.rule),
             'with election.protocol = "event-triggered"; choose another protocol': (
@@ -127,10 +133,22 @@ def _bus_conflicts(scenario: "Scenario") -> Iterator[str]:
     if scenario.bus is None:
         return
     if scenario.realtime is not None:
-        yield "bus: not supported in realtime; set run.mode=lockstep or remove [bus]"
+        yield f"bus: not supported in realtime; set {_to_lockstep(scenario)} or remove [bus]"
     if scenario.election.air is not None:
-        yield "bus: cannot carry wireless elections; set election.medium=wired or remove [bus]"
+        yield f"bus: cannot carry wireless elections; set {_to_wired(scenario)} or remove [bus]"
     yield from bus_conflicts(scenario.bus, scenario.run.tick_s)
+
+
+def _to_lockstep(scenario: "Scenario") -> str:
+    return " and ".join(lockstep_overrides(scenario.rig.transport))
+
+
+def _to_wired(scenario: "Scenario") -> str:
+    """Cables reach only the neighbours, so they can need more rounds."""
+    election = scenario.election
+    hops = Structure(scenario.structure.parents[: len(scenario.built_in)]).diameter
+    rounds = rounds_min(hops) if election.has_quorum else hops
+    return "election.medium=wired" + f" and election.rounds={rounds}" * (rounds > election.rounds)
 
 
 def _command_conflicts(path: str, command: Command, joints: list[str], near: Near) -> Iterator[str]:
