@@ -20,6 +20,7 @@ from plant_server.session.endings import BoardLosses, exit_code
 from plant_server.session.record import COMPLETE, Outcome, last_line
 from plant_server.session.step_check import check_steps
 from plant_server.spool.facts import facts
+from plant_server.spool.folder import create_spool_folder
 from plant_server.spool.spool import SpoolWriter
 from protocol.process.addresses import network_trouble
 from protocol.process.credentials import forget_credentials, with_credentials
@@ -90,6 +91,9 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
     Raises `stopping.StoppedError` when it is to stop before the run has begun, and `ScenarioError`
     for a certificate or a configuration of Zenoh that will not do.
     """
+    if options.spool is not None and (problem := create_spool_folder(options.spool)):
+        _tell(problem)
+        return ExitCode.NO_OUTPUT
     rig = rig_of(scenario)
     allow_descriptors(DESCRIPTORS_MIN + rig.boards + SPARE_SESSIONS_PLANT)
     if not rig.datagram:
@@ -181,7 +185,9 @@ def _arguments() -> argparse.Namespace:
         metavar="KEY=VALUE",
         help="override a scenario value; pass the same overrides to the boards",
     )
-    parser.add_argument("--spool", type=Path, help="record every tick in this file")
+    parser.add_argument(
+        "--spool", type=Path, help="record every tick in this new file; creates its folder"
+    )
     parser.add_argument(
         "--progress",
         action="store_true",

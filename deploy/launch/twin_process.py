@@ -19,6 +19,7 @@ from plant_server.process.console import Console
 from plant_server.session.endings import exit_code
 from plant_server.session.record import COMPLETE, STOPPED, TickRecord, last_line
 from plant_server.spool.facts import facts
+from plant_server.spool.folder import create_spool_folder
 from plant_server.spool.spool import SpoolWriter
 from protocol.process.edge import run_among_controllers
 from protocol.process.exit_codes import ExitCode
@@ -45,6 +46,9 @@ def main() -> int:
         if arguments.lifeline:
             stop_at_end_of_input()
         scenario = load(arguments.scenario, [])
+        if problem := create_spool_folder(arguments.spool):
+            _tell(f"twin: {problem}")
+            return ExitCode.NO_OUTPUT
         console = Console(words if arguments.progress else None)
         return play(scenario, arguments.spool, console, _tell)
     except ScenarioError as error:
