@@ -109,6 +109,6 @@ def _on_link(
 
     def command(status: dict[str, Any], live: Any) -> Command:
         link = live.link_of(segment, status)
-        return made(link, status["coms_m"][link])
+        return made(link, status.get("queued_coms_m", status["coms_m"])[link])
 
     do(command, rig, as_json=as_json)

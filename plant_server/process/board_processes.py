@@ -76,7 +76,6 @@ class BoardProcesses:
         """When the torque frame of each board was taken in this tick; 0: none was."""
         self._starts = [0] * len(self.joints)
         """How many processes of each joint the launcher was asked to start."""
-        self._ending = False
         self._offers = ModuleOffers(driver.plant)
         self.holders = Holders(network.peers)
         self._newcomers: set[int] = set()
@@ -189,7 +188,7 @@ class BoardProcesses:
 
     def say_goodbye(self, reason: str, patience_s: float) -> None:
         """Tell the boards that the run is over, and give them time to hear it."""
-        self._ending = True
+        self.control.ended = True
         self.network.end(encode(End(self.enrolment.run_id, shortened(reason))))
         deadline_s = time.monotonic() + patience_s
         while any(seat.boot is not None for seat in self.enrolment.seats):
@@ -284,7 +283,7 @@ class BoardProcesses:
     def _obey(self, query: zenoh.Query) -> None:
         """Answer a terminal, or a program that asks how the robot is."""
         with query:
-            self.watch.enrolled = self.enrolment.enrolled
+            self._update_watch()
             status, control = keys.status(self.enrolment.rig), keys.control(self.enrolment.rig)
             may_command = str(query.key_expr) == control
             if query.payload is None and not may_command:
@@ -294,6 +293,13 @@ class BoardProcesses:
             payload = b"" if query.payload is None else query.payload.to_bytes()
             key = control if may_command else status
             query.reply(key, self.control.answer(payload, may_command=may_command))
+
+    def _update_watch(self) -> None:
+        """Copy the state of the enrolment for the status."""
+        watch = self.watch
+        watch.enrolled, watch.begun = self.enrolment.enrolled, self.enrolment.begun
+        waiting = () if watch.begun else sorted(watch.enrolled)
+        watch.unlinked = [board for board in waiting if not self.connected(board)]
 
     def _fail(self, sample: zenoh.Sample) -> None:
         """A board has failed; it says so in parts."""
@@ -321,10 +327,11 @@ class BoardProcesses:
         if self.plugs.starting(board):
             self.plugs.left.add(board)
         if self.driver.plant.roster.present(board):
-            expected = self.plugs.ending(board)
+            # In a paused run, the user may end the process before the tick of its unplug.
+            expected = self.plugs.ending(board) or board in self.plugs.pulled
             self.plugs.end(board)
             self.driver.remove(board, "unplugged" if expected else "died")
-            if not expected and not self._ending:
+            if not expected and not self.control.ended:
                 tick = self.driver.plant.tick
                 self.console.tell(f"{joint} died at tick {tick}; continuing without it")
 

@@ -35,6 +35,8 @@ class PlantRealtimeLoop:
         self._pace = pace
         self._complained_s = 0.0
         self._commands = CommandDelivery() if self._network.datagram else None
+        self._replugged: set[int] = set()
+        """Boards that were plugged in again before their previous process had ended."""
 
     def play(self) -> None:
         """Play one tick, and what comes before it."""
@@ -68,13 +70,26 @@ class PlantRealtimeLoop:
         plant, boards = self.running.plant, self.boards
         match plant.begin():
             case Unplug(board) if plant.roster.present(board):
+                self._replugged.discard(board)
                 boards.kill(board)
+            case Plug(board) if boards.plugs.ending(board):
+                self._replugged.add(board)
             case Plug(board) if not plant.roster.present(board):
                 boards.start(board)
         if boards.plugs.waited_for:
             self._remove_killed()
             boards.look_at_plugs()
+        if self._replugged:
+            self._start_replugged()
         boards.admit_newcomers()
+
+    def _start_replugged(self) -> None:
+        """Start each board that had to wait for its previous process to end."""
+        for board in sorted(self._replugged):
+            if not self.boards.plugs.ending(board):
+                self._replugged.remove(board)
+                if not self.running.plant.roster.present(board):
+                    self.boards.start(board)
 
     def _tick(self) -> None:
         running, boards = self.running, self.boards

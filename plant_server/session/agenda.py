@@ -9,6 +9,8 @@ process really takes. The boards with which a run begins have started up when th
 """
 
 from bisect import bisect, insort
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import NamedTuple
 
 from plant_server.session.config import PlantConfig
@@ -34,14 +36,36 @@ class Agenda:
         for tick, command in scheduled:
             self.add(tick, command)
 
-    def add(self, tick: int, command: Scheduled) -> None:
+    def add(self, tick: int, command: Scheduled) -> Entry:
         """Schedule a command for a tick."""
-        insort(self._entries, Entry(tick, self._number, command))
+        entry = Entry(tick, self._number, command)
+        insort(self._entries, entry)
         self._number += 1
+        return entry
 
-    def turn(self, tick: int) -> int:
-        """The tick in which a command would be carried out that is added for the next one."""
-        return tick + bisect(self._entries, tick, key=lambda entry: entry.tick)
+    def remove(self, entry: Entry) -> None:
+        """Take one entry off the agenda, if it is still there."""
+        self._entries = [other for other in self._entries if other is not entry]
+
+    @contextmanager
+    def transaction(self) -> Iterator[None]:
+        """Undo all changes to the agenda if the block raises an exception."""
+        entries = list(self._entries)
+        try:
+            yield
+        except Exception:
+            self._entries = entries
+            raise
+
+    def turn(self, tick: int, next_tick: int | None = None) -> int:
+        """Return the tick in which a command that is added for `tick` would be executed.
+
+        `next_tick` is the first tick that can still execute a command. Default: `tick`.
+        """
+        free = tick if next_tick is None else next_tick
+        for entry in self._entries[: bisect(self._entries, tick, key=lambda entry: entry.tick)]:
+            free = max(free, entry.tick) + 1
+        return max(free, tick)
 
     def busy_ticks(self, next_tick: int) -> set[int]:
         """Return the ticks in which the scheduled commands will be carried out."""

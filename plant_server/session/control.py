@@ -4,6 +4,8 @@ Rule 1: a command that cannot take effect is refused with its reason; one that c
         for the next tick, and the answer says for which, and what that tick waits for.
 Rule 2: a command that is repeated, for its answer was slow, is carried out once, and answered as it
         was then.
+Rule 3: a command is validated against the state after the commands that are queued before it. A
+        rejected command changes nothing.
 """
 
 import json
@@ -17,6 +19,7 @@ import msgspec
 from plant_server.session.free_running import FreeRunning
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
+from plant_server.session.queued import QueuedState
 from plant_server.session.status import newest_events, status
 from plant_server.session.step_check import check_body
 from plant_server.session.timed_faults import TimedFaults
@@ -67,6 +70,8 @@ class Control:
         """The runtime calls its `before_tick`."""
         self.stop_requested = False
         """A client has asked to end the run; the runtime does so after sending the reply."""
+        self.ended = False
+        """The run has had its last tick; the plant only waits for its boards to leave."""
         self._answers: OrderedDict[bytes, bytes] = OrderedDict()
         """By the request, which has a number of its own: the newest commands'."""
 
@@ -96,6 +101,8 @@ class Control:
 
     def _obey(self, request: str) -> dict[str, Any]:
         """Execute an order or schedule a command; the reply gives the reason for a rejection."""
+        if self.ended:
+            return {"refused": f"the run has ended at tick {max(self.driver.plant.tick, 0)}"}
         try:
             values = json.loads(request)
             tag = values[0] if isinstance(values, list) and values else None
@@ -124,12 +131,13 @@ class Control:
         """Put a command on the agenda for the next tick. Raises `EventError`."""
         watch, plant = self.watch, self.driver.plant
         check_event(command, watch.joints, plant.roster.near)
-        if isinstance(command, Plugging | Attach):
-            _check_effect(plant, watch, command, plant.tick + 1)
-            self.timed_faults.cancel_plug(command.board)
         deferred = self.timed_faults.deferred_start(ticks)
-        turn = schedule(plant, watch, command, plant.tick + 1 if deferred is None else deferred)
-        reply: dict[str, Any] = {"tick": turn if deferred is None else deferred}
+        tick = plant.tick + 1 if deferred is None else deferred
+        reply: dict[str, Any] = {"tick": schedule(plant, watch, command, tick)}
+        if deferred is not None:
+            self.timed_faults.defer(deferred)
+        if isinstance(command, Plugging | Attach):
+            self.timed_faults.cancel_plug(command.board, tick)
         late, to_do = watch.late, None
         if isinstance(command, Attach):
             watch.plugs.modules[command.board] = decode_module(command.module).name
@@ -165,7 +173,7 @@ def schedule(plant: Plant, watch: PlantWatch, command: Command, tick: int) -> in
 
     Raises `EventError` if it could not take effect.
     """
-    turn = plant.agenda.turn(tick)
+    turn = plant.agenda.turn(tick, plant.next_command_tick)
     if turn >= plant.config.run.ticks:
         raise EventError(f"the run is over at tick {plant.config.run.ticks}")
     _check_effect(plant, watch, command, tick)
@@ -174,35 +182,32 @@ def schedule(plant: Plant, watch: PlantWatch, command: Command, tick: int) -> in
 
 
 def _check_effect(plant: Plant, watch: PlantWatch, command: Command, tick: int) -> None:
-    _check_sockets(plant, command, tick)
+    queued = QueuedState(plant, watch.plugs, tick)
+    _check_sockets(plant, command, queued)
     if isinstance(command, LinkCommand | Disturbance | SupportCommand | Attach):
         return
     if isinstance(command, BodyCommand):
         _check_bodies(plant, plant.agenda.order_with(tick, command))
         return
-    board, roster, joints = command.board, plant.roster, watch.joints
+    board, joints = command.board, watch.joints
     match command:
-        case Unplug() | ReferenceChange():
-            detaches = isinstance(command, Unplug) and board in plant.sockets.boards
-            if not (roster.present(board) or detaches):
-                raise EventError(f"{joints[board]} is not plugged in")
+        case Unplug():
+            queued.check_unplug(board)
+        case ReferenceChange():
+            queued.check_has_board(board)
         case SensorFault(sensor=sensor):
             if sensor not in (*plant.config.sensors[board], ALL):
                 raise EventError(f"{joints[board]} has no {sensor}")
         case Plug():
-            if plant.start_up.under_way(board) or watch.plugs.starting(board):
-                raise EventError(f"{joints[board]} is already starting")
-            if roster.present(board):
-                silent = ", but is not responding; unplug it first" * (board in watch.late)
-                raise EventError(f"{joints[board]} is plugged in already{silent}")
+            queued.check_plug(board, late=board in watch.late)
         case _:
             assert_never(command)
 
 
-def _check_sockets(plant: Plant, command: Command, tick: int) -> None:
+def _check_sockets(plant: Plant, command: Command, queued: QueuedState) -> None:
     if plant.sockets.boards or isinstance(command, Attach):
         try:
-            plant.sockets.check(command, after=plant.agenda.due_by(tick))
+            plant.sockets.check(command, after=queued.commands)
         except ModuleError as error:
             raise EventError(str(error)) from error
 

@@ -102,6 +102,8 @@ class Plant:
             arithmetic=config.run.math,
         )
         self.tick = -config.warm_up_ticks
+        self.next_command_tick = self.tick
+        """The first tick that can still execute a command: `tick`, until `begin` is called."""
         self._ticks = config.run.ticks
         self.roster = Roster(
             config.near, config.standing_links, config.references_rad, config.links
@@ -136,6 +138,7 @@ class Plant:
 
     def begin(self) -> Plugging | None:
         """Carry out what is due before the tick is opened. Returns as `obey` does."""
+        self.next_command_tick = self.tick + 1
         command = self.agenda.due(self.tick)
         return None if command is None else self.obey(command)
 

@@ -41,11 +41,15 @@ class Sockets:
 
     def check(self, command: Scheduled, after: Iterable[Scheduled] = ()) -> None:
         """Raise `ModuleError` if a command could not take effect after the given ones."""
+        self.plan_after(after).apply(command)
+
+    def plan_after(self, commands: Iterable[Scheduled]) -> SocketPlan:
+        """Return the modules and segments that the given commands would leave."""
         plan = self._plan()
-        for earlier in after:
+        for command in commands:
             with suppress(ModuleError):  # It will have no effect.
-                plan.apply(earlier)
-        plan.apply(command)
+                plan.apply(command)
+        return plan
 
     def attach(self, command: Attach | Plug) -> bool:
         """Add a module to the body, or record why it is rejected; return whether it was added."""

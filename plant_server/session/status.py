@@ -8,6 +8,7 @@ from plant_server.session.free_running import FreeRunning
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
 from plant_server.session.pose import com_m, segments_m
+from plant_server.session.queued import QueuedState
 from plant_server.session.watch import PlantWatch
 from protocol.robot.events import PERFECT, values_of
 from protocol.robot.states import State
@@ -42,6 +43,9 @@ def status(driver: Lockstep | FreeRunning, watch: PlantWatch) -> dict[str, Any]:
         "coms_m": [link.com_m for link in plant.config.links],
         "waits_for": [joints[board] for board in waiting_for or plugs.waited_for],
         "late": [joints[board] for board in watch.late],
+        "missing": [joints[board] for board in _missing(plant, watch)],
+        "unlinked": [joints[board] for board in watch.unlinked],
+        "begun": watch.begun,
         "to_do": list(plugs.all_to_do()),
         "sides": [[joints[board] for board in side] for side in plant.roster.sides()],
         "boards": [_board(plant, watch, board) for board in range(len(joints))],
@@ -67,7 +71,18 @@ def status(driver: Lockstep | FreeRunning, watch: PlantWatch) -> dict[str, Any]:
         "storms": [storm._asdict() for storm in watch.storms.raging],
         "events": plant.events_recorded,
     }
+    if plant.sockets.boards:
+        found["queued_coms_m"] = QueuedState(plant, plugs, plant.tick + 1).coms_m()
     return found | _optional(driver, joints)
+
+
+def _missing(plant: Plant, watch: PlantWatch) -> list[int]:
+    """Return the boards that the plant expects, at the start or after a plug, to enrol."""
+    if watch.begun:
+        expected = filter(watch.plugs.starting, watch.plugs.waited_for)
+        return [board for board in expected if board not in watch.enrolled]
+    ignored = watch.enrolled | plant.sockets.boards
+    return [board for board in range(plant.size) if board not in ignored]
 
 
 def _optional(driver: Lockstep | FreeRunning, joints: list[str]) -> dict[str, Any]:
@@ -131,14 +146,16 @@ def _realtime(running: FreeRunning, joints: list[str]) -> list[dict[str, Any]]:
             "late_ms_max": tally.late_us_max / 1e3,
             "torque_age_ticks": None if latest is None else plant.tick - said_tick,
             "stale_ticks": stale,
+            "stale": latest is not None and expired,
         }
-        for joint, period, tally, latest, said_tick, stale in zip(
+        for joint, period, tally, latest, said_tick, stale, expired in zip(
             joints,
             running.cadence.ticks_per_period,
             running.tallies,
             plant.latest,
             running.said_ticks,
             running.stale_ticks,
+            running.stale,
             strict=True,
         )
     ]

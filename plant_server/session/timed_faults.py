@@ -14,6 +14,7 @@ from itertools import count, islice
 from math import inf
 from typing import NamedTuple
 
+from plant_server.session.agenda import Entry
 from plant_server.session.plant import Plant
 from protocol.robot.events import LinkChange, LinkCommand, LinkRepair, Plug, Unplug, concerns
 
@@ -38,7 +39,8 @@ class TimedFaults:
         self._layers: dict[tuple[Pair, str], list[Layer]] = {}
         """By link and parameter: the original value, then the timed values in order."""
         self._expiry_tick = inf
-        self._plug_ticks: dict[int, int] = {}
+        self._plugs: dict[int, Entry] = {}
+        """By board: the agenda entry that ends its latest timed unplug."""
         self._restore_ticks: set[int] = set()
         self._deferred_tick = -inf
         """The start of the latest deferred command; later commands must follow it."""
@@ -50,8 +52,8 @@ class TimedFaults:
         follows = self._deferred_tick >= next_tick
         if ticks is None and not (follows or self._restore_ticks):
             return None
-        turn = agenda.turn(next_tick)
-        taken = agenda.busy_ticks(next_tick) | self._restore_ticks
+        turn = agenda.turn(next_tick, self._plant.next_command_tick)
+        taken = agenda.busy_ticks(self._plant.next_command_tick) | self._restore_ticks
 
         def ends_on_time(start: int) -> bool:
             return ticks is None or start + ticks not in taken
@@ -61,27 +63,25 @@ class TimedFaults:
         first = int(max(turn, self._deferred_tick + 1))
         free = (tick for tick in count(first) if tick not in taken)
         starts = list(islice(free, DEFERRAL_TICKS_MAX))
-        start = self._deferred_tick = next(filter(ends_on_time, starts), starts[0])
-        return start
+        return next(filter(ends_on_time, starts), starts[0])
+
+    def defer(self, tick: int) -> None:
+        """Note that a command was deferred to `tick`, so that later commands follow it."""
+        self._deferred_tick = tick
 
     def limit(self, command: LinkChange | Unplug, tick: int, ticks: int) -> None:
         """Undo a command, which is on the agenda for `tick`, after `ticks` ticks."""
+        self._restore_ticks.add(tick + ticks)
         if isinstance(command, LinkChange):
             self._queued.append((command, ticks))
-            self._restore_ticks.add(tick + ticks)
         else:
-            self._plug_ticks[command.board] = tick + ticks
-            self._plant.agenda.add(tick + ticks, Plug(command.board))
+            self._plugs[command.board] = self._plant.agenda.add(tick + ticks, Plug(command.board))
 
-    def cancel_plug(self, board: int) -> None:
-        """Cancel the end of a timed unplug, and keep the plug events of the scenario."""
-        plant = self._plant
-        if self._plug_ticks.pop(board, -inf) <= plant.tick:
-            return
-        plant.agenda.cancel(Plug(board))
-        for tick, command in plant.config.events:
-            if tick > plant.tick and command == Plug(board):
-                plant.agenda.add(tick, command)
+    def cancel_plug(self, board: int, tick: int) -> None:
+        """Cancel the end of a timed unplug if a command for `tick` precedes it."""
+        entry = self._plugs.get(board)
+        if entry is not None and entry.tick > tick:
+            self._plant.agenda.remove(entry)
 
     def before_tick(self) -> None:
         """Track the command of the next tick or, if it has none, restore expired links."""

@@ -28,6 +28,10 @@ class PlantWatch:
         """Boards for which the open tick has waited long enough to tell."""
         self.enrolled: set[int] = set()
         """Boards that the plant has let in, whether they take part already or not."""
+        self.begun = True
+        """Whether all boards have connected and the first tick has been opened."""
+        self.unlinked: list[int] = []
+        """Before the run begins: enrolled boards whose links are not up."""
         self.stuck = [0] * len(joints)
         """How often each board's watchdog has found it hanging."""
         self.storms = Storms()

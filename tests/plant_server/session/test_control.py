@@ -302,10 +302,10 @@ def test_what_comes_after_a_tick_that_waits_for_a_board_is_promised_with_that() 
     waits = {"open_tick": 0, "waits_for": ["knee"]}
     assert ask(lockstep, Push(HIP, 1.0, 1), watch=watch) == {"tick": 1, **waits}
     assert ask(lockstep, Unplug(HIP), watch=watch) == {"tick": 2, **waits}
-    assert ask(lockstep, Unplug(KNEE), watch=watch) == {"tick": 3}
-    assert watch.plugs.pulled == {HIP, KNEE}
     refused = {"refused": "knee is plugged in already, but is not responding; unplug it first"}
     assert ask(lockstep, Plug(KNEE), watch=watch) == refused
+    assert ask(lockstep, Unplug(KNEE), watch=watch) == {"tick": 3}
+    assert watch.plugs.pulled == {HIP, KNEE}
     assert ask(lockstep, STATUS, watch=watch)["late"] == ["knee"]
 
 
