@@ -12,10 +12,7 @@ from protocol.wire.storms import Storm
 
 def status_shown(now: dict[str, Any]) -> Iterator[Table | str]:
     """What the plant says of its robot, as tables and lines."""
-    seconds = now["tick"] * now["tick_s"]
-    waits = f"; waits for {', '.join(now['waits_for'])}" if now["waits_for"] else ""
-    paused = "; paused, continue with decmesh resume or decmesh step" if now.get("held") else ""
-    yield f"tick {now['tick']} ({seconds:.3f} s){waits}{paused}"
+    yield "; ".join(_headline(now))
     yield from now["to_do"]
     if len(now["sides"]) > 1:
         yield f"partitioned: {' | '.join(', '.join(side) for side in now['sides'])}"
@@ -46,6 +43,26 @@ def status_shown(now: dict[str, Any]) -> Iterator[Table | str]:
         yield str(Storm(storm["origin"], storm["per_s"], Reason(storm["reason"])))
 
 
+def _headline(now: dict[str, Any]) -> Iterator[str]:
+    """Yield the tick, the phase of the run, and the boards that are late or missing.
+
+    `waits_for` is not used: it lists every board that is still computing the open tick.
+    """
+    yield f"tick {now['tick']} ({now['tick'] * now['tick_s']:.3f} s)"
+    if not now.get("begun", True):
+        yield "not started"
+    elif now["tick"] < 0:
+        yield "warm-up"
+    if awaited := [*now.get("late", ()), *now.get("missing", ())]:
+        yield f"waits for {', '.join(awaited)}"
+    elif now.get("unlinked"):
+        yield f"waits for the links of {', '.join(now['unlinked'])}"
+    if stale := [board["joint"] for board in now.get("realtime", ()) if board.get("stale")]:
+        yield f"no current torque from {', '.join(stale)}"
+    if now.get("held"):
+        yield "paused, continue with decmesh resume or decmesh step"
+
+
 def _boards(boards: list[dict[str, Any]]) -> Table:
     columns = ("board", "incarnation", "state", "enabled", "torque (N m)", "fault")
     table = Table(*columns, box=None)
@@ -53,7 +70,9 @@ def _boards(boards: list[dict[str, Any]]) -> Table:
         torque = f"{board['torque_nm']:.2f}" if "torque_nm" in board else "-"
         enabled = "yes" if board["enabled"] else "no"
         fault = str(board["fault"]["code"]) if board["fault"] else "-"
-        about = board["joint"], str(board["incarnation"]), board["state"]
+        # The plant learns of a board by admitting it, and of its state by its first torque frame.
+        state = "enrolled" if board["state"] == "enrolling" else board["state"]
+        about = board["joint"], str(board["incarnation"] or "-"), state
         table.add_row(*about, enabled, torque, fault)
     return table
 

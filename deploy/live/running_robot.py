@@ -229,6 +229,8 @@ def view_of(status: dict[str, Any], tick_s: float) -> RobotView:
     notes = [*status["to_do"]]
     if status["waits_for"] and status["late"]:
         notes.append(f"tick {status['tick']} is waiting for {', '.join(status['late'])}")
+    if not status.get("begun", True) and status["missing"]:
+        notes.append(f"not started; waiting for {', '.join(status['missing'])}")
     return RobotView(
         tick=status["tick"],
         time_s=status["tick"] * tick_s,
