@@ -1,5 +1,6 @@
 """Turns pydantic's validation errors into one line each, with the path of the key."""
 
+import re
 from collections.abc import Iterator, Sequence
 from typing import Any, get_args
 
@@ -17,12 +18,14 @@ WRITTEN = {
     HOST_OF_EACH_PATTERN: "is not a valid address; expected e.g. 10.0.{n}.1 or {joint}.local",
 }
 """What is wrong with a text that does not match a pattern."""
+UNION_MEMBER = re.compile(r"bool|int|float|str|constrained-\w+|[\w-]+\[.*\]")
+"""The labels that pydantic adds to a path for the members of a union of plain types."""
 
 
 def complaints_of(error: ValidationError, root: type[BaseModel]) -> Iterator[str]:
     """Yield the errors of a `root` table, each as `path: reason`."""
     for issue in error.errors():
-        path = ".".join(map(str, issue["loc"]))
+        path = ".".join(map(str, _follow(root, issue["loc"])[0]))
         message = issue["msg"].removeprefix("Value error, ")
         if issue["type"] == "extra_forbidden":
             *parents, key = issue["loc"]
@@ -36,16 +39,34 @@ def complaints_of(error: ValidationError, root: type[BaseModel]) -> Iterator[str
         yield f"{path}: {message[0].lower()}{message[1:]}"
 
 
-def _keys_at(root: type[BaseModel], path: Sequence[str | int]) -> list[str]:
-    """Keys of the table that a path leads to, such as `board.0.servo` or `event.0.cut`."""
-    tables: list[type[BaseModel]] = [root]
-    for key in path:
-        fields = [table.model_fields[str(key)] for table in tables if key in table.model_fields]
-        if fields:
-            tables = [inner for field in fields for inner in _tables_in(field.annotation)]
-        elif isinstance(key, str):  # It tells which of several tables this one is.
-            tables = [table for table in tables if _is_called(table, key)]
+def _keys_at(root: type[BaseModel], location: Sequence[str | int]) -> list[str]:
+    """Return the keys of the table at a pydantic location, such as `event.0.cut`."""
+    _, tables = _follow(root, location)
     return list(dict.fromkeys(key for table in tables for key in table.model_fields))
+
+
+def _follow(
+    root: type[BaseModel], location: Sequence[str | int]
+) -> tuple[list[str | int], list[type[BaseModel]]]:
+    """Return the path in the file for a pydantic location, and the tables that it leads to.
+
+    A location also names the member of each union, as `cut` in `event.0.cut.link`. The file
+    contains no such key.
+    """
+    path: list[str | int] = []
+    tables: list[type[BaseModel]] = [root]
+    for key in location:
+        if isinstance(key, str):
+            members = [table for table in tables if _is_called(table, key)]
+            if len(tables) > 1 and members:
+                tables = members
+                continue
+            fields = [table.model_fields[key] for table in tables if key in table.model_fields]
+            if not tables and UNION_MEMBER.fullmatch(key):
+                continue
+            tables = [inner for field in fields for inner in _tables_in(field.annotation)]
+        path.append(key)
+    return path, tables
 
 
 def _tables_in(kind: Any) -> list[type[BaseModel]]:
@@ -56,4 +77,6 @@ def _tables_in(kind: Any) -> list[type[BaseModel]]:
 
 
 def _is_called(table: type[BaseModel], name: str) -> bool:
-    return any(name in get_args(field.annotation) for field in table.model_fields.values())
+    """Whether a table's tag, its `do` or `kind`, can have this value."""
+    tags = (table.model_fields.get(key) for key in ("do", "kind"))
+    return any(name in get_args(tag.annotation) for tag in tags if tag is not None)

@@ -164,6 +164,8 @@ class PlugTable(EventTable):
     """Replacement segment installed with the board. Default: keep the current segment."""
     module: str | dict[str, Any] | None = None
     """Module for an empty socket: a file, a built-in module's name, or the file's keys."""
+    duration_s: Seconds | None = None
+    """For unplug: time until the board or module is plugged in again. Default: never."""
 
     @model_validator(mode="after")
     def _brought(self) -> Self:
@@ -173,6 +175,8 @@ class PlugTable(EventTable):
             )
         if self.module is not None and (self.do == "unplug" or self.link is not None):
             raise ValueError("module is not allowed with unplug or with link; remove one of them")
+        if self.do == "plug" and self.duration_s is not None:
+            raise ValueError("duration_s is not allowed with plug; move it to the unplug event")
         return self
 
 
@@ -311,11 +315,16 @@ def commands(
         if isinstance(event, PlugTable) and event.link is not None:
             board = _index(event.joint, body.joints, "joint")
             found.insert(0, (tick, Swap(board, *said_of(link_of(event.link, body.arithmetic)))))
+        if isinstance(event, PlugTable) and event.duration_s is not None:
+            end = tick + whole(event.duration_s * 1e3, body.tick_ms, "duration_s")
+            if end < body.ticks:
+                found.append((end, events.Plug(_index(event.joint, body.joints, "joint"))))
     try:
         for _, command in found:
             events.check_event(command, list(body.joints), body.near)
     except EventError as error:
-        raise MeaningError(str(error)) from error
+        key = "command" if isinstance(event, ResolvedCommandTable) else "do"
+        raise MeaningError(f"{key}: {error}") from error
     return found
 
 
@@ -344,7 +353,7 @@ def _command(event: Commanding, body: BodyNames) -> Command:
             )
         case PushTable():
             link = _index(event.segment, body.segments, "segment")
-            ticks = whole(event.duration_s * 1e3, body.tick_ms, "duration_s")
+            ticks = _duration_ticks(event.duration_s, body)
             command = events.Push(link, float(event.force_n), ticks)
         case WrenchTable():
             command = _wrench(event, body)
@@ -470,8 +479,17 @@ def _sensor_fault(event: SensorFaultTable, body: BodyNames) -> events.SensorFaul
     amount = fault_amount(event.fault, event, tick_ms=body.tick_ms)
     ticks = 0
     if event.duration_s is not None:
-        ticks = max(1, whole(event.duration_s * 1e3, body.tick_ms, "duration_s"))
+        ticks = max(1, _duration_ticks(event.duration_s, body))
     return events.SensorFault(board, event.sensor, event.fault, amount, ticks)
+
+
+def _duration_ticks(duration_s: float, body: BodyNames) -> int:
+    """Convert a duration that a command contains itself. Raises `MeaningError`."""
+    ticks = whole(duration_s * 1e3, body.tick_ms, "duration_s")
+    if ticks > events.LAST_TICKS_MAX:
+        limit_s = events.LAST_TICKS_MAX * body.tick_ms / 1e3
+        raise MeaningError(f"duration_s: {duration_s:g} s is too long; use at most {limit_s:g} s")
+    return ticks
 
 
 def _index(name: str, names: Sequence[str], key: str) -> int:

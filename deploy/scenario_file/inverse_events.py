@@ -44,7 +44,7 @@ def normalised(command: Command, scenario: Scenario) -> Command:
 
 
 def event_tables(schedule: Sequence[Timed], scenario: Scenario) -> Iterator[tuple[Table, Command]]:
-    """Yield a table for each command. A link fault and its end become one, with `duration_s`."""
+    """Yield a table for each command. A fault and its end become one, with `duration_s`."""
     body, tick_s = _body(scenario), scenario.run.tick_s
     ends, merged = _ends(schedule, scenario), set()
     for place, (tick, command) in enumerate(schedule):
@@ -65,7 +65,10 @@ def event_tables(schedule: Sequence[Timed], scenario: Scenario) -> Iterator[tupl
 
 
 def _ends(schedule: Sequence[Timed], scenario: Scenario) -> dict[int, int]:
-    """Map each link change to the next one of the same parameters, if that has its own tick."""
+    """Map each link change or unplug to the command that ends it, if that has its own tick.
+
+    This is the next change of the same link parameters, or the next plug of the same joint.
+    """
     per_tick = Counter(tick for tick, _ in schedule)
     ends, latest = {}, dict[object, int]()
     for place, (tick, command) in enumerate(schedule):
@@ -75,6 +78,12 @@ def _ends(schedule: Sequence[Timed], scenario: Scenario) -> dict[int, int]:
             if subject in latest and per_tick[tick] == 1:
                 ends[latest[subject]] = place
             latest[subject] = place
+        elif isinstance(command, events.Plugging | Attach):
+            start = latest.pop(command.board, None)
+            if isinstance(command, events.Unplug):
+                latest[command.board] = place
+            elif start is not None and per_tick[tick] == 1:
+                ends[start] = place
     return ends
 
 

@@ -24,7 +24,7 @@ from plant_server.session.record import STOPPED, TickRecord
 from plant_server.session.watch import PlantWatch
 from plant_server.spool.facts import facts
 from plant_server.spool.spool import Spool
-from protocol.robot.events import EventError
+from protocol.robot.events import Command, EventError
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.frames import Report, decode_report
 
@@ -189,38 +189,50 @@ class Robot:
         source = fspath(module) if isinstance(module, PathLike) else module
         self.do("plug", joint=joint, module=source)
 
-    def unplug(self, joint: str) -> None:
+    def unplug(self, joint: str, *, duration_s: float | None = None) -> None:
         """Unplug a joint's board, or detach a socket's module, in the next tick.
+
+        Args:
+            joint: The joint's or the socket's name.
+            duration_s: Plug it in again after this time. Default: never.
 
         Raises:
             EventError: The joint is unknown or has nothing to unplug.
 
         """
-        self.do("unplug", joint=joint)
+        self.do("unplug", joint=joint, duration_s=duration_s)
 
     def do(self, what: str, **event: Any) -> None:
         """Schedule any event that a scenario's `[[event]]` table can describe.
 
             robot.do("cut", link="ankle-knee", duration_s=0.5)
-            robot.do("unplug", joint="knee")
+            robot.do("unplug", joint="knee", duration_s=1.0)
 
         Args:
             what: The event type, as in the `do` key.
             **event: The other keys. `at_s` counts from now and defaults to 0.
 
         Raises:
-            EventError: The event is invalid or cannot take effect.
+            EventError: The event is invalid, or cannot take effect after the events that precede
+                it. Nothing is scheduled then.
 
         """
         try:
             asked = _EVENT.validate_python({"do": what, "at_s": 0.0, **event})
-            for after_ticks, command in commands(asked, self.scenario.link_faults, self._names):
-                schedule(self._plant, self._watch, command, self.tick + after_ticks)
+            self._schedule(commands(asked, self.scenario.link_faults, self._names))
         except ValidationError as error:
             issues = [(*issue["loc"][1:], issue["msg"]) for issue in error.errors()]
             raise EventError("; ".join(": ".join(map(str, issue)) for issue in issues)) from error
         except MeaningError as error:
             raise EventError(str(error)) from error
+
+    def _schedule(self, steps: list[tuple[int, Command]]) -> None:
+        """Schedule all commands of an event or none. A fault may outlast the run."""
+        start_ticks, remaining_ticks = steps[0][0], self.scenario.run.ticks - self.tick
+        with self._plant.agenda.transaction():
+            for after_ticks, command in steps:
+                if after_ticks == start_ticks or after_ticks < remaining_ticks:
+                    schedule(self._plant, self._watch, command, self.tick + after_ticks)
 
     def result(self) -> Result:
         """Return the result so far. Its data is available only after the first `step`."""

@@ -148,7 +148,8 @@ def test_a_board_that_dies_between_ticks_and_returns_by_itself(tmp_path):
     twin_of(robot).plug(1)
     robot.step(40)
     saved = saved_from(robot, tmp_path)
-    assert [event["do"] for event in tomllib.loads(saved.text)["event"]] == ["unplug", "plug"]
+    unplug = {"at_s": 0.02, "do": "unplug", "joint": "knee", "duration_s": 0.02}
+    assert tomllib.loads(saved.text)["event"] == [unplug]
     assert saved.deviations == []
     assert motion_of(saved, tmp_path) == saved.state_sha256
 

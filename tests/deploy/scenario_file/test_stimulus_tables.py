@@ -112,11 +112,11 @@ def test_a_wrench_acts_on_the_centre_of_mass_or_where_it_is_said() -> None:
         ),
         (
             ("do='tilt'", "peak_to_peak_deg=1", "stimulus={kind='prts', states=81}"),
-            "event.0.tilt.stimulus.prts.states: input should be 80 or 242",
+            "event.0.stimulus.states: input should be 80 or 242",
         ),
         (
             ("do='tilt'", "peak_to_peak_deg=1", "stimulus={kind='prts', cycle=2}"),
-            "event.0.tilt.stimulus.prts.cycle: unknown key; did you mean 'cycles'?",
+            "event.0.stimulus.cycle: unknown key; did you mean 'cycles'?",
         ),
         (
             ("do='tilt'", "peak_to_peak_deg=1", SINES.replace("}", ", weights=[1.0]}")),
