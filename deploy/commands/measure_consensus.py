@@ -355,7 +355,7 @@ def _tell_consensus(
         shown = [measure_table.comparison_table(rows), measure_table.COMPARISON_LEGEND]
     shown.append(measure_table.cost_legend(rows))
     if any(row.wall_ms.p50 is not None for row in rows):
-        shown += [measure_table.wall_table(rows), ""]
+        shown += [measure_table.wall_table(rows), measure_table.WALL_LEGEND]
     if beside and not over_air:
         shown += [measure_table.theory_table(beside), ""]
     facts = {"complete": complete, "cases": rows, "line_of_three": beside}

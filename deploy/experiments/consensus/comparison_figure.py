@@ -15,7 +15,14 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import FuncFormatter, LogLocator, NullLocator, PercentFormatter
 
-from deploy.experiments.consensus.figure import Layout, line_look, scale_x
+from deploy.experiments.consensus.figure import (
+    NOTE_IN,
+    NOTE_POINTS,
+    Layout,
+    figure_notes,
+    line_look,
+    scale_x,
+)
 from deploy.experiments.consensus.run import ConsensusRow, Quantiles, agreed_rounds
 from deploy.experiments.consensus.table import variant_columns
 from deploy.experiments.figure_files import save_figure
@@ -52,7 +59,8 @@ def comparison_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
     columns = list(dict.fromkeys(map(layout.column_of, rows)))
     lines = list(dict.fromkeys(map(layout.line_of, rows)))
     width_in = min(max(WIDTH_IN, COLUMN_IN * len(columns)), WIDTH_IN_MAX)
-    height_in = MARGIN_IN + max(SINGLE_ROW_IN, ROW_IN * len(quantities))
+    notes = figure_notes(rows, "Rounds and latency cover only those that did.")
+    height_in = MARGIN_IN + max(SINGLE_ROW_IN, ROW_IN * len(quantities)) + NOTE_IN * len(notes)
     with style.context(["default", STYLE]):
         figure = Figure(figsize=(width_in, height_in), dpi=DOTS_PER_INCH, layout="constrained")
         panels = figure.subplots(
@@ -74,6 +82,8 @@ def comparison_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
             _scale_y(axes, quantity)
         figure.align_ylabels(panels[:, 0])
         _legend(figure, lines)
+        if notes:
+            figure.supxlabel("\n".join(notes), x=0.01, ha="left", size=NOTE_POINTS)
         return save_figure(figure, stem)
 
 

@@ -24,13 +24,14 @@ from matplotlib.ticker import (
     PercentFormatter,
 )
 
-from deploy.experiments.consensus.run import ConsensusRow, Quantiles
+from deploy.experiments.consensus.run import ConsensusRow, Quantiles, observed_beyond_r
 from deploy.experiments.figure_files import save_figure
 from deploy.outcome.drawing import INK, PALE, series_look
 from deploy.outcome.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from deploy.outcome.legends import add_legend
 
 ROW_IN, ABOVE_IN, BELOW_IN = 1.55, 0.52, 0.4
+NOTE_IN, NOTE_POINTS = 0.14, 7.0
 ASIDE = 0.04
 """Lines are moved apart by such a share of the boards, where they would hide each other."""
 ASIDE_LOSS = 0.003
@@ -70,13 +71,15 @@ def consensus_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
     drawn = [draw_rounds, draw_several]
     if any(row.wall_ms.p50 is not None for row in rows):
         drawn.append(draw_wall)
-    height_in = ABOVE_IN + ROW_IN * len(drawn) + BELOW_IN
+    notes = figure_notes(rows, "Percentiles that fall on the others are not drawn.")
+    below_in = BELOW_IN + NOTE_IN * len(notes)
+    height_in = ABOVE_IN + ROW_IN * len(drawn) + below_in
     with style.context(["default", STYLE]):
         figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
         figure.subplots_adjust(
             left=0.075,
             right=0.99,
-            bottom=BELOW_IN / height_in,
+            bottom=below_in / height_in,
             top=1.0 - ABOVE_IN / height_in,
             wspace=0.08,
             hspace=0.14,
@@ -96,7 +99,20 @@ def consensus_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
         _axes(panels, rows, over_loss=layout.over_loss)
         figure.align_ylabels(panels[:, 0])
         _key(figure, lines)
+        figure.text(0.075, 0.04 / height_in, "\n".join(notes), size=NOTE_POINTS, va="bottom")
         return save_figure(figure, stem)
+
+
+def figure_notes(rows: Sequence[ConsensusRow], consequence: str) -> list[str]:
+    """State how a figure differs from a run, and the effect of elections that never agree."""
+    notes = []
+    if observed_beyond_r(rows):
+        notes.append("Agreement is observed beyond R rounds. In a run, an election ends after R.")
+    worst = min(rows, key=lambda row: row.agreed_epochs / row.epochs, default=None)
+    if worst is not None and worst.agreed_epochs < worst.epochs:
+        share = f"{worst.agreed_epochs:,} of {worst.epochs:,}"
+        notes.append(f"At the worst point, {share} elections agreed. {consequence}")
+    return notes
 
 
 def _layout(rows: Sequence[ConsensusRow]) -> Layout:

@@ -84,6 +84,12 @@ class ConsensusRow(NamedTuple):
     """Mean over the epochs, for R rounds; over the air, broadcasts."""
     bytes_per_election: float | None
     """Mean size of those messages in total; None over the air."""
+    observed_rounds: int
+    """Rounds for which an election is observed at most. A run would end it after R."""
+    agreed_epochs: int
+    """Epochs that reached agreement while observed; `latency_ms` covers these."""
+    timed_epochs: int
+    """Epochs that `wall_ms` covers: those that agreed, except the first."""
 
 
 def grid(
@@ -189,6 +195,16 @@ def agreed_rounds(row: ConsensusRow) -> Quantiles:
     return spread(Counter(counts).elements())
 
 
+def observed_beyond_r(found: Iterable[ConsensusRow]) -> bool:
+    """Whether any election could continue after R rounds, which it cannot in a run."""
+    return any(row.observed_rounds > row.rounds for row in found)
+
+
+def some_never_agree(found: Iterable[ConsensusRow]) -> bool:
+    """Whether the latency of any case leaves elections out."""
+    return any(row.agreed_epochs < row.epochs for row in found)
+
+
 def _with_costs(case: ConsensusCase, epochs: Sequence[Epoch]) -> Sequence[Epoch]:
     """Add times and traffic to max-consensus, in which every arc is used whenever it exists."""
     if not case.vectorised:
@@ -245,6 +261,9 @@ def _row(case: ConsensusCase, epochs: Sequence[Epoch]) -> ConsensusRow:
         spread(variant.ms(one.decided_ticks or 0) for one in epochs),
         fmean(one.messages or 0 for one in epochs),
         None if case.air else fmean(one.bytes or 0 for one in epochs),
+        case.watched_rounds,
+        len(epochs) - counted[None],
+        sum(epoch.wall_ms is not None for epoch in epochs),
     )
 
 

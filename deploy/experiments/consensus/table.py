@@ -5,16 +5,22 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from rich.table import Table
 from rich.text import Text
 
-from deploy.experiments.consensus.run import NEVER, ConsensusRow, agreed_rounds
+from deploy.experiments.consensus.run import (
+    NEVER,
+    ConsensusRow,
+    agreed_rounds,
+    observed_beyond_r,
+    some_never_agree,
+)
 from deploy.experiments.consensus.theory import MeasuredAndExpected, TheoryComparison
 from deploy.experiments.consensus.variants import MAX_CONSENSUS, NO_BUS
 from deploy.experiments.tables import titled_table
 
 
-def rounds_table(rows: Iterable[ConsensusRow]) -> Table:
+def rounds_table(rows: Sequence[ConsensusRow]) -> Table:
     """Rounds to agreement, and how many boards would be enabled after R rounds."""
     table = _table(
-        "Rounds to agreement",
+        _title("Rounds to agreement", rows),
         (
             *_CASE,
             "p50",
@@ -46,12 +52,13 @@ def rounds_table(rows: Iterable[ConsensusRow]) -> Table:
     return table
 
 
-def latency_table(rows: Iterable[ConsensusRow]) -> Table:
+def latency_table(rows: Sequence[ConsensusRow]) -> Table:
     """Simulated time to agreement and to the decision, and the traffic of an election."""
-    columns = (*_CASE, "p50", "p99", "max", "decision", "messages", "bytes")
-    table = _table("Consensus latency: simulated time to agreement (ms)", columns)
+    covers = ["covers"] * some_never_agree(rows)
+    columns = (*_CASE, *covers, "p50", "p99", "max", "decision", "messages", "bytes")
+    table = _table(_title("Consensus latency: simulated time to agreement (ms)", rows), columns)
     for above, row in _sections(table, rows):
-        table.add_row(*_case(row, above), *_costs(row))
+        table.add_row(*_case(row, above), *[_coverage(row)] * len(covers), *_costs(row))
     return table
 
 
@@ -70,10 +77,11 @@ def variant_columns(rows: Sequence[ConsensusRow]) -> dict[str, Callable[[Consens
 def comparison_table(rows: Sequence[ConsensusRow]) -> Table:
     """Rounds, latency, traffic and winners of each protocol, bus and delay."""
     variants = variant_columns(rows)
-    rounds, times = ("R", "rounds\np50", "max"), ("ms\np50", "p99", "max", "decision")
+    covers = ["covers"] * some_never_agree(rows)
+    rounds, times = ("R", *covers, "rounds\np50", "max"), ("ms\np50", "p99", "max", "decision")
     shares = ("agreed\n%", "several\n%", "none\n%")
     columns = ("graph", "boards", "loss", *variants, *rounds, *times, "messages", "bytes", *shares)
-    table = _table("Consensus latency (simulated time), traffic and winners", columns)
+    table = _table(_title("Consensus latency (simulated time), traffic and winners", rows), columns)
     for above, row in _sections(table, rows):
         same_boards = above is not None and above.boards == row.boards
         same_loss = same_boards and above is not None and above.loss == row.loss
@@ -84,7 +92,9 @@ def comparison_table(rows: Sequence[ConsensusRow]) -> Table:
             "" if same_boards else str(row.boards),
             "" if same_loss else f"{row.loss:.0%}",
             *(Text(cell(row)) for cell in variants.values()),
-            *map(_rounds, (row.rounds, agreed.p50, agreed.max)),
+            str(row.rounds),
+            *[_coverage(row)] * len(covers),
+            *map(_rounds, (agreed.p50, agreed.max)),
             *_costs(row),
             *(f"{100.0 * count / row.epochs:.1f}" for count in counts),
         )
@@ -94,10 +104,25 @@ def comparison_table(rows: Sequence[ConsensusRow]) -> Table:
 def cost_legend(rows: Sequence[ConsensusRow]) -> str:
     """Explain the columns of time and traffic."""
     frames = " or ".join(dict.fromkeys(row.frame for row in rows))
-    return (
-        "Times to agreement cover the elections that reached it. decision: R rounds.\n"
-        f"messages, bytes: mean per election, with {frames} link frames.\n"
-    )
+    lines = ["Elections end after R rounds, as in a run."]
+    if observed_beyond_r(rows):
+        lines = [
+            "observed beyond R: elections continue until they agree. In a run they end after",
+            "R rounds, and those that need more fail.",
+        ]
+    if some_never_agree(rows):
+        lines.append("covers: elections that agreed, of all. The others have no time to agreement.")
+    lines.append("decision: duration of R rounds.")
+    lines.append(f"messages, bytes: mean per election of R rounds, with {frames} link frames.")
+    return "\n".join(lines) + "\n"
+
+
+def _title(text: str, rows: Sequence[ConsensusRow]) -> str:
+    return f"{text}, observed beyond R" if observed_beyond_r(rows) else text
+
+
+def _coverage(row: ConsensusRow) -> str:
+    return f"{row.agreed_epochs:,}/{row.epochs:,}"
 
 
 def _costs(row: ConsensusRow) -> Iterator[str]:
@@ -108,12 +133,13 @@ def _costs(row: ConsensusRow) -> Iterator[str]:
     yield "-" if row.bytes_per_election is None else f"{row.bytes_per_election:,.0f}"
 
 
-def wall_table(rows: Iterable[ConsensusRow]) -> Table:
+def wall_table(rows: Sequence[ConsensusRow]) -> Table:
     """Wall time until every board knew the maximum, for processes."""
-    columns = (*_CASE, "epochs", "p50", "p90", "p99", "max")
-    table = _table("Consensus latency: wall time to agreement (ms)", columns)
+    columns = (*_CASE, "covers", "p50", "p90", "p99", "max")
+    table = _table(_title("Consensus latency: wall time to agreement (ms)", rows), columns)
     for above, row in _sections(table, rows):
-        table.add_row(*_case(row, above), f"{row.epochs:,}", *map(_ms, row.wall_ms))
+        covers = f"{row.timed_epochs:,}/{row.epochs:,}"
+        table.add_row(*_case(row, above), covers, *map(_ms, row.wall_ms))
     return table
 
 
@@ -127,6 +153,8 @@ COMPARISON_LEGEND = """
 R: rounds per election. rounds, ms: until all boards agreed.
 agreed: elections that reached agreement within R rounds.
 several, none: elections by number of winners after R rounds."""
+
+WALL_LEGEND = "covers: timed elections, of all. The first and any without agreement are not.\n"
 
 AIR_LEGEND = """\
 air N: wireless channel with a range of N joints in each direction. All boards
