@@ -5,7 +5,7 @@ from deploy.generated.scenario_keys import unit
 from deploy.outcome.bus import BusLinkSummary, BusSummary
 from deploy.outcome.chatter import Chatter
 from deploy.outcome.com_path import ComPath
-from deploy.outcome.consensus_summary import LatencySummary
+from deploy.outcome.consensus_summary import LatencySummary, LeaderSummary
 from deploy.outcome.foot_margin import FootMargin
 from deploy.outcome.heals import HealTiming
 from deploy.outcome.indices import Elections, Energy, Indices
@@ -35,8 +35,8 @@ PARTS: dict[str, type] = {
     "realtime.boards.knee": BoardKeys,
 }
 """Where in the file which type is; TS and knee stand for any variable and joint."""
-MERGED: dict[type, type] = {Elections: LatencySummary}
-"""Types whose object also has the keys of another."""
+MERGED: dict[type, tuple[type, ...]] = {Elections: (LatencySummary, LeaderSummary)}
+"""Types whose object also has the keys of others."""
 
 
 def summary_keys() -> str:
@@ -53,8 +53,8 @@ def verdict_kinds() -> str:
 def _section(path: str, kind: type) -> str:
     docs = attribute_docs(kind)
     assert docs.keys() == kind.__annotations__.keys(), f"a key of {kind} has no docstring"
-    if kind in MERGED:
-        docs = docs | attribute_docs(MERGED[kind])
+    for other in MERGED.get(kind, ()):
+        docs = docs | attribute_docs(other)
     # What is None in the code is null in the file.
     rows = [(f"`{key}`", unit(key), docs[key].replace("None", "null")) for key in docs]
     heading = f"### `{path}`\n\n" if path else ""

@@ -19,12 +19,15 @@ from deploy.live.epoch_messages import (
     epoch_ticks,
     epoch_view,
 )
+from deploy.live.live_leader import LiveTimeToLeader
 from deploy.live.spool_tail import Answers, SpoolPart, SpoolTail
+from deploy.outcome.consensus_summary import counted_percentiles
 from deploy.outcome.indices import NEVER, counted
 from deploy.recording.chunk import NO_FRAME
 from deploy.recording.election_latency import election_latency
 from deploy.recording.epochs import epochs
 from deploy.recording.receipts import receipt_columns
+from deploy.recording.time_to_leader import correct_decisions
 from deploy.recording.trajectory import Trajectory, frame_columns, frame_sources
 from protocol.robot.events import Admission, BoardFault, Event
 from protocol.robot.modules import Attach
@@ -53,6 +56,7 @@ class LiveElections:
         self._totals = Counter(epochs=0, enabled_0=0, enabled_1=0, enabled_2_or_more=0)
         self._rounds = Counter({NEVER: 0})
         self._latencies_ms = Counter[float]()
+        self._leader = LiveTimeToLeader(scenario)
 
     def add(self, part: SpoolPart) -> None:
         """Take the next ticks."""
@@ -70,13 +74,13 @@ class LiveElections:
 
     def figures(self) -> dict[str, Any]:
         """Return the totals so far, under the keys that `summary.json` has in `consensus`."""
-        latency_ms = None
-        if self._latencies_ms:
-            values, counts = zip(*sorted(self._latencies_ms.items()), strict=True)
-            ranks = np.cumsum(counts)
-            places = np.searchsorted(100 * ranks, np.array([50, 99, 100]) * ranks[-1])
-            latency_ms = dict(zip(("p50", "p99", "max"), (values[i] for i in places), strict=True))
-        return {**self._totals, "rounds_to_agreement": {**self._rounds}, "latency_ms": latency_ms}
+        leader = self._leader.summary(self._next_epoch, self._first_tick + len(self._answers))
+        return {
+            **self._totals,
+            "rounds_to_agreement": {**self._rounds},
+            "latency_ms": counted_percentiles(self._latencies_ms),
+            **leader._asdict(),
+        }
 
     def view(self, epoch: int, tail: SpoolTail) -> EpochView:
         """Read one election again. Raises ValueError if it is not available."""
@@ -148,6 +152,7 @@ class LiveElections:
         self._rounds.update(totals.pop("rounds_to_agreement"))
         self._totals.update(totals)
         self._latencies_ms.update(ms for ms in latency.agreement_ms.tolist() if not isnan(ms))
+        self._leader.add(correct_decisions(run, held))
         election = self._scenario.election
         self.failed += int(held.failed(election).sum())
         self.cells += epoch_cells(held, latency, election, slice(None), cells_max=run.ticks)

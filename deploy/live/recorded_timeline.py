@@ -13,11 +13,12 @@ from deploy.live.epoch_messages import EpochView, epoch_view
 from deploy.live.recorded_run import RecordedRun, decimated
 from deploy.live.server import Request, Routes
 from deploy.outcome.bus import bus_summary
-from deploy.outcome.consensus_summary import latency_summary
+from deploy.outcome.consensus_summary import latency_summary, leader_summary
 from deploy.outcome.decimation import bin_rows
 from deploy.outcome.indices import counted
 from deploy.recording.election_latency import ElectionLatency, election_latency
 from deploy.recording.frame_fate import FrameFate
+from deploy.recording.time_to_leader import time_to_leader
 from deploy.report.delivery import delivery_label
 
 RANGES_CACHED = 8
@@ -36,6 +37,7 @@ class RecordedTimeline:
         run, consensus, failed, bus = self._run, None, 0, bus_summary(self._run)
         if self._epochs is not None:
             consensus = counted(self._epochs)._asdict() | latency_summary(self._latency)._asdict()
+            consensus |= leader_summary(time_to_leader(run, self._epochs))._asdict()
             failed = int(self._epochs.failed(run.scenario.election).sum())
         return {
             "setup": timeline_setup(run.scenario),

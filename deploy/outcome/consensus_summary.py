@@ -1,11 +1,14 @@
 """Election statistics and latency: the key `consensus` of `summary.json`."""
 
+from collections import Counter
+from math import inf
 from typing import Any, NamedTuple
 
 import numpy as np
 
 from deploy.columns import Floats
 from deploy.outcome.indices import counted
+from deploy.percentiles import histogram_percentiles
 from deploy.recording.arrays import Recording
 from deploy.recording.election_latency import ElectionLatency, election_latency
 from deploy.recording.epochs import Epochs
@@ -80,13 +83,29 @@ def latency_summary(latency: ElectionLatency) -> LatencySummary:
     )
 
 
-def leader_summary(samples: TimeToLeader) -> LeaderSummary:
-    """Return the percentiles of the time to leader, and which of them are lower bounds."""
-    lowest = _percentiles(samples.time_ms)
+def leader_summary(
+    samples: TimeToLeader, earlier_ms: Counter[float] | None = None
+) -> LeaderSummary:
+    """Return the percentiles of the time to leader, and which of them are lower bounds.
+
+    `earlier_ms` counts further exact samples.
+    """
+    exact = Counter(samples.time_ms[~samples.lower_bound].tolist()) + (earlier_ms or Counter())
+    bounded = Counter(samples.time_ms[samples.lower_bound].tolist())
+    lowest = counted_percentiles(exact + bounded)
     # A percentile is exact if it stays the same however late the missing decisions come.
-    highest = _percentiles(np.where(samples.lower_bound, np.finfo(float).max, samples.time_ms))
+    highest = counted_percentiles(exact + Counter({inf: bounded.total()}))
     bounds = {name: highest[name] > lowest[name] for name in lowest} if lowest and highest else None
-    return LeaderSummary(lowest, bounds, len(samples.time_ms), int(samples.lower_bound.sum()))
+    return LeaderSummary(lowest, bounds, exact.total() + bounded.total(), bounded.total())
+
+
+def counted_percentiles(counts: Counter[float]) -> Percentiles | None:
+    """Return the percentiles of a histogram; None if it is empty."""
+    if not counts:
+        return None
+    return dict(
+        zip(("p50", "p99", "max"), histogram_percentiles(counts, (50, 99, 100)), strict=True)
+    )
 
 
 def _percentiles(values: Floats, kind: type[float] = float) -> Percentiles | None:

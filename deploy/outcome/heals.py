@@ -1,6 +1,7 @@
 """Recovery time: from a healed link to the next correct election.
 
-An election is correct if it reached agreement and enabled exactly one board.
+An election is correct if it reached agreement and enabled exactly one board. Recovery requires
+agreement even in a quorum election, because a majority can elect a leader despite a cut link.
 """
 
 from collections.abc import Iterator
@@ -9,6 +10,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from deploy.columns import Floats, blocks
+from deploy.recording.election_latency import decision_tick
 from deploy.recording.epochs import Epochs
 from deploy.recording.trajectory import Trajectory
 from protocol.robot.events import (
@@ -72,7 +74,7 @@ def correct_election_tick(
         if member is not None:
             correct &= epochs.members[rows, member]
         if correct.any():
-            return int(epochs.first_tick[rows][correct.argmax()]) + after
+            return decision_tick(run, epochs, int(rows.start + correct.argmax()))
     return None
 
 

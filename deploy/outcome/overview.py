@@ -2,7 +2,6 @@
 
 from collections import Counter
 from collections.abc import Iterator
-from statistics import median_low
 from typing import Any
 
 from rich.table import Table
@@ -16,6 +15,7 @@ from deploy.outcome.mcu import mcu_lines
 from deploy.outcome.plugs import plug_lines
 from deploy.outcome.summary import Summary
 from deploy.outcome.verdicts import warning_lines
+from deploy.percentiles import histogram_percentiles
 
 MODES = {"twin": "in-process", "processes": "separate processes"}
 
@@ -52,6 +52,7 @@ def _consensus_rows(run: Summary) -> Iterator[tuple[str, str]]:
         return
     if not consensus["epochs"]:
         yield "Consensus", "no election was completed"
+        yield from _leader_rows(consensus)
         return
     histogram = consensus["rounds_to_agreement"]
     agreed = Counter({int(rounds): n for rounds, n in histogram.items() if rounds != NEVER})
@@ -59,11 +60,11 @@ def _consensus_rows(run: Summary) -> Iterator[tuple[str, str]]:
     yield "Consensus", f"{agreed.total():,} of {elections} reached agreement"
     yield "Winners", _winners(consensus)
     if agreed:
-        yield (
-            "Rounds",
-            f"median {median_low(agreed.elements())}, max {max(agreed)} to reach agreement",
-        )
+        median, most = histogram_percentiles(agreed, (50, 100))
+        covered = coverage_text(agreed.total(), consensus["epochs"])
+        yield "Rounds", f"median {median}, max {most} to reach agreement ({covered})"
     yield from _latency_rows(consensus)
+    yield from _leader_rows(consensus)
     if messages := consensus.get("messages_per_election"):
         size = consensus["bytes_per_election"]
         yield "Messages", f"{percentile_text(messages)} per election"
@@ -77,9 +78,52 @@ def _latency_rows(consensus: dict[str, Any]) -> Iterator[tuple[str, str]]:
         ("Decision", "decision", "decision_ms"),
     ):
         if simulated := consensus.get(key):
-            yield label, f"{percentile_text(simulated)} ms to {goal} (simulated time)"
+            covered = key_coverage_text(consensus, key)
+            yield label, f"{percentile_text(simulated)} ms to {goal} (simulated, {covered})"
         if wall := consensus.get(f"wall_{key}"):
-            yield "", f"{percentile_text(wall, '.2f')} ms to {goal} (wall clock)"
+            covered = key_coverage_text(consensus, f"wall_{key}")
+            yield "", f"{percentile_text(wall, '.2f')} ms (wall clock, {covered})"
+
+
+def _leader_rows(consensus: dict[str, Any]) -> Iterator[tuple[str, str]]:
+    if not consensus.get("time_to_leader_ms"):
+        return
+    epochs = _counted(consensus["time_to_leader_samples"], "epoch")
+    yield "Leader", f"{leader_text(consensus)} ms to a leader ({epochs})"
+    if note := lower_bound_text(consensus):
+        yield "", note
+
+
+def leader_figures(consensus: dict[str, Any]) -> dict[str, str]:
+    """Format each percentile of the time to leader, with `≥` before a lower bound."""
+    bounds = consensus["time_to_leader_lower_bound"]
+    return {
+        name: f"{'≥' if bounds[name] else ''}{value:,.10g}"
+        for name, value in consensus["time_to_leader_ms"].items()
+    }
+
+
+def leader_text(consensus: dict[str, Any]) -> str:
+    """Format the time to leader, e.g. `p50 2, p99 ≥300, max ≥400`."""
+    return ", ".join(f"{name} {value}" for name, value in leader_figures(consensus).items())
+
+
+def lower_bound_text(consensus: dict[str, Any]) -> str:
+    """Explain the `≥` of `leader_figures`; empty if there is none."""
+    if not (samples := consensus["time_to_leader_lower_bound_samples"]):
+        return ""
+    return f"≥: lower bound; no correct decision followed {_counted(samples, 'epoch')}"
+
+
+def coverage_text(covered: int, elections: int) -> str:
+    """State how many elections a figure covers, e.g. `50 elections` or `4 of 50 elections`."""
+    total = _counted(elections, "election")
+    return total if covered == elections else f"{covered:,} of {total}"
+
+
+def key_coverage_text(consensus: dict[str, Any], key: str) -> str:
+    """Return `coverage_text` for a key of a summary's `consensus`."""
+    return coverage_text(consensus["elections_covered"][key], consensus["epochs"])
 
 
 def percentile_text(values: Percentiles, digits: str = ",.10g") -> str:

@@ -12,6 +12,7 @@ import numpy as np
 
 from deploy.columns import BLOCK_ROWS
 from deploy.outcome.heals import after, correct_election_tick, decision_ticks
+from deploy.recording.election_latency import decision_tick
 from deploy.recording.epochs import Epochs
 from deploy.recording.trajectory import Trajectory
 from protocol.robot.body_changes import Refit
@@ -130,7 +131,7 @@ def _first_vote(run: Trajectory, epochs: Epochs | None, board: int, ticks: range
     took = decision_ticks(run)
     first, end = np.searchsorted(epochs.first_tick, [ticks.start, ticks.stop - took])
     rows = np.flatnonzero(epochs.members[first:end, board])
-    return int(epochs.first_tick[first + rows[0]]) + took if len(rows) else None
+    return decision_tick(run, epochs, int(first + rows[0])) if len(rows) else None
 
 
 def _since_s(run: Trajectory, plug: PlugTiming, tick: int | None) -> float | None:

@@ -1,10 +1,13 @@
 """How a run in realtime kept its time, for a terminal: a row for each board, and a verdict."""
 
+from collections.abc import Iterator
 from typing import Any
 
 from rich.console import Group
 from rich.table import Table
 from rich.text import Text
+
+from deploy.outcome.overview import coverage_text
 
 MISSED_SHARE_MAX = 0.01
 """With more deadlines missed than this, the host was too slow for the rates that were asked for."""
@@ -34,7 +37,19 @@ def realtime_table(realtime: dict[str, Any]) -> Group:
             f"{board['late'] + board['skipped']} of {board['periods']}" if board["periods"] else "-"
         )
         table.add_row(joint, missed, *(_spread(board[key]) for key in COLUMNS.values()))
-    return Group(table, Text(verdict(realtime)))
+    return Group(table, *map(Text, _decision_coverage(realtime)), Text(verdict(realtime)))
+
+
+def _decision_coverage(realtime: dict[str, Any]) -> Iterator[str]:
+    """State how many elections the column `decision` covers, if any were held."""
+    joints: dict[str, list[str]] = {}
+    for joint, board in realtime["boards"].items():
+        decided, missed = board.get("epochs_decided"), board.get("epochs_missed")
+        if decided or missed:
+            joints.setdefault(coverage_text(decided, decided + missed), []).append(joint)
+    if joints:
+        covered = "; ".join(f"{text} ({', '.join(names)})" for text, names in joints.items())
+        yield f"Decision times cover {covered}."
 
 
 def verdict(realtime: dict[str, Any]) -> str:

@@ -64,6 +64,11 @@ def decision_ticks(run: Trajectory, epochs: Epochs) -> Integers:
     return ticks.finish()
 
 
+def decision_tick(run: Trajectory, epochs: Epochs, row: int) -> int:
+    """Return one entry of `decision_ticks`."""
+    return int(_ElectionBlock(run, epochs, slice(row, row + 1)).decision_ticks()[0])
+
+
 def ticks_to_ms(scenario: Scenario, ticks: Integers) -> Floats:
     """Convert numbers of ticks to simulated time; `NOT_KNOWN` becomes NaN."""
     return np.where(ticks == NOT_KNOWN, np.nan, np.round(ticks * 1e3 * scenario.run.tick_s, 9))

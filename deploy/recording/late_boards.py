@@ -7,15 +7,16 @@ board that drives its joint without ever reporting an epoch implements no electi
 
 import numpy as np
 
-from deploy.columns import Flags, Integers
+from deploy.columns import BLOCK_ROWS, Flags, Integers
 from deploy.recording.trajectory import Trajectory
 from protocol.robot.events import Admission
 from protocol.robot.modules import Attach, decode_module
 from protocol.robot.states import State
 from protocol.wire.frames import NO_EPOCH
 
-LATE_TICKS_MAX = 100
-"""A board that has not decided this long after the last round counts as undecided."""
+LATE_TICKS_MAX = BLOCK_ROWS
+"""A board that has not decided this long after the last round counts as undecided, as it does at
+the end of the epoch. The limit bounds memory, and exceeds any overrun that a scenario can list."""
 
 
 def round_rows(run: Trajectory, number: Integers) -> Integers:

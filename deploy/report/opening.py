@@ -1,12 +1,12 @@
-"""The top of a report: each run's verdict, its warnings and four headline figures."""
+"""The top of a report: each run's verdict, its warnings and five headline figures."""
 
 import numpy as np
 
-from deploy.outcome.overview import MODES
+from deploy.outcome.abbreviations import spelled_out
+from deploy.outcome.overview import MODES, key_coverage_text, leader_figures
 from deploy.outcome.verdicts import VerdictKind, warning_lines
 from deploy.recording.epochs import NOT_KNOWN
 from deploy.recording.latency import spread
-from deploy.report.abbreviations import spelled_out
 from deploy.report.page import Headline, Opening, Severity
 from deploy.report.runs import ReportedRun
 from deploy.report.sections.run_table import NONE
@@ -16,8 +16,12 @@ ENDINGS = {FELL: "Fell", DIVERGED: "Diverged"}
 FAILURES = {
     VerdictKind.BOARD_DEATH: "A board died",
     VerdictKind.CONTROLLER_FAULT: "A controller failed",
+    VerdictKind.OFF_REFERENCE: "The posture was lost",
+    VerdictKind.SATURATION: "A motor stayed saturated",
+    VerdictKind.END_STOP: "A joint stayed on its end stop",
 }
 ROUNDS, LATENCY, FAILED = "Rounds to agreement", "Consensus latency", "Failed elections"
+LEADER = "Time to leader"
 
 
 def opening(run: ReportedRun, *, several: bool) -> Opening:
@@ -31,7 +35,7 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
         verdict=verdict,
         origin=f"Scenario {settings}; folder {run.folder}",
         warnings=list(warning_lines(summary["verdicts"])),
-        headlines=[*_elections(run), _overshoot(run)],
+        headlines=[*_elections(run), _time_to_leader(run), _overshoot(run)],
     )
 
 
@@ -60,17 +64,32 @@ def _elections(run: ReportedRun) -> list[Headline]:
         return [Headline(name, NONE, why) for name in (ROUNDS, LATENCY, FAILED)]
     needed = epochs.rounds_to_agreement
     rounds = spread(needed[needed != NOT_KNOWN].astype(np.float64))
-    latency = run.summary["consensus"]["latency_ms"]
+    consensus = run.summary["consensus"]
+    latency, covered = consensus["latency_ms"], key_coverage_text(consensus, "latency_ms")
     failed = int(epochs.failed(run.recording.trajectory.scenario.election).sum())
     return [
-        Headline(ROUNDS, f"{rounds.p50:g}", f"median; max {rounds.most:g}")
+        Headline(ROUNDS, f"{rounds.p50:g}", f"median; max {rounds.most:g}\n{covered}")
         if rounds
         else Headline(ROUNDS, NONE, "never agreed"),
-        Headline(LATENCY, f"{latency['p50']:.4g} ms", f"median; p99 {latency['p99']:.4g} ms")
+        Headline(
+            LATENCY, f"{latency['p50']:.4g} ms", f"median; p99 {latency['p99']:.4g} ms\n{covered}"
+        )
         if latency
         else Headline(LATENCY, NONE, "not measured" if rounds else "never agreed"),
         Headline(FAILED, f"{failed:,}", f"of {len(epochs.number):,}", alarming=failed > 0),
     ]
+
+
+def _time_to_leader(run: ReportedRun) -> Headline:
+    consensus = run.summary["consensus"]
+    if consensus is None or consensus["time_to_leader_ms"] is None:
+        return Headline(
+            LEADER, NONE, "no election completed" if consensus else "elections disabled"
+        )
+    figures, bounds = leader_figures(consensus), consensus["time_to_leader_lower_bound"]
+    note = "\n≥: lower bound" if bounds["p99"] else ""
+    detail = f"median; p99 {figures['p99']} ms\nall epochs{note}"
+    return Headline(LEADER, f"{figures['p50']} ms", detail, alarming=bounds["p50"])
 
 
 def _overshoot(run: ReportedRun) -> Headline:

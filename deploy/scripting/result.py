@@ -23,6 +23,7 @@ from deploy.recording.files import MCAP, recording_file
 from deploy.recording.reading import collect
 from deploy.recording.source import RecordSource
 from deploy.recording.time_range import WHOLE_RUN, TimeRange
+from deploy.recording.time_to_leader import TimeToLeader, time_to_leader
 from deploy.recording.trajectory import Trajectory
 from plant_server.spool.spool import Spool, joined
 from protocol.robot.events import tag_of
@@ -54,13 +55,14 @@ class Result:
 
     Returned by `decmesh.run`, `decmesh.load` and `Robot.result`.
 
-        result.verdicts   warnings, e.g. a fall or growing sway; empty for a healthy run
-        result.ticks      arrays per tick: `angles_rad`, `torques_nm`, `enabled`, …
-        result.epochs     arrays per election: `w_rad`, `rounds_to_agreement`, `enabled`, …
-        result.latency    arrays per election: `agreement_ms`, `decision_ms`, `messages`, …
-        result.events     recorded events
-        result.indices    overshoot, rise time and settling time of each controlled variable
-        result.summary    the contents of `summary.json`
+        result.verdicts         warnings, e.g. a fall or growing sway; empty for a healthy run
+        result.ticks            arrays per tick: `angles_rad`, `torques_nm`, `enabled`, …
+        result.epochs           arrays per election: `w_rad`, `rounds_to_agreement`, `enabled`, …
+        result.latency          arrays per election: `agreement_ms`, `decision_ms`, `messages`, …
+        result.time_to_leader   arrays per epoch, including failed ones: `time_ms`, `lower_bound`
+        result.events           recorded events
+        result.indices          overshoot, rise time and settling time of each controlled variable
+        result.summary          the contents of `summary.json`
 
     A notebook displays it as `figure()`. Accessing the data raises `ValueError` if the run has no
     ticks after warm-up.
@@ -114,6 +116,14 @@ class Result:
         if self.epochs is None:
             return None
         return election_latency(self.ticks, self.epochs, self._finished.recording)
+
+    @cached_property
+    def time_to_leader(self) -> TimeToLeader | None:
+        """Time from each epoch's start to the first correct decision, or None without elections.
+
+        `summary["consensus"]["time_to_leader_ms"]` has the percentiles.
+        """
+        return None if self.epochs is None else time_to_leader(self.ticks, self.epochs)
 
     @cached_property
     def events(self) -> list[HappenedEvent]:

@@ -12,6 +12,13 @@ const [EVENTS_KEPT, MARKS_MAX, NEAR_SHARE] = [5000, 60, 0.012];
 const PENDING_MS = 1000;
 const HINT = "Wheel or + and −: zoom. Drag, Page Up or Page Down: pan. 0: reset.";
 
+function timeToLeader({ time_to_leader_ms: times, time_to_leader_lower_bound: bounds }) {
+  if (!times) return ["Time to leader, median", "–", ""];
+  const text = (name) => `${bounds[name] ? "≥" : ""}${times[name].toLocaleString("en")}`;
+  const note = bounds.max ? " (≥: lower bound)" : "";
+  return ["Time to leader, median", `${text("p50")} ms`, `p99 ${text("p99")}, max ${text("max")}${note}`, bounds.max];
+}
+
 function headline({ consensus, failed, bus_load: bus, mcu_peak: mcu }) {
   const found = [];
   if (consensus) {
@@ -20,9 +27,11 @@ function headline({ consensus, failed, bus_load: bus, mcu_peak: mcu }) {
     let remaining = (consensus.epochs - never) / 2;
     const median = counts.find(([, count]) => { remaining -= count; return remaining <= 0; })?.[0];
     const latency = consensus.latency_ms;
+    const covered = `${never ? `${(consensus.epochs - never).toLocaleString("en")} of ` : ""}${plural(consensus.epochs, "election")}`;
     found.push(["Failed elections", `${failed.toLocaleString("en")} of ${consensus.epochs.toLocaleString("en")}`, "", failed > 0]);
-    found.push(["Rounds, median", number(median), counts.length ? `max ${counts.at(-1)[0]}` : ""]);
-    found.push(["Latency, median", latency ? `${number(latency.p50)} ms` : "–", latency ? `max ${number(latency.max)}` : ""]);
+    found.push(["Rounds, median", number(median), counts.length ? `max ${counts.at(-1)[0]}; ${covered}` : ""]);
+    found.push(["Latency, median", latency ? `${number(latency.p50)} ms` : "–", latency ? `max ${number(latency.max)}; ${covered}` : ""]);
+    found.push(timeToLeader(consensus));
     if (consensus.enabled_2_or_more) found.push(["Several winners", consensus.enabled_2_or_more.toLocaleString("en"), "", true]);
   }
   if (Number.isFinite(bus)) found.push(["Bus load", `${number(100 * bus)} %`, ""]);

@@ -7,6 +7,7 @@ from matplotlib.figure import Figure as Drawing
 
 from deploy.columns import Floats
 from deploy.outcome.drawing import board_colour
+from deploy.outcome.overview import leader_figures
 from deploy.recording.epochs import NOT_KNOWN
 from deploy.recording.latency import decisions_ns
 from deploy.report.charts import spreads as charts
@@ -42,6 +43,7 @@ def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     electing = [run for run in ticking if run.epochs is not None and len(run.epochs.number)]
     timed = [run for run in electing if run.timed]
     blocks: list[Block] = [
+        *_leader_tables(runs),
         *_latency_tables(runs),
         *heal_tables(runs),
         *pictures.each(
@@ -58,7 +60,7 @@ def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         *_decision_figures(timed, pictures),
     ]
     if electing:
-        blocks.append(_ticks_table(runs, electing))
+        blocks.append(_rounds_table(runs, electing))
     if timed:
         blocks.append(_decision_table(runs, timed))
     blocks += remarks(runs, [run for run in electing if not run.timed], NO_WALL_TIME)
@@ -68,15 +70,39 @@ def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     return Section("agreement", "Consensus rounds and latency", blocks)
 
 
+def _leader_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
+    rows = []
+    for run in runs:
+        consensus = run.summary["consensus"]
+        if consensus and consensus["time_to_leader_ms"]:
+            counts = (
+                consensus[f"time_to_leader_{key}"] for key in ("samples", "lower_bound_samples")
+            )
+            cells = [*leader_figures(consensus).values(), *(f"{count:,}" for count in counts)]
+            rows.append((run, ["time to leader, simulated (ms)", *cells]))
+    if rows:
+        yield run_table(
+            runs,
+            "Time to leader",
+            "Time from the start of each epoch to the first correct decision, in its election or "
+            "a later one, so failed elections count. If none follows, the sample is the time to "
+            "the end of the run, a lower bound; ≥ marks the figures that depend on one.",
+            ["quantity", "p50", "p99", "max", "epochs", "lower bounds"],
+            rows,
+        )
+
+
 def _latency_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
     rows = []
     for run in runs:
         consensus = run.summary["consensus"]
         for key, (label, digits) in QUANTITIES.items() if consensus and consensus["epochs"] else ():
+            covered = f"{consensus['elections_covered'][key]:,} of {consensus['epochs']:,}"
             if values := consensus[key]:
-                rows.append((run, [label, *(format(value, digits) for value in values.values())]))
+                cells = [format(value, digits) for value in values.values()]
+                rows.append((run, [label, *cells, covered]))
             elif not key.startswith("wall_"):
-                rows.append((run, [label, NONE, NONE, NONE]))
+                rows.append((run, [label, NONE, NONE, NONE, covered]))
     if rows:
         yield run_table(
             runs,
@@ -84,7 +110,7 @@ def _latency_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
             "Time from the start of an election until all boards agreed, and until the last had "
             "decided. Elections without agreement have no time to agreement. Messages are link "
             "frames that carried a vote, or wireless broadcasts.",
-            ["quantity", "p50", "p99", "max"],
+            ["quantity", "p50", "p99", "max", "elections"],
             rows,
         )
 
@@ -127,7 +153,7 @@ def _decisions_ms(run: ReportedRun) -> Floats:
     return taken_ms
 
 
-def _ticks_table(runs: Sequence[ReportedRun], electing: Sequence[ReportedRun]) -> PageTable:
+def _rounds_table(runs: Sequence[ReportedRun], electing: Sequence[ReportedRun]) -> PageTable:
     rows = []
     for run in electing:
         assert run.epochs is not None
@@ -141,8 +167,8 @@ def _ticks_table(runs: Sequence[ReportedRun], electing: Sequence[ReportedRun]) -
             rows.append((run, cells))
     return run_table(
         runs,
-        "Ticks to agreement",
-        "Ticks from the start of an election until a board, or every board, held the agreed "
+        "Rounds to agreement",
+        "Rounds from the start of an election until a board, or every board, held the agreed "
         "value. The last column counts elections in which it never did. These values are "
         "deterministic for a given scenario and seed.",
         ["board", *SPREAD_HEADER, "never"],

@@ -5,7 +5,14 @@ from collections.abc import Callable, Sequence
 import numpy as np
 
 from deploy.outcome.chatter import chatter_line
-from deploy.outcome.overview import MODES, percentile_text
+from deploy.outcome.overview import (
+    MODES,
+    coverage_text,
+    key_coverage_text,
+    leader_text,
+    lower_bound_text,
+    percentile_text,
+)
 from deploy.recording.epochs import NOT_KNOWN
 from deploy.recording.frame_fate import FrameFate
 from deploy.recording.latency import Distribution, decisions_ns, spread, ticks_ns
@@ -109,7 +116,9 @@ def _rounds(run: ReportedRun) -> str:
         return NONE
     agreed = run.epochs.rounds_to_agreement
     found = spread(agreed[agreed != NOT_KNOWN].astype(np.float64))
-    return NONE if found is None else f"{found.p50:g} (p50), {found.most:g} (max)"
+    if found is None:
+        return NONE
+    return f"{found.p50:g} (p50), {found.most:g} (max); {coverage_text(found.known, len(agreed))}"
 
 
 def _missed(run: ReportedRun) -> str:
@@ -126,16 +135,34 @@ def _tick(run: ReportedRun) -> str:
 
 
 def _simulated(run: ReportedRun, key: str) -> str:
-    values = (run.summary["consensus"] or {}).get(key)
-    return f"{percentile_text(values)} ms" if values else NONE
+    consensus = run.summary["consensus"]
+    if not consensus or not consensus[key]:
+        return NONE
+    return f"{percentile_text(consensus[key])} ms; {key_coverage_text(consensus, key)}"
+
+
+def _time_to_leader(run: ReportedRun) -> str:
+    consensus = run.summary["consensus"]
+    if not consensus or not consensus["time_to_leader_ms"]:
+        return NONE
+    return f"{leader_text(consensus)} ms; {lower_bound_text(consensus) or 'all epochs'}"
 
 
 def _decision(run: ReportedRun) -> str:
+    if run.epochs is None:
+        return NONE
     times = run.recording.realtime
-    if times is not None:
-        return _ms(spread(np.concatenate([board.decision_ms for board in times.boards]) * 1e6))
-    found = None if run.epochs is None else spread(decisions_ns(run.recording, run.epochs))
-    return _ms(found)
+    if times is None:
+        taken_ns = decisions_ns(run.recording, run.epochs)
+        due = int(run.epochs.members.sum())
+    else:
+        taken_ns = np.concatenate([board.decision_ms for board in times.boards]) * 1e6
+        due = len(taken_ns)
+    if (found := spread(taken_ns)) is None:
+        return NONE
+    elections = len(run.epochs.number)
+    covered = f"{found.known:,} of {due:,} decisions in {coverage_text(elections, elections)}"
+    return f"{_ms(found)}; {covered}"
 
 
 def _ms(found: Distribution | None) -> str:
@@ -171,6 +198,7 @@ FACTS: dict[str, Callable[[ReportedRun], str]] = {
     "elections with several winners": lambda run: _seldom(run, lambda of: _enabled(of, 2, 10**6)),
     "time to agreement (simulated)": lambda run: _simulated(run, "latency_ms"),
     "time to decision (simulated)": lambda run: _simulated(run, "decision_ms"),
+    "time to leader (simulated)": _time_to_leader,
     "time to decision per board (wall time)": _decision,
     "frames sent": lambda run: NONE if run.in_realtime else f"{total(run.links)[0]:,}",
     "frames on time": lambda run: _frames(run, FrameFate.HEARD),

@@ -41,6 +41,8 @@ RUNS = {
     "wireless": lambda: spool("wireless", *SHORT),
     "bus": lambda: spool("can-fd", *SHORT, CUT, "bus.every_ticks=2", "election.rounds=6"),
     "realtime": lambda: by_the_wall(*SHORT, CUT),
+    "never healed": lambda: spool("paper", *SHORT, 'event=[{at_s=0.2, do="cut", link="all"}]'),
+    "overrun": lambda: spool("paper", *SHORT, "board.ankle.clock.overrun_at_s=[0.002, 0.003]"),
     "off": lambda: spool("paper", *SHORT, "election.enabled=false"),
 }
 ELECTING = pytest.mark.parametrize("name", [name for name in RUNS if name != "off"])

@@ -58,10 +58,11 @@ def test_failed_elections_are_marked_and_show_their_messages(browser, folder, ex
     consensus = json.loads((folder / "summary.json").read_text())["consensus"]
     with shown(browser, exhibit) as page:
         page.wait_for(".tl-strip .tl-readout", "enabled")
-        assert [text.strip() for text in page.texts(".tl-figures dd")[:3]] == [
+        assert [text.strip() for text in page.texts(".tl-figures dd")[:4]] == [
             f"{consensus['enabled_2_or_more']} of {consensus['epochs']}",
-            "2 max 2",
-            "{p50:g} ms max {max:g}".format(**consensus["latency_ms"]),
+            "2 max 2; 17 of 20 elections",
+            "{p50:g} ms max {max:g}; 17 of 20 elections".format(**consensus["latency_ms"]),
+            "2 ms p99 302, max 302",
         ]
         pixels = browser.pixels()
         places = np.array([place(page, STRIP, 0.1 * epoch + 0.07) for epoch in range(20)], int)

@@ -46,12 +46,25 @@ def test_simulated_and_wall_clock_times_are_named(run):
     keys = ("latency_ms", "wall_latency_ms", "decision_ms", "wall_decision_ms")
     keys += ("messages_per_election", "bytes_per_election")
     times = {key: {"p50": i, "p99": 10 + i, "max": 20 + i} for i, key in enumerate(keys, 1)}
+    times["elections_covered"] = dict(zip(keys, (8, 7, 10, 9, 10, 10), strict=True))
     found = rows(run, consensus=consensus({"1": 1, "2": 6, "5": 1, "never": 2}) | times)
-    assert [numbers(line) for _, line in found[1:4]] == [[8, 10], [8, 2], [2, 5]]
+    assert [numbers(line) for _, line in found[1:4]] == [[8, 10], [8, 2], [2, 5, 8, 10]]
     lines = [" ".join(row) for row in found[4:10]]
-    assert [numbers(line) for line in lines] == [[50, i, 99, 10 + i, 20 + i] for i in range(1, 7)]
+    covered = [[8, 10], [7, 10], [10], [9, 10], [], []]
+    expected = [[50, i, 99, 10 + i, 20 + i, *counts] for i, counts in enumerate(covered, 1)]
+    assert [numbers(line) for line in lines] == expected
     assert ["simulated" in line for line in lines[:4]] == [True, False, True, False]
     assert ["wall clock" in line for line in lines[:4]] == [False, True, False, True]
+
+
+def test_the_time_to_leader_marks_its_lower_bounds(run):
+    assert "≥" not in dict(rows(run))["Leader"]
+    cut = 'event=[{at_s=0.3, do="cut", link="all"}]'
+    found = rows(summary(recordings.run("paper", "run.duration_s=0.5", cut), mode="twin"))
+    at = [label for label, _ in found].index("Leader")
+    assert found[at][1].startswith("p50 2, p99 ≥200, max ≥200 ms")
+    assert "lower bound" in found[at + 1][1]
+    assert numbers(found[at + 1][1]) == [2]
 
 
 def test_a_heal_shows_its_recovery_time(run):

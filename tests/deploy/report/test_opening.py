@@ -1,12 +1,13 @@
 """The verdict and the headline figures at the top of a report."""
 
-from dataclasses import replace
+from dataclasses import astuple, replace
 
 import pytest
 
-from deploy.report.abbreviations import explained
+from deploy.outcome.abbreviations import explained
 from deploy.report.compose import compose
 from deploy.report.opening import opening
+from deploy.report.page import PageTable
 from deploy.report.runs import look_at
 from protocol.robot.events import Departure
 from tests.deploy.recordings import recording, run
@@ -42,17 +43,34 @@ def test_only_a_complete_run_without_warnings_is_good(scenario, changes, severit
 def test_the_headline_figures_agree_with_the_summary():
     lossy = run("lossy", "run.duration_s=2", "link.0.loss=0.4")
     summary = reported(lossy).summary
-    _, latency, failed, overshoot = values(lossy)
+    _, latency, failed, leader, overshoot = values(lossy)
     (warning,) = (one for one in summary["verdicts"] if one["kind"] == "failed-elections")
     assert warning["message"].startswith(f"{failed} of 20 ")
     assert latency == f"{summary['consensus']['latency_ms']['p50']:g} ms"
+    assert leader == f"≥{summary['consensus']['time_to_leader_ms']['p50']:g} ms"
     largest = max(one["overshoot_deg"] or 0.0 for one in summary["indices"].values())
     assert overshoot == f"{largest:.2f}°"
 
 
+def test_the_report_marks_lower_bounds_and_states_the_elections_covered():
+    found = reported(run("paper", SHORT, 'event=[{at_s=0.2, do="cut", link="all"}]'))
+    rounds, latency, _, leader, _ = map(astuple, opening(found, several=False).headlines)
+    assert all("2 of 10 elections" in detail for detail in (rounds[2], latency[2]))
+    assert leader[1] == "≥300 ms"
+    page, _ = compose([found])
+    tables = [
+        one for section in page.sections for one in section.blocks if isinstance(one, PageTable)
+    ]
+    rows = {row[0]: list(row[1:]) for table in tables for row in table.rows}
+    assert rows["time to leader, simulated (ms)"] == ["≥300", "≥800", "≥800", "10", "8"]
+    assert rows["time to agreement, simulated (ms)"] == ["2", "2", "2", "2 of 10"]
+    assert "2 of 10 elections" in rows["time to agreement (simulated)"][0]
+    assert "lower bound" in rows["time to leader (simulated)"][0]
+
+
 def test_figures_without_a_meaning_are_blank():
-    assert values(run("paper", SHORT, "election.enabled=false"))[:3] == ["-"] * 3
-    assert values(run(*FALLS))[3] == "-"
+    assert values(run("paper", SHORT, "election.enabled=false"))[:4] == ["-"] * 4
+    assert values(run(*FALLS))[4] == "-"
 
 
 def test_captions_explain_the_abbreviations():
