@@ -13,6 +13,7 @@ from rich.console import Group
 from rich.table import Table
 from rich.text import Text
 
+from deploy.outcome.abbreviations import meanings
 from deploy.outcome.papers import PAPERS_SHA256
 from deploy.outcome.summary import Summary
 from deploy.progress import PlainConsole
@@ -161,7 +162,8 @@ def path_line(original: dict[str, float | None], distributed: dict[str, float | 
 
 def report(original: Summary | None, distributed: Summary | None) -> Group:
     """Render the table, its footnotes and the comparison of the CoM paths."""
-    footnotes = _listed(notes(original, distributed), style="dim")
+    runs = _runs(original, distributed)
+    footnotes = _listed([*_variables(runs), *notes_on(runs)], style="dim")
     parts = Group(performance_table(original, distributed), footnotes)
     if original and distributed and original["papers"] and distributed["papers"]:
         line = path_line(original["com_path"], distributed["com_path"])
@@ -215,6 +217,15 @@ def value_of(name: str, key: str, run: ColumnRun) -> float | None:
     values = found[beside[name]] if name in beside else found["indices"].get(name, {})
     value: float | None = values.get(key)
     return abs(value) if key == "net" and value is not None else value
+
+
+def _variables(runs: Sequence[ColumnRun]) -> list[Footnote]:
+    """Explain the abbreviations in the table's first column."""
+    names = (name for name, _ in sections(runs) if name)
+    return [
+        Footnote(name, f"{meaning[0].upper()}{meaning[1:]}.")
+        for name, meaning in meanings(names).items()
+    ]
 
 
 def _published(name: str, key: str, run: ColumnRun) -> float | None:

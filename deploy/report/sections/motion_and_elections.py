@@ -11,8 +11,8 @@ import numpy as np
 from deploy.failure import FailedError
 from deploy.outcome import figures
 from deploy.outcome import table_ii as table
+from deploy.outcome.abbreviations import explained
 from deploy.outcome.indices import ABBREVIATIONS
-from deploy.report.abbreviations import explained
 from deploy.report.charts.spacetime import Scene, spacetime, telling_epoch
 from deploy.report.charts.strips import Strips, limits, strips
 from deploy.report.page import Block, Figure, PageTable, Section

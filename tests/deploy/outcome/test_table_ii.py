@@ -39,6 +39,17 @@ def as_printed(found: Summary, column: int) -> Summary:
     return printed
 
 
+def test_the_variables_are_explained(original: Summary, distributed: Summary) -> None:
+    printed = " ".join(text(original, distributed).split())
+    for explanation in (
+        "TS Trunk in space.",
+        "KNEE Knee angle.",
+        "BS Body sway, the angle of the body's centre of mass from the vertical at the ankle.",
+        "CoM Centre of mass.",
+    ):
+        assert explanation in printed
+
+
 def test_it_has_the_rows_and_columns_of_table_2(original: Summary, distributed: Summary) -> None:
     original, distributed = as_printed(original, 0), as_printed(distributed, 1)
     table = performance_table(original, distributed)

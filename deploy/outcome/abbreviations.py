@@ -1,4 +1,4 @@
-"""The paper's abbreviations for angles, explained in the captions that use them."""
+"""The paper's abbreviations for angles, explained in the captions and tables that use them."""
 
 from collections.abc import Iterable
 
@@ -7,6 +7,7 @@ MEANINGS = {
     "THS": "thigh in space",
     "SS": "shank in space",
     "BS": "body sway",
+    "CoM": "centre of mass",
 }
 NAMES_MAX = 8
 DETAILS = {"BS": ", the angle of the body's centre of mass from the vertical at the ankle"}
@@ -23,8 +24,12 @@ def spelled_out(name: str) -> str:
     return name.replace("/", ", ") if "/" in name else f"{name.lower()} angle"
 
 
+def meanings(names: Iterable[str]) -> dict[str, str]:
+    """Return the full explanation of each name."""
+    return {name: f"{spelled_out(name)}{DETAILS.get(name, '')}" for name in names}
+
+
 def explained(names: Iterable[str]) -> str:
     """Return one sentence that explains the first few names, after a space; empty for none."""
-    unique = list(dict.fromkeys(names))[:NAMES_MAX]
-    parts = [f"{name}: {spelled_out(name)}{DETAILS.get(name, '')}" for name in unique]
+    parts = [f"{name}: {meaning}" for name, meaning in meanings(names).items()][:NAMES_MAX]
     return f" {'; '.join(parts)}." if parts else ""
