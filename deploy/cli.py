@@ -28,7 +28,7 @@ from deploy.commands import scenarios as scenario_cli
 from deploy.commands import study as study_cli
 from deploy.commands import top as top_cli
 from deploy.commands import tune as tune_cli
-from deploy.commands.terminal import JsonOption, out, print_json
+from deploy.commands.terminal import JsonOption, out, print_json, say
 from deploy.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stopping import StoppedError, ignore_signals, stop_on_signals
@@ -130,10 +130,10 @@ def main() -> NoReturn:
         _explain(error)
     except ScenarioError as error:
         code = ExitCode.BAD_INPUT
-        print(error, file=sys.stderr)
+        say(str(error))
     except FailedError as error:
         code = error.code
-        print(one_line(str(error)), file=sys.stderr)
+        say(one_line(str(error)))
     except StoppedError:
         code = ExitCode.STOPPED
         print("stopped", file=sys.stderr)
@@ -191,4 +191,4 @@ def _explain(error: Any) -> None:
     command = "decmesh" if context is None else context.command_path
     line = " ".join(error.format_message().replace("Value error, ", "").split())
     if line:
-        print(f"{command}: {line.rstrip('.')}; see {command} --help", file=sys.stderr)
+        say(f"{command}: {line.rstrip('.')}; see {command} --help")

@@ -4,13 +4,16 @@ Rule: what comes from a file or a network is shown with its control characters a
       see to that (`protocol.process.streams`), and a console here, whose own are to stay.
 """
 
+import re
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout
 from html import escape
 from typing import IO, Any, TextIO, cast
 
+from rich.cells import cell_len
 from rich.console import Console, ConsoleOptions, RenderableType
+from rich.constrain import Constrain
 from rich.progress import (
     BarColumn,
     Progress,
@@ -28,6 +31,9 @@ from protocol.robot.scenario import Scenario
 
 NOTEBOOK_STEPS = 100
 """A bar in a notebook is drawn anew so often."""
+ECHO_COLUMNS = len("^C ")
+"""Kept free beside a bar: if the echo of Ctrl-C wrapped, the bar would stay on the screen."""
+ERASE_AND_SHOW_CURSOR = "\r\x1b[2K\x1b[?25h"
 
 
 class PlainConsole(Console):
@@ -49,6 +55,18 @@ class PlainConsole(Console):
     def file(self, new_file: IO[str]) -> None:
         self._file = new_file
 
+    def print(self, *objects: Any, **options: Any) -> None:
+        """Print like `rich`. With `soft_wrap`, a terminal wraps a string between words."""
+        match objects:
+            case [str(text)] if options.get("soft_wrap") and self.file.isatty():
+                lines = printable(text).expandtabs().split("\n")
+                objects = ("\n".join(padded_to_wrap(line, self.width) for line in lines),)
+        super().print(*objects, **options)
+
+    def print_line(self, text: str, style: str | None = None) -> None:
+        """Print plain text without adding line breaks."""
+        self.print(text, style=style, highlight=False, soft_wrap=True)
+
     def render_str(self, text: str, **options: Any) -> Text:
         """Convert a string, such as a table cell or title, without interpreting it."""
         return super().render_str(printable(text), **{**options, "markup": False, "emoji": False})
@@ -63,6 +81,20 @@ class PlainConsole(Console):
 
 
 err = PlainConsole(stderr=True)
+
+
+def padded_to_wrap(line: str, width: int) -> str:
+    """Insert spaces so that a terminal of this width wraps the line between words.
+
+    Unlike line breaks, spaces leave a command in the line intact when it is copied.
+    """
+    padded, column = "", 0
+    for word in re.findall(r" +|[^ ]+", line):
+        size = cell_len(word)
+        if not word.isspace() and width - column < size <= width:
+            padded, column = padded + " " * (width - column), 0
+        padded, column = padded + word, (column + size) % width
+    return padded
 
 
 @contextmanager
@@ -113,23 +145,41 @@ def _displayed(*columns: ProgressColumn) -> Iterator[Progress]:
                 above = _AboveDisplay(stream)
                 stack.callback(above.finish)
                 stack.enter_context(redirect(cast("TextIO", above)))
-        with Progress(
+        with _Display(
             *columns, console=err, transient=True, redirect_stdout=False, redirect_stderr=False
         ) as display:
             yield display
+
+
+def abandon_display() -> None:
+    """Erase any bar and restore the cursor, in a signal handler that then ends the process.
+
+    Takes none of the display's locks, which the interrupted code may hold.
+    """
+    if isinstance(sys.stderr, _AboveDisplay):
+        err.quiet = True
+        sys.stderr = sys.stderr.stream
+        err.file.write(ERASE_AND_SHOW_CURSOR)
+
+
+class _Display(Progress):
+    """A progress display that leaves room for the echo of Ctrl-C."""
+
+    def get_renderable(self) -> RenderableType:
+        return Constrain(super().get_renderable(), max(1, err.width - ECHO_COLUMNS))
 
 
 class _AboveDisplay:
     """A text stream that prints complete lines, escaped, above the progress display."""
 
     def __init__(self, stream: TextIO) -> None:
-        self._stream = stream
+        self.stream = stream
         self._pending = ""
 
     def write(self, text: str) -> int:
         lines, newline, self._pending = (self._pending + text).rpartition("\n")
         if newline:
-            err.print(lines, highlight=False, soft_wrap=True)
+            err.print_line(lines)
         return len(text)
 
     def writelines(self, lines: Iterable[str]) -> None:
@@ -137,10 +187,10 @@ class _AboveDisplay:
 
     def finish(self) -> None:
         """Pass an incomplete last line on to the stream."""
-        self._stream.write(self._pending)
+        self.stream.write(self._pending)
 
     def __getattr__(self, name: str) -> Any:
-        return getattr(self._stream, name)
+        return getattr(self.stream, name)
 
 
 @contextmanager

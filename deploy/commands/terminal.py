@@ -14,12 +14,12 @@ from typing import Annotated, Any, TypeVar
 import typer
 from rich.table import Table
 
+from deploy.commands.table_layout import fitted, natural_width
 from deploy.failure import write_failure
 from deploy.failure import writing as writing  # noqa: PLC0414 - commands import it from here
 from deploy.progress import PlainConsole, err
 from protocol.process.streams import printable_json, write_utf8
 
-WIDTH_MAX = 500
 Value = TypeVar("Value")
 
 
@@ -63,9 +63,12 @@ def print_json(value: Any) -> None:
 
 
 def print_table(table: Table) -> None:
-    """Print a table in its own width, also where that is more than a terminal has."""
-    natural = PlainConsole(width=WIDTH_MAX).measure(table).maximum
-    PlainConsole(width=max(out.width, natural)).print(table, soft_wrap=True)
+    """Print a table without cutting a value: fitted to a terminal, or unwrapped in a pipe."""
+    blocks = fitted(table, out.width) if out.file.isatty() else [table]
+    for number, block in enumerate(blocks):
+        if number:
+            out.line()
+        PlainConsole(width=max(out.width, natural_width(block))).print(block, crop=False)
 
 
 def print_files(paths: Iterable[Path]) -> None:
@@ -76,7 +79,7 @@ def print_files(paths: Iterable[Path]) -> None:
 
 def print_dim(line: str) -> None:
     """Print a line of lesser weight, to the letter: brackets are no markup."""
-    out.print(line, style="dim", markup=False, highlight=False, soft_wrap=True)
+    out.print_line(line, style="dim")
 
 
 PAGE_ANSWER: ContextVar[list[str] | None] = ContextVar("page_answer", default=None)
@@ -87,14 +90,14 @@ def answer(line: str) -> None:
     """Answer a command on a running robot, to whoever gave it."""
     lines = PAGE_ANSWER.get()
     if lines is None:
-        print(line)
+        out.print_line(line)
     else:
         lines.append(line)
 
 
 def say(line: str) -> None:
     """Say a line on the way to a result."""
-    err.print(line, highlight=False, markup=False, soft_wrap=True)
+    err.print_line(line)
 
 
 def tell(
