@@ -3,6 +3,7 @@
 import sys
 from argparse import ArgumentTypeError
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, NamedTuple
@@ -28,12 +29,13 @@ from deploy.launch.emulation import check_emulation
 from deploy.launch.folders import give_up_claims, new_folder
 from deploy.launch.namespaces import Hosts
 from deploy.launch.processes import SPOOL, LaunchWatch, RunFailedError
-from deploy.progress import ticks_shown
+from deploy.progress import abandon_display, ticks_shown
 from deploy.scenario_file.stimulus_notes import stimulus_notes
 from plant_server.session.endings import RUN_ENDS
 from protocol.process.durations import duration_s
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stopping import StoppedError, end_at_signal, stop_on_signals, undisturbed
+from protocol.process.streams import OutputError
 from protocol.robot.scenario import Scenario
 from protocol.wire.terminals import PACE_MAX, PACE_MIN
 
@@ -42,7 +44,8 @@ if TYPE_CHECKING:
 
 ENDED = {row.code for row in RUN_ENDS}
 """Exit codes of plants that have come to the end of a run."""
-SHOW_CURSOR = "\x1b[?25h"
+CONTROLLERS = ("original", "distributed")
+"""The runs of the paper's experiment, in order."""
 RECOVER = (
     "run decmesh recover {} to build run.mcap from the recorded data (--out selects another folder)"
 )
@@ -151,11 +154,17 @@ def paper(
     ]
     check_emulation(scenarios[0])
     folder = new_folder(out_folder, scenarios[0].name)
-    parts = [new_folder(folder / name, name) for name in ("original", "distributed")]
-    original, distributed = (
-        _run(played, part, twin=twin, label=part.name)
-        for played, part in zip(scenarios, parts, strict=True)
-    )
+    parts = [new_folder(folder / name, name) for name in CONTROLLERS]
+    runs: list[_Ran] = []
+    try:
+        for played, part in zip(scenarios, parts, strict=True):
+            runs.append(_run(played, part, twin=twin, label=part.name))
+            if runs[-1].stop is not None:
+                raise runs[-1].stop
+    except StoppedError:
+        _print_stopped(runs, partial(_print_unfinished_paper, runs, as_json=as_json))
+        raise
+    original, distributed = runs
     from deploy.outcome import figures, results  # noqa: PLC0415 - matplotlib, needed only now
 
     first, second = original.concluded, distributed.concluded
@@ -249,16 +258,50 @@ def _run_with_page(launch: "Callable[[Path], _Ran]", first: Path, *, as_json: bo
         while folder is not None:
             try:
                 ran = launch(folder)
+                _print_result(ran, as_json=as_json)
             except _StopCommandError:
                 if (folder := page.next_run()) is None:
                     raise
             else:
-                _print_result(ran, as_json=as_json)
                 folder = page.next_run()
     return ran
 
 
 def _print_result(ran: "_Ran", *, as_json: bool) -> None:
+    """Print the result and the files. Raises `StoppedError` afterwards if the run was stopped."""
+    if ran.stop is not None:
+        _print_stopped([ran], partial(_print_summary, ran, as_json=as_json))
+        raise ran.stop
+    _print_summary(ran, as_json=as_json)
+    if not as_json:
+        print_files(ran.files)
+
+
+def _print_stopped(runs: "Sequence[_Ran]", print_results: Callable[[], None]) -> None:
+    """Print the results up to a stop, then the files that contain them."""
+    with suppress(OutputError):  # A closed terminal also stops a run; the exit code stays 130.
+        print_results()
+        sys.stdout.flush()
+    for ran in runs:
+        for path in ran.files:
+            say(str(path) if ran.stop is None else f"{path}: partial run saved")
+
+
+def _print_unfinished_paper(runs: "Sequence[_Ran]", *, as_json: bool) -> None:
+    """Print the runs so far. Table II and the figures need both runs in full."""
+    summaries = {name: ran.concluded.summary for name, ran in zip(CONTROLLERS, runs, strict=False)}
+    if as_json and runs:
+        _print_losses(*(ran.concluded for ran in runs))
+        print_json({**dict.fromkeys(CONTROLLERS), **summaries, "files": []})
+        return
+    for name, summary in summaries.items():
+        from deploy.outcome import results  # noqa: PLC0415 - as above
+
+        out.print(results.run_output(summary, name.capitalize()))
+        out.line()
+
+
+def _print_summary(ran: "_Ran", *, as_json: bool) -> None:
     if as_json:
         _print_losses(ran.concluded)
         print_json(ran.concluded.summary)
@@ -266,7 +309,6 @@ def _print_result(ran: "_Ran", *, as_json: bool) -> None:
     from deploy.outcome import results  # noqa: PLC0415 - as above
 
     out.print(results.run_output(ran.concluded.summary))
-    print_files(ran.files)
 
 
 def _print_losses(*runs: "FinishedRun") -> None:
@@ -302,6 +344,8 @@ class _Ran(NamedTuple):
     code: int
     concluded: "FinishedRun"
     files: list[Path]
+    stop: StoppedError | None = None
+    """The stop that ended the run, to be raised once the result is printed."""
 
 
 def _check_launch(*, twin: bool, by_hand: bool, namespaces: bool, clients: bool) -> None:
@@ -340,12 +384,14 @@ def _run(
 ) -> _Ran:
     """Run with a progress bar, and make `summary.json` and `run.mcap` of what was recorded.
 
-    Also of a run that is stopped; then raises `StoppedError`.
+    Also of a run that is stopped. Raises `StoppedError` if that leaves nothing to summarise.
     """
     from deploy.launch.run import run as run_scenario  # noqa: PLC0415 - the network, needed only now
+    from deploy.outcome.lost_events import unfinished_fault_notes  # noqa: PLC0415 - needed only now
 
     size = expected_size(scenario, twin=twin)
-    for line in (*size_notes(size), *space_warnings(size, folder), *stimulus_notes(scenario)):
+    notes = (*stimulus_notes(scenario), *unfinished_fault_notes(scenario))
+    for line in (*size_notes(size), *space_warnings(size, folder), *notes):
         say(line)
     stop_on_signals()
     stopped: type[StoppedError] = _StopCommandError
@@ -366,9 +412,9 @@ def _run(
             code, stopped = ExitCode.STOPPED, StoppedError
     concluded, files = _conclude(folder)
     if code == ExitCode.STOPPED:
-        for path in files:
-            say(f"{path}: partial run saved")
-        raise stopped if files else StoppedError
+        if concluded is None:
+            raise StoppedError
+        return _Ran(code, concluded, files, stopped() if files else StoppedError())
     died = code < 0
     code = ExitCode.PEER_LOST if died else code
     ended = not died and code in ENDED
@@ -421,8 +467,7 @@ def _conclude(folder: Path) -> "tuple[FinishedRun | None, list[Path]]":
 
 def _last_words(folder: Path) -> None:
     """Say what is left of a run whose results are not waited for."""
-    if sys.stderr.isatty():
-        print(SHOW_CURSOR, file=sys.stderr)  # A bar has hidden it.
+    abandon_display()
     if (folder / SPOOL).exists():
         print(RECOVER.format(folder), file=sys.stderr)
         for unfinished in folder.glob("*.unfinished"):
