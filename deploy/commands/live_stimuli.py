@@ -1,6 +1,5 @@
 """Commands on a running robot that go on as a stimulus does: tilt, translate, wrench."""
 
-import tomllib
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -8,6 +7,7 @@ import typer
 
 from deploy.commands.live import SEGMENT_HELP, RigOption, do, quantity
 from deploy.commands.terminal import JsonOption
+from deploy.scenario_file.settings import value_of
 from deploy.scenario_file.ticks import MeaningError
 from protocol.robot import events
 from protocol.robot.events import Command
@@ -124,7 +124,7 @@ def stimulus_typed(
         key, separator, text = word.partition("=")
         if not separator:
             raise typer.BadParameter(f"{word!r}: expected key=value, such as cycles=3")
-        table[key] = _value(text)
+        table[key] = value_of(text)
     try:
         read = TypeAdapter[Any](AnyStimulus).validate_python(table)
         return sized(read, given, unit=unit, folders=[Path.cwd()])
@@ -135,11 +135,3 @@ def stimulus_typed(
     except MeaningError as error:
         line = str(error).replace("peak_to_peak:", "--by:").replace("velocity:", "--velocity:")
         raise typer.BadParameter(line.removeprefix("stimulus.")) from error
-
-
-def _value(text: str) -> object:
-    """A value of TOML; what is none is a word."""
-    try:
-        return tomllib.loads(f"value = {text}")["value"]
-    except ValueError:
-        return text

@@ -5,7 +5,6 @@ process, which imports no validation library.
 """
 
 import sys
-import tomllib
 from collections.abc import Sequence
 from math import radians
 from pathlib import Path
@@ -24,7 +23,7 @@ from deploy.scenario_file.board_tables import (
 from deploy.scenario_file.complaints import complaints_of
 from deploy.scenario_file.formats import CURRENT_FORMAT
 from deploy.scenario_file.link_tables import LinkSheetTable, link_of
-from deploy.scenario_file.reading import SCENARIOS, toml_text
+from deploy.scenario_file.reading import SCENARIOS, explained, read_toml
 from deploy.scenario_file.tables import Name, ServoTable, StrictTable, servo_gains
 from deploy.scenario_file.ticks import MeaningError, whole
 from protocol.process.exit_codes import ExitCode
@@ -63,11 +62,11 @@ def read_module(source: str | dict[str, Any], tick_ms: float, folders: Sequence[
         return _resolved(source, tick_ms)
     path = _find(source, folders)
     try:
-        return _resolved(tomllib.loads(toml_text(path)), tick_ms)
+        return _resolved(read_toml(path), tick_ms)
     except ScenarioError as error:
         raise ModuleError(str(error)) from error
     except ModuleError as error:
-        raise ModuleError(f"{path}: {error}") from error
+        raise ModuleError(f"{path}: {explained(error, path)}") from error
     except OSError as error:
         raise ModuleError(f"{path}: cannot be read: {error.strerror}") from error
     except (ValueError, RecursionError) as error:

@@ -4,7 +4,6 @@ Rule: nothing is checked here but that it can be read. `load` does the rest.
 """
 
 import re
-import tomllib
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -12,6 +11,7 @@ from typing import Any, NamedTuple
 from deploy.scenario_file.addresses import settle_keys
 from deploy.scenario_file.formats import CURRENT_FORMAT, inherited_format, supported_format
 from deploy.scenario_file.mcu_table import settle_elf_paths
+from deploy.scenario_file.pasted_text import parse_pasted, plain_syntax, with_character_hints
 from deploy.scenario_file.programs import settle
 from deploy.scenario_file.settings import change, drop_replaced_protocol, hint, protocol_key
 from protocol.process.text_file import TextFileError, read_text
@@ -47,7 +47,10 @@ def available(*, emulated: bool = False) -> list[str]:
 def written(source: str) -> WrittenScenario:
     """Read a scenario by name or path. Raises `ScenarioError`."""
     path, folders = find(source), list[Path]()
-    return WrittenScenario(path, _read(path, folders), folders)
+    try:
+        return WrittenScenario(path, _read(path, folders), folders)
+    except ScenarioError as error:
+        raise ScenarioError(explained(error, path)) from error
 
 
 def tree_of(source: str, overrides: Sequence[str] = ()) -> dict[str, Any]:
@@ -55,7 +58,7 @@ def tree_of(source: str, overrides: Sequence[str] = ()) -> dict[str, Any]:
     tree = written(source).tree
     complaints = [line for override in overrides for line in change(tree, override)]
     if complaints:
-        raise ScenarioError("\n".join(complaints))
+        raise ScenarioError(with_character_hints("\n".join(complaints)))
     return tree
 
 
@@ -63,7 +66,7 @@ def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
     """Read a file, and below it what it extends; `folders` gets those that they lie in."""
     folders.append(path.parent)
     try:
-        tree = tomllib.loads(toml_text(path))
+        tree = read_toml(path)
     except OSError as error:
         raise ScenarioError(f"{path}: cannot be read: {error}") from error
     except ValueError as error:  # Also of a number with digits by the thousand.
@@ -93,15 +96,24 @@ def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
     return extended(_read(found, folders), tree)
 
 
-def toml_text(path: Path) -> str:
-    """Read a TOML file of bounded size. Raises `ScenarioError` or OSError."""
+def read_toml(path: Path) -> dict[str, Any]:
+    """Parse a TOML file of bounded size. Raises `ScenarioError`, OSError or ValueError."""
     try:
         text = read_text(path, FILE_BYTES_MAX)
     except TextFileError as error:
         raise ScenarioError(f"{path}: cannot be read: {error}") from error
-    if _LONG_KEY.search(text) is not None:  # To read one takes the square of its parts.
+    if _LONG_KEY.search(plain_syntax(text)):  # Parsing time is quadratic in its parts.
         raise ScenarioError(f"{path}: a dotted key has more than {KEY_PARTS_MAX} parts")
-    return text
+    return parse_pasted(text)
+
+
+def explained(error: Exception, path: Path) -> str:
+    """Return the message of an error in a file, with any look-alike character in it named."""
+    try:
+        text = read_text(path, FILE_BYTES_MAX) if path.is_file() else ""
+    except (OSError, TextFileError):
+        text = ""
+    return with_character_hints(str(error), text, ignored=str(path))
 
 
 def extended(base: dict[str, Any], extension: dict[str, Any]) -> dict[str, Any]:

@@ -18,6 +18,8 @@ from collections.abc import Container, Iterator, Sequence
 from copy import deepcopy
 from typing import Any
 
+from deploy.scenario_file.pasted_text import INVISIBLE, plain_syntax
+
 EVERY = "*"
 NAMED_BY = {"board": "joint", "event": "do"}
 """Lists whose entries have names, and the key with the name."""
@@ -39,19 +41,33 @@ def change(tree: dict[str, Any], setting: str) -> Iterator[str]:
     if not separator:
         yield f"--set {setting}: expected key=value, such as run.duration_s=2"
         return
+    key = plain_syntax(key).strip()
     try:
-        value = value_of(text)
-        put(tree, key, text if key == FREE_TEXT_KEY and not isinstance(value, str) else value)
+        put(tree, key, _free_text(text) if key == FREE_TEXT_KEY else value_of(text))
     except NoPlaceError as error:
         yield f"--set {setting}: unknown key {key!r}{error}"
 
 
 def value_of(text: str) -> Any:
-    """Parse a TOML value, also with spellings such as .5, 2. and False; anything else is text."""
+    """Parse a TOML value, also with spellings such as .5, 2. and False; anything else is text.
+
+    Typographic signs, spaces and quotes are accepted outside strings.
+    """
+    value = _parsed(plain_syntax(text))
+    return text.strip(INVISIBLE) if value is None else value
+
+
+def _free_text(text: str) -> str:
+    value = _parsed(text)
+    return value if isinstance(value, str) else text
+
+
+def _parsed(text: str) -> Any:
+    """Return None for invalid TOML."""
     try:
         return tomllib.loads(f"value = {_LITERAL.sub(_as_toml, text)}")["value"]
     except (ValueError, RecursionError):
-        return text
+        return None
 
 
 def _as_toml(match: re.Match[str]) -> str:
