@@ -182,8 +182,11 @@ def _find_header(lines: Sequence[TextLine], keys: Container[str]) -> tuple[int, 
 
 
 def _rows(lines: Sequence[TextLine], delimiter: str, rows_max: int) -> list[TableRow]:
-    rows = list(islice(rows_of(lines, delimiter), rows_max + 1))
-    if len(rows) > rows_max:
+    found = rows_of(lines, delimiter)
+    rows = list(islice(found, 1))
+    unit_rows = sum(not any(map(is_number, row.cells)) for row in rows)
+    rows += islice(found, rows_max + unit_rows)
+    if len(rows) > rows_max + unit_rows:
         raise TableError(f"line {rows[-1].line}: more than {rows_max:,} rows; shorten the file")
     return rows
 

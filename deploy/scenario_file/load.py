@@ -7,7 +7,7 @@ may say is in `deploy.scenario_file.tables`.
 
 import json
 import math
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, cast
 
@@ -36,10 +36,11 @@ from deploy.scenario_file.event_tables import commands, merged_links
 from deploy.scenario_file.mcu_table import mcu_sheet, settle_elf_paths
 from deploy.scenario_file.parents import structure_from
 from deploy.scenario_file.programs import settle
-from deploy.scenario_file.reading import WrittenScenario, written
+from deploy.scenario_file.reading import WrittenScenario, explained, written
 from deploy.scenario_file.realtime_tables import resolve_realtime
 from deploy.scenario_file.settings import change
 from deploy.scenario_file.sockets import with_sockets
+from deploy.scenario_file.stimulus_file import check_total_rows
 from deploy.scenario_file.tables import (
     AUTO,
     BoardTable,
@@ -48,7 +49,7 @@ from deploy.scenario_file.tables import (
     ScenarioTable,
     servo_gains,
 )
-from deploy.scenario_file.ticks import whole_ticks
+from deploy.scenario_file.ticks import MeaningError, whole_ticks
 from module_agent.firmware.config import Source
 from module_agent.firmware.superposition import FULL
 from plant_server.session.engines import check_engine
@@ -111,12 +112,21 @@ def resolved(
     may_import: controllers.MayImport = lambda _source: True,
 ) -> Scenario:
     """Check what somebody has written, and fill it in; see `load`. Its tables are changed."""
+    try:
+        return _checked(source, overrides, may_import)
+    except ScenarioError as error:
+        raise ScenarioError(explained(error, source.path)) from error
+
+
+def _checked(
+    source: WrittenScenario, overrides: Sequence[str], may_import: controllers.MayImport
+) -> Scenario:
     path, tree, folders = source
     complaints = [line for override in overrides for line in change(tree, override)]
     settle(tree, Path())
     settle_keys(tree, Path())
     settle_elf_paths(tree, Path())
-    _check_size(path, tree)
+    _check_size(path, tree, folders)
     named = controllers.find(tree, folders, may_import)
     scenario = None
     try:
@@ -155,11 +165,23 @@ def resolved(
     return found
 
 
-def _check_size(path: Path, tree: dict[str, Any]) -> None:
-    """Do not look for what is wrong with each of so many boards. Raises `ScenarioError`."""
+def _check_size(path: Path, tree: dict[str, Any], folders: Sequence[Path]) -> None:
+    """Reject too many boards or stimulus rows before validating each. Raises `ScenarioError`."""
     boards = tree.get("board")
     if isinstance(boards, list) and len(boards) > BOARDS_MAX:
         raise ScenarioError(f"{path}: board: {len(boards)} boards exceed the limit of {BOARDS_MAX}")
+    try:
+        check_total_rows(_stimulus_files(tree), folders)
+    except MeaningError as error:
+        raise ScenarioError(f"{path}: event: {error}") from error
+
+
+def _stimulus_files(tree: dict[str, Any]) -> Iterator[str]:
+    events = tree.get("event")
+    for event in events if isinstance(events, list) else []:
+        match event:
+            case {"stimulus": {"file": str(name)}}:
+                yield name
 
 
 def _resolve(

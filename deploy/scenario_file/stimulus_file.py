@@ -7,7 +7,8 @@
 The result holds all values, so a recording replays without the file.
 """
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from math import radians
 from pathlib import Path
@@ -19,6 +20,8 @@ from deploy.scenario_file.ticks import MeaningError
 from deploy.table_rows import TableError, column_key
 from protocol.robot.stimuli import VALUES_MAX
 
+TOTAL_ROWS_MAX = 10 * VALUES_MAX
+"""Over all events. A value takes up to 25 bytes, so these fit into `SCENARIO_BYTES_MAX`."""
 TIMES = {"time_s": 1.0, "time_ms": 1e-3}
 FACTORS = {
     "rad": {"_deg": radians(1.0), "_rad": 1.0},
@@ -48,6 +51,24 @@ def read_column(name: str, column: str, *, unit: str, folders: Sequence[Path]) -
         raise MeaningError(f"stimulus.file: {name} cannot be read: {error.strerror}") from error
     except TableError as error:
         raise MeaningError(f"stimulus.file: {name}: {error}") from error
+
+
+def check_total_rows(names: Iterable[str], folders: Sequence[Path]) -> None:
+    """Reject too many rows before reading every event's file. Raises `MeaningError`."""
+    uses, rows = Counter(names), 0
+    if uses.total() * VALUES_MAX <= TOTAL_ROWS_MAX:
+        return
+    for name, count in uses.items():
+        try:
+            table = read_named_table(_found(name, folders), TIMES, VALUES_MAX)
+        except (OSError, TableError, MeaningError):
+            continue  # Reported with its event.
+        rows += count * sum(any(map(is_number, row.cells)) for row in table.rows) if table else 0
+        if rows > TOTAL_ROWS_MAX:
+            raise MeaningError(
+                f"stimulus.file: with {name}, the events have {rows:,} rows in total, above the"
+                f" limit of {TOTAL_ROWS_MAX:,}; use fewer events, or shorter files"
+            )
 
 
 def _read(path: Path, name: str, column: str, unit: str) -> SampledColumn:

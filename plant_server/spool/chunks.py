@@ -17,10 +17,12 @@ from pathlib import Path
 from typing import IO
 from zlib import crc32
 
+from protocol.robot.scenario import SCENARIO_BYTES_MAX
+
 BACKLOG_BYTES_MAX = 16 << 20
 """How far the disk may fall behind: some ten seconds of a run."""
-CHUNK_BYTES_MAX = 4 * BACKLOG_BYTES_MAX
-"""A longer chunk is corrupt: the writer stops before it has collected this much."""
+CHUNK_BYTES_MAX = SCENARIO_BYTES_MAX + BACKLOG_BYTES_MAX
+"""A longer chunk is corrupt: the writer ends a chunk after a record as large as a scenario."""
 WRITE_EVERY_S = 1.0
 CLOSE_WITHIN_S = 5.0
 """How long the end of a run waits for the disk."""
@@ -29,12 +31,16 @@ MAGIC = b"DECM"
 
 
 class ChunkWriter:
-    """Writes a new file. Raises OSError if it cannot be made, or is there already."""
+    """Writes a new file. Raises OSError if it cannot be made, or is there already.
 
-    def __init__(self, path: Path, *, chunk_bytes: int) -> None:
+    `burst_bytes` extends the backlog, for large records that arrive faster than a disk writes.
+    """
+
+    def __init__(self, path: Path, *, chunk_bytes: int, burst_bytes: int = 0) -> None:
         self.trouble: OSError | None = None
         """Why nothing is written any more."""
         self.chunk_bytes = chunk_bytes
+        self._backlog_bytes_max = BACKLOG_BYTES_MAX + burst_bytes
         self._file = path.open("xb")
         self._records: deque[bytes] = deque()
         # One number for each thread, so that neither needs a lock.
@@ -55,7 +61,7 @@ class ChunkWriter:
         if backlog_bytes < self.chunk_bytes:
             return
         self._wake.set()
-        if backlog_bytes > BACKLOG_BYTES_MAX:
+        if backlog_bytes > self._backlog_bytes_max:
             self.trouble = OSError(errno.EAGAIN, "the disk is too slow")
 
     def close(self) -> None:

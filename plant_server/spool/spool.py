@@ -25,6 +25,7 @@ from protocol.robot.events import event_of
 from protocol.robot.host_paths import without_host_paths
 from protocol.robot.scenario import Scenario, ScenarioError, canonical
 from protocol.robot.scenario import decode as decode_scenario
+from protocol.robot.stimuli import VALUES_MAX
 from protocol.version import RELEASE
 from protocol.wire.frames import REPORTS, VERSION, Report, decode_report
 from protocol.wire.timing import Timing
@@ -33,8 +34,8 @@ CHUNK_BYTES = 1 << 18
 SCENARIO, TICK, OUTCOME, FACTS, REPORT = range(5)
 REALTIME = 8
 PART_RECORDS = 256
-ITEMS_MAX = 100_000
-"""Of a list or a table in a record: the largest are of boards, and of what happens in a tick."""
+ITEMS_MAX = VALUES_MAX
+"""The longest list in a record is a stimulus; those of boards and links are shorter."""
 PLANT = -1
 """Whose account it is, of a run in realtime, that no board gave."""
 
@@ -58,11 +59,14 @@ class SpoolWriter:
         facts: dict[str, Any] | None = None,
         tell: Callable[[str], None] = to_stderr,
     ) -> None:
-        self._chunks = ChunkWriter(path, chunk_bytes=CHUNK_BYTES)
         self._pack = msgspec.msgpack.Encoder().encode
+        first = self._pack((SCENARIO, canonical(without_host_paths(scenario)), VERSION))
+        # Each event is recorded again in its tick, and all of them may be due at the start.
+        burst_bytes = len(first) + len(self._pack(scenario.events))
+        self._chunks = ChunkWriter(path, chunk_bytes=CHUNK_BYTES, burst_bytes=burst_bytes)
         self._tell = tell
         self._reported = self._closed = False
-        self._chunks.put(self._pack((SCENARIO, canonical(without_host_paths(scenario)), VERSION)))
+        self._chunks.put(first)
         self.note(facts or {})
 
     def __enter__(self) -> Self:

@@ -62,6 +62,8 @@ EngineName = Literal["built-in", "mujoco"]
 LinkEncoding = Literal["full", "compact"]
 FRICTION_MIN, FRICTION_MAX = 0.01, 10.0
 TEXT_LENGTH_MAX = PATH_LENGTH_MAX = 4096
+SCENARIO_BYTES_MAX = 64 << 20
+"""Limit of the canonical form, the largest record of a recording. Readers derive their limits."""
 Name = Annotated[str, Meta(pattern=r"^[a-z][a-z0-9_]{0,15}\Z")]
 """Of a joint, a link or a rig, wherever it comes from: it stands in keys, on screens, in files."""
 Text = Annotated[str, Meta(max_length=TEXT_LENGTH_MAX)]
@@ -446,6 +448,11 @@ def check(scenario: Scenario) -> None:
         written = canonical(scenario)
     except ValueError as error:
         raise ScenarioError(f"a value is not a finite number: {error}") from error
+    if len(written) > SCENARIO_BYTES_MAX:
+        raise ScenarioError(
+            f"the resolved scenario has {len(written):,} bytes, above the limit of"
+            f" {SCENARIO_BYTES_MAX >> 20} MiB; use fewer stimulus rows, events or params"
+        )
     decode(written)
 
 

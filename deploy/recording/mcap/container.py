@@ -6,12 +6,14 @@ times slower.
 """
 
 import os
+import re
 import struct
 from collections.abc import Container, Iterator
 from io import BytesIO
 from typing import IO
 from zlib import crc32
 
+from lz4.frame import LZ4FrameDecompressor  # type: ignore[import-untyped]
 from mcap.data_stream import ReadDataStream
 from mcap.exceptions import McapError
 from mcap.opcode import Opcode
@@ -19,10 +21,16 @@ from mcap.records import Channel, Chunk, Header, Metadata, Schema
 from zstandard import ZstdDecompressor, ZstdError, frame_content_size
 
 from deploy.recording.files import MCAP_MAGIC
+from deploy.recording.mcap.non_finite import SUFFIX
+from protocol.robot.scenario import SCENARIO_BYTES_MAX
 
-CHUNK_BYTES_MAX = 64 << 20
+CHUNK_BYTES_MAX = 2 * SCENARIO_BYTES_MAX
+"""The scenario is the largest message. It grows by up to a third: 1e-05 is written as 0.00001."""
 BOMB_BYTES_MIN, BOMB_RATIO_MIN = 8 << 20, 1000
-"""A chunk beyond both is a decompression bomb: recordings compress about tenfold."""
+"""A chunk beyond both is a decompression bomb: recordings compress about tenfold.
+
+One such chunk per file is accepted, because a scenario may repeat a long stimulus.
+"""
 _RECORD = struct.Struct("<BQ")
 """Opcode and length."""
 _MESSAGE = struct.Struct("<BQH4xQ8x")
@@ -36,6 +44,10 @@ StoredMessage = tuple[str, int, bytes]
 
 class DamagedError(ValueError):
     """The container is truncated or corrupt."""
+
+
+class CompressionError(ValueError):
+    """A chunk uses an unsupported compression."""
 
 
 class McapContainer:
@@ -60,9 +72,10 @@ class McapContainer:
         self._schema_names = {0: ""}
         self._topics: dict[int, str] = {}
         """By channel number; empty for a channel that is skipped."""
+        self._had_dense_chunk = False
 
     def batches(self) -> Iterator[list[StoredMessage]]:
-        """Yield the messages of each chunk. Raises `DamagedError`."""
+        """Yield the messages of each chunk. Raises `DamagedError` or `CompressionError`."""
         try:
             for opcode, content in self._records():
                 if opcode == Opcode.HEADER:
@@ -71,11 +84,21 @@ class McapContainer:
                     record = Metadata.read(_stream(content))
                     self.metadata[record.name] = record.metadata
                 elif opcode == Opcode.CHUNK:
-                    yield self._messages(_decompressed(Chunk.read(_stream(content))))
+                    yield self._messages(self._content(Chunk.read(_stream(content))))
                 elif opcode in (Opcode.SCHEMA, Opcode.CHANNEL, Opcode.MESSAGE):
                     yield self._messages(_RECORD.pack(opcode, len(content)) + content)
+        except CompressionError:
+            raise
         except (McapError, ZstdError, struct.error, KeyError, OverflowError, ValueError) as error:
             raise DamagedError(error) from error
+
+    def _content(self, chunk: Chunk) -> bytes:
+        size, packed = chunk.uncompressed_size, len(chunk.data)
+        dense = size > max(BOMB_BYTES_MIN, BOMB_RATIO_MIN * packed)
+        if size > CHUNK_BYTES_MAX or (dense and self._had_dense_chunk):
+            raise ValueError(f"a chunk of {packed} bytes claims to hold {size}")
+        self._had_dense_chunk |= dense
+        return _decompressed(chunk)
 
     def _records(self) -> Iterator[tuple[int, bytes]]:
         """Yield the records of the data section, then check the checksum and the file's end."""
@@ -144,7 +167,7 @@ class McapContainer:
     def _register(self, opcode: int, content: bytes) -> None:
         if opcode == Opcode.SCHEMA:
             schema = Schema.read(_stream(content))
-            self._schema_names[schema.id] = schema.name
+            self._schema_names[schema.id] = schema.name.removesuffix(SUFFIX)
         elif opcode == Opcode.CHANNEL:
             channel = Channel.read(_stream(content))
             name = self.schemas[channel.topic] = self._schema_names[channel.schema_id]
@@ -157,8 +180,6 @@ def _stream(content: bytes) -> ReadDataStream:
 
 def _decompressed(chunk: Chunk) -> bytes:
     size, packed = chunk.uncompressed_size, chunk.data
-    if size > CHUNK_BYTES_MAX or size > max(BOMB_BYTES_MIN, BOMB_RATIO_MIN * len(packed)):
-        raise ValueError(f"a chunk of {len(packed)} bytes claims to hold {size}")
     match chunk.compression:
         case "":
             data = packed
@@ -166,8 +187,30 @@ def _decompressed(chunk: Chunk) -> bytes:
             if frame_content_size(packed) not in (size, -1):
                 raise ValueError("a chunk has two different sizes")
             data = ZstdDecompressor().decompress(packed, max_output_size=size)
-        case other:
-            raise ValueError(f"unsupported compression {other[:16]!r}")
+        case "lz4":
+            data = _from_lz4(packed, size)
+        case other if _is_name(other):
+            raise CompressionError(
+                f"unsupported compression {other!r}; recompress it with zstd or lz4"
+            )
+        case _:
+            raise ValueError("a chunk has an invalid compression name")
     if chunk.uncompressed_crc not in (0, crc32(data)):
         raise ValueError("checksum mismatch in a chunk")
+    return data
+
+
+def _is_name(compression: str) -> bool:
+    return re.fullmatch(r"[\w.+-]{1,32}", compression, re.ASCII) is not None
+
+
+def _from_lz4(packed: bytes, size: int) -> bytes:
+    """Decompress one frame, stopping as soon as it exceeds its declared size."""
+    decompressor = LZ4FrameDecompressor()
+    try:
+        data: bytes = decompressor.decompress(packed, max_length=size + 1)
+    except RuntimeError as error:
+        raise ValueError(error) from error
+    if len(data) != size or not decompressor.eof:
+        raise ValueError("a chunk has two different sizes")
     return data
