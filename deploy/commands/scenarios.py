@@ -13,6 +13,7 @@ from deploy.launch.rigs import boards_elsewhere
 from deploy.scenario_file.stimulus_notes import stimulus_notes
 from protocol.process.addresses import address_trouble, name_trouble
 from protocol.process.exit_codes import ExitCode
+from protocol.process.resolving import is_resolved
 from protocol.process.streams import printable_json
 from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario, ScenarioError, canonical
@@ -125,6 +126,7 @@ def _print_report(
 ) -> None:
     """Print the warnings, board backends and stability of a valid scenario."""
     from deploy.analysis import bus, words  # noqa: PLC0415 - scipy, needed only now
+    from deploy.outcome.lost_events import event_warnings  # noqa: PLC0415 - as above
 
     trouble = address_trouble(rig_of(found).address(0).listens_on)
     warnings = [] if trouble is None else [f"rig.host is not usable on this machine: {trouble}"]
@@ -132,7 +134,7 @@ def _print_report(
         trouble = name_trouble(host) or "not an address of this machine; use decmesh run --by-hand"
         warnings.append(f"{joint} has host {host}: {trouble}")
     backends, size = _backends(found), expected_size(found)
-    warnings += [*space_warnings(size, RUNS), *stimulus_notes(found)]
+    warnings += [*space_warnings(size, RUNS), *stimulus_notes(found), *event_warnings(found)]
     robot, forecast = fixed_robot(bus.without_bus(found)), bus.bus_forecast(found)
     warnings += bus.bus_warnings(found, forecast) if forecast else ()
     warnings += words.election_warnings(robot, loop)
@@ -142,6 +144,8 @@ def _print_report(
             f"the firmware and clock rate of {', '.join(emulated)} are not analysed: the verdicts"
             " assume the built-in control law without overruns; run the scenario to test them"
         )
+    if is_resolved(name) and any("--set " in line for line in warnings):
+        warnings.append("a resolved scenario accepts no --set; apply the settings to its TOML file")
     if as_json:
         about: dict[str, Any] = {"boards": found.joints, "digest": found.digest.hex()}
         about |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}

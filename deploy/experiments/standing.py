@@ -15,6 +15,8 @@ from plant_server.session.record import COMPLETE
 from protocol.robot.scenario import Scenario
 
 AT_STOP_RAD = 1e-6
+NOTED_KINDS = (VerdictKind.FAILED_ELECTIONS, VerdictKind.LOST_EVENT)
+"""Warnings that no gain can remove."""
 
 
 class StandingVerdict(NamedTuple):
@@ -35,8 +37,10 @@ def standing(scenario: Scenario, duration_s: float) -> StandingVerdict:
     """Run the scenario's own boards for this long, and analyse the loop with its elections."""
     run = simulate(scenario, duration_s)
     warnings = verdicts(RunEvidence(run, epochs(run)))
-    problems = [one.message for one in warnings if one.kind != VerdictKind.FAILED_ELECTIONS]
-    notes = [one.message for one in warnings if one.kind == VerdictKind.FAILED_ELECTIONS]
+    if run.scenario.run.ticks < scenario.run.ticks:  # The scenario's own run reaches more events.
+        warnings = [one for one in warnings if one.kind != VerdictKind.LOST_EVENT]
+    problems = [one.message for one in warnings if one.kind not in NOTED_KINDS]
+    notes = [one.message for one in warnings if one.kind in NOTED_KINDS]
     notes += _limits_reached(run)
     stability = switched_stability(scenario)
     if stability.stable is False:

@@ -1,7 +1,7 @@
 """The cost that tuning minimises. Every candidate has one, and lower is always better.
 
     cost                candidate
-    below FELL          stands: time-weighted mean deviation in degrees, times any penalties
+    below FELL          does not fall: time-weighted mean deviation in degrees, times any penalties
     FELL to 2 FELL      falls, diverges or has a controller fault; later is better
     UNSTABLE and above  is linearly unstable and is not simulated; slower growth is better
 
@@ -20,6 +20,7 @@ from deploy.analysis.closed_loop import ClosedLoop
 from deploy.analysis.damping import growth_at_margin_per_s
 from deploy.analysis.gains import with_upright_gains
 from deploy.launch.twin import run_twin
+from deploy.outcome.verdicts import posture_verdicts
 from deploy.recording.trajectory import Trajectory, trajectory
 from module_agent.firmware.config import board_config
 from module_agent.firmware.file_fields import extra_features
@@ -34,7 +35,7 @@ RATE_S = 0.25
 SOLE_SHARE = 0.8
 """Using more than this share of the sole is penalised, which leaves room for disturbances."""
 PENALTY = 20.0
-"""Relative cost of using one more whole sole, or of a missing gain margin."""
+"""Relative cost of using one more whole sole, of a missing gain margin, or of a lost posture."""
 TRIAL_S, AFTER_EVENT_S, TRIAL_MAX_S = 6.0, 4.0, 30.0
 """A trial lasts until some time after the last event, within these limits."""
 STATES_MAX = 300
@@ -98,6 +99,7 @@ def run_cost(run: Trajectory, penalty: float = 1.0) -> float:
     if run.ending != COMPLETE or faults:
         return FELL * (2.0 - max(0, min([run.ticks, *faults])) / run.scenario.run.ticks)
     penalty += PENALTY * max(0.0, _sole_share(run) - SOLE_SHARE)
+    penalty += PENALTY * any(posture_verdicts(run))
     cost = penalty * _deviation_deg(run)
     return min(cost, FELL) if isfinite(cost) else FELL
 

@@ -8,7 +8,14 @@ from typing import Literal
 from msgspec import Struct
 
 from deploy.live.server import Request, Routes
-from deploy.outcome.verdicts import RunEvidence, VerdictKind, verdicts, warning_lines
+from deploy.outcome.verdicts import (
+    POSTURE_KINDS,
+    RunEvidence,
+    VerdictKind,
+    divergence_fix,
+    verdicts,
+    warning_lines,
+)
 from deploy.recording.arrays import Recording
 from deploy.recording.as_scenario import saved_scenario
 from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, FELL, STOPPED
@@ -16,7 +23,7 @@ from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, FELL, STOPP
 HEADLINES = {
     COMPLETE: "Run completed after {}",
     FELL: "The body fell at {}",
-    DIVERGED: "The integration diverged at {}; increase run.substeps",
+    DIVERGED: "The integration diverged at {}; {fix}",
     STOPPED: "Run stopped by the user at {}",
     CUT_OFF: "The recording breaks off at {}",
 }
@@ -39,9 +46,11 @@ def outcome_view(recording: Recording, *, can_repeat: bool = False) -> OutcomeVi
     found = verdicts(RunEvidence(run, recording.epochs, recording.realtime))
     warnings = list(warning_lines(one._asdict() for one in found if one.kind not in IN_HEADLINE))
     headline = HEADLINES.get(run.ending, "The recording ends at {}")
-    failed = run.ending in (FELL, DIVERGED, CUT_OFF)
+    failed = run.ending in (FELL, DIVERGED, CUT_OFF) or any(
+        one.kind in POSTURE_KINDS for one in found
+    )
     return OutcomeView(
-        headline=headline.format(f"{run.end_tick * run.tick_s:.3f} s"),
+        headline=headline.format(f"{run.end_tick * run.tick_s:.3f} s", fix=divergence_fix(run)),
         severity="bad" if failed else "warned" if warnings else "good",
         warnings=warnings,
         can_save=run.scenario.realtime is None,

@@ -18,12 +18,17 @@ from deploy.outcome.bus import BusSummary, bus_summary
 from deploy.outcome.chatter import Chatter, chatter, chatter_line
 from deploy.outcome.foot_margin import FootMargin, foot_margin
 from deploy.outcome.growing_sway import growing_sway
+from deploy.outcome.joint_limits import saturated_joints, stopped_joints
+from deploy.outcome.lost_events import event_name, lost_event_lines, pending_events
+from deploy.outcome.lost_posture import SampledJoints, lost_postures
 from deploy.outcome.sole_needed import SoleNeeded, sole_needed
 from deploy.recording.epochs import Epochs
 from deploy.recording.realtime_times import RealtimeTimes, SilentLink
 from deploy.recording.trajectory import Trajectory
+from deploy.recording.words import Wording
 from plant_server.session.endings import DIED
-from plant_server.session.record import DIVERGED, FELL
+from plant_server.session.record import COMPLETE, DIVERGED, FELL
+from protocol.robot.scenario import SUBSTEPS_MAX
 from protocol.robot.sole import plausible_sole
 from protocol.robot.states import FaultCode
 
@@ -45,6 +50,13 @@ class VerdictKind(StrEnum):
     """A board exited or timed out without being unplugged."""
     CONTROLLER_FAULT = "controller-fault"
     """A controller or election rule raised an exception or returned an invalid value."""
+    OFF_REFERENCE = "off-reference"
+    """A controlled variable stayed more than 15° from its reference for 2 s, or had collapsed
+    when the run ended. A board that holds is judged against its held value."""
+    SATURATION = "saturation"
+    """A joint's commanded torque stayed at its limit for 2 s."""
+    END_STOP = "end-stop"
+    """A joint stayed on an end stop for 2 s, away from its reference."""
     GROWING_SWAY = "growing-sway"
     """The control error grew while the inputs were constant or periodic."""
     CHATTER = "chatter"
@@ -69,6 +81,12 @@ class VerdictKind(StrEnum):
     """The bus dropped frames, because a queue overflowed or they timed out."""
     STARVED_LINK = "starved-link"
     """The bus delivered no frame of a link for 32 ticks beyond its sending interval."""
+    LOST_EVENT = "lost-event"
+    """An event of the scenario was not executed before the run completed, or had no effect."""
+
+
+POSTURE_KINDS = (VerdictKind.OFF_REFERENCE, VerdictKind.SATURATION, VerdictKind.END_STOP)
+"""A robot with one of these warnings does not stand, although it did not fall."""
 
 
 class RunVerdict(NamedTuple):
@@ -143,10 +161,57 @@ def _ending(evidence: RunEvidence) -> Iterator[RunVerdict]:
     run = evidence.run
     when = _at(run, run.end_tick)
     if run.ending == FELL:
-        yield RunVerdict(VerdictKind.FALL.value, f"the body fell {when}")
+        yield RunVerdict(VerdictKind.FALL.value, f"the body fell {when}{_not_reached(run)}")
     if run.ending == DIVERGED:
-        message = f"the integration diverged {when}; increase run.substeps"
+        message = f"the integration diverged {when}; {divergence_fix(run)}{_not_reached(run)}"
         yield RunVerdict(VerdictKind.DIVERGENCE.value, message)
+
+
+def divergence_fix(run: Trajectory) -> str:
+    """Return the change that shortens the integration steps of a run."""
+    at_limit = run.scenario.run.substeps >= SUBSTEPS_MAX
+    return "reduce run.tick_ms" if at_limit else "increase run.substeps"
+
+
+def _not_reached(run: Trajectory) -> str:
+    """Return a clause that names the events that an early ending prevented, if there are any."""
+    if not (pending := pending_events(run.scenario, run.events)):
+        return ""
+    rest = f"and {len(pending) - 1:,} more were" if len(pending) > 1 else "was"
+    return f"; {event_name(Wording.of(run.scenario), pending[0])} {rest} not executed"
+
+
+def _lost_events(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    run = evidence.run
+    for line in lost_event_lines(run.scenario, run.events, complete=run.ending == COMPLETE):
+        yield RunVerdict(VerdictKind.LOST_EVENT.value, line)
+
+
+def posture_verdicts(run: Trajectory) -> Iterator[RunVerdict]:
+    """Yield the warnings of `POSTURE_KINDS`. A fall or a divergence replaces them."""
+    if run.ending in (FELL, DIVERGED):
+        return
+    joints = SampledJoints(run)
+    for joint, from_s, until_s, error_deg, undriven in lost_postures(joints):
+        until = "the end" if until_s is None else f"{until_s:.2f} s"
+        message = (
+            f"{joint} was up to {error_deg:.0f}° off its reference from {from_s:.2f} s to {until}"
+            f"{', with no board driving it' if undriven else ''}"
+        )
+        yield RunVerdict(VerdictKind.OFF_REFERENCE.value, message, joint)
+    for kind, where, stays in (
+        (VerdictKind.SATURATION, "at its torque limit", saturated_joints(joints)),
+        (VerdictKind.END_STOP, "on its end stop", stopped_joints(joints)),
+    ):
+        for stay in stays:
+            message = (
+                f"{stay.joint} stayed {where} from {stay.from_s:.2f} s to {stay.until_s:.2f} s"
+            )
+            yield RunVerdict(kind.value, message, stay.joint)
+
+
+def _posture(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    return posture_verdicts(evidence.run)
 
 
 def _deaths(evidence: RunEvidence) -> Iterator[RunVerdict]:
@@ -295,10 +360,12 @@ CHECKS: tuple[Callable[[RunEvidence], Iterable[RunVerdict]], ...] = (
     _faults,
     _overruns,
     _bus,
+    _posture,
     _sway,
     _chatter,
     _sole,
     _slip,
     _elections,
     _leases,
+    _lost_events,
 )

@@ -3,8 +3,9 @@
 Storn and Price 1997. It needs no derivatives, a whole generation runs at once, and a fall here or
 there does not stop it.
 
-Rule 1: a run that fails, falls, chatters, has growing sway or lacks the measure costs more than any
-        other. A late fall costs less than an early one, and a failed run costs most.
+Rule 1: a run that fails, falls, loses its posture, chatters, has growing sway or lacks the measure
+        costs more than any other. A late fall costs less than an early one, and a failed run costs
+        most.
 Rule 2: the same seed asks for the same runs, so whoever is stopped goes on by the journal.
 """
 
@@ -17,13 +18,14 @@ import scipy  # Its parts are loaded when they are used: most studies optimise n
 from deploy.experiments.run_status import status_in
 from deploy.experiments.study.design import Point, ValueRange
 from deploy.experiments.study.run import Row
-from deploy.outcome.verdicts import VerdictKind
+from deploy.outcome.verdicts import POSTURE_KINDS, VerdictKind
 from plant_server.session.record import COMPLETE
 
 GENERATION = 5
 """Candidates for each key, in every generation."""
 NEVER, FELL, FAILED = 1e6, 2e6, 3e6
 """What a run costs at most that is no solution."""
+DISQUALIFYING = frozenset({VerdictKind.GROWING_SWAY, *POSTURE_KINDS})
 
 RunAll = Callable[[list[Point]], list[Row]]
 """Does the runs of points, seeds included, and returns their rows in that order."""
@@ -72,6 +74,6 @@ def cost(row: Row, measure: str) -> float:
     status = status_in(row)
     if status.ending == COMPLETE:
         value: float | None = row[measure]
-        unstable = row["chatter_nm"] or VerdictKind.GROWING_SWAY in status.kinds
-        return NEVER if value is None or unstable else value
+        disqualified = row["chatter_nm"] or DISQUALIFYING.intersection(status.kinds)
+        return NEVER if value is None or disqualified else value
     return FELL - row["ended_s"] if status.failure is None else FAILED
