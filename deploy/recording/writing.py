@@ -7,6 +7,7 @@ into a `Recording`; writing is the second pass.
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
+from typing import Any
 
 import msgspec
 
@@ -16,9 +17,11 @@ from deploy.launch.twin import no_collector
 from deploy.recording.arrays import Recording
 from deploy.recording.chunk import RecordChunk
 from deploy.recording.mcap import messages, topics
+from deploy.recording.mcap.channel import ChannelKind
 from deploy.recording.mcap.channels import channels
 from deploy.recording.mcap.log_time import RELEASE_NS, log_time_ns
 from deploy.recording.mcap.messages import Series, single
+from deploy.recording.mcap.non_finite import SUFFIX, find_non_finite, non_finite_schema
 from deploy.recording.mcap.reader import FORMAT, METADATA, read_batches
 from deploy.recording.mcap.showing import Showing
 from deploy.recording.mcap.writer import MessageWriter
@@ -48,16 +51,17 @@ def write_recording(
     tick_s = recording.trajectory.tick_s
     with atomic_file(path) as file, source.validating(), no_collector():
         writer = MessageWriter(file, library="decmesh")
-        known = _declare(writer, recording)
+        _describe(writer, recording)
+        declared = _DeclaredChannels(writer, recording)
         if source.mcap is not None:
             for _, batch in read_batches(source.mcap, whole=False):
                 for topic, time_ns, data in batch:
-                    writer.add_messages(time_ns, [(topic, data)] if topic in known else [])
+                    declared.add(time_ns, [(topic, data)] if topic in declared.kinds else [])
                 on_tick(round((time_ns - RELEASE_NS) / 1e9 / tick_s))
         else:
             replay = regenerated or regenerated_messages(source)
             for tick, logged in _moments(source, recording, replay, on_tick):
-                writer.add_messages(log_time_ns(tick, tick_s), logged)
+                declared.add(log_time_ns(tick, tick_s), logged)
         writer.finish()
 
 
@@ -75,29 +79,59 @@ def description(recording: Recording) -> dict[str, str]:
     }
 
 
-def _declare(writer: MessageWriter, recording: Recording) -> set[str]:
-    """Write the metadata, schemas and channels. Returns the topics."""
-    scenario, encode = recording.trajectory.scenario, msgspec.json.encode
+def _describe(writer: MessageWriter, recording: Recording) -> None:
+    """Write the metadata."""
+    encode = msgspec.json.encode
     writer.add_metadata(METADATA, {**description(recording), "version": RELEASE})
     facts = {k: v if isinstance(v, str) else encode(v).decode() for k, v in recording.facts.items()}
     writer.add_metadata("facts", facts)
-    joints, realtime = scenario.joints, scenario.realtime is not None
-    kinds = channels(
-        joints,
-        scenario.near,
-        in_realtime=realtime,
-        foreign=scenario.foreign,
-        emulated=scenario.emulated,
-    )
-    # Upgraded messages lack the fields that were added since.
-    relaxed: dict[str, list[str]] = {"required": []} if Origin(recording.facts).upgraded else {}
-    schemas = {
-        kind: writer.add_schema(kind.name, encode(kind.schema(joints) | relaxed))
-        for kind in dict.fromkeys(kinds.values())
-    }
-    for topic, kind in kinds.items():
-        writer.add_channel(topic, schemas[kind])
-    return set(kinds)
+
+
+class _DeclaredChannels:
+    """Declares the channels of a recording, and writes each message to one whose schema it fits."""
+
+    def __init__(self, writer: MessageWriter, recording: Recording) -> None:
+        scenario = recording.trajectory.scenario
+        self.kinds = channels(
+            scenario.joints,
+            scenario.near,
+            in_realtime=scenario.realtime is not None,
+            foreign=scenario.foreign,
+            emulated=scenario.emulated,
+        )
+        self._writer = writer
+        # Upgraded messages lack the fields that were added since.
+        relaxed: dict[str, list[str]] = {"required": []} if Origin(recording.facts).upgraded else {}
+        self._schemas = {
+            kind: kind.schema(scenario.joints) | relaxed
+            for kind in dict.fromkeys(self.kinds.values())
+        }
+        numbers = {kind: self._add_schema(schema) for kind, schema in self._schemas.items()}
+        for topic, kind in self.kinds.items():
+            writer.add_channel(topic, numbers[kind])
+        self._non_finite_schemas: dict[ChannelKind[Any], int] = {}
+        self._non_finite_keys: dict[str, str] = {}
+
+    def add(self, time_ns: int, logged: Iterable[tuple[str, bytes]]) -> None:
+        """Write messages of one time, each with its topic."""
+        keyed = (
+            (self._non_finite_key(topic) if find_non_finite(data) else topic, data)
+            for topic, data in logged
+        )
+        self._writer.add_messages(time_ns, keyed)
+
+    def _non_finite_key(self, topic: str) -> str:
+        """Return the key of a topic's second channel, which is declared on first use."""
+        if topic not in self._non_finite_keys:
+            kind, schemas = self.kinds[topic], self._non_finite_schemas
+            if kind not in schemas:
+                schemas[kind] = self._add_schema(non_finite_schema(self._schemas[kind]))
+            key = self._non_finite_keys[topic] = f"{topic} {SUFFIX}"
+            self._writer.add_channel(topic, schemas[kind], key)
+        return self._non_finite_keys[topic]
+
+    def _add_schema(self, schema: dict[str, Any]) -> int:
+        return self._writer.add_schema(schema["title"], msgspec.json.encode(schema))
 
 
 def _moments(

@@ -1,7 +1,8 @@
 """A channel type: one annotated message class, from which schema, encoder and decoder follow.
 
 Schemas use only what MCAP viewers accept: no references, no unions and no arrays of arrays. JSON
-has no non-finite numbers, so these are written as "NaN", "Infinity" and "-Infinity".
+has no non-finite numbers, so these are written as "NaN", "Infinity" and "-Infinity";
+`non_finite` provides the schema of such messages.
 """
 
 import math

@@ -42,7 +42,7 @@ _FOOTER = Struct("<BQQQ")
 
 
 class MessageWriter:
-    """One file, from its header to its footer. Schemas and channels come before all messages."""
+    """One file, from its header to its footer. A channel is added before its messages."""
 
     def __init__(self, file: IO[bytes], *, library: str, level: int = LEVEL) -> None:
         self._compress = zstandard.ZstdCompressor(level).compress
@@ -56,7 +56,7 @@ class MessageWriter:
         self._spans_ns: list[tuple[int, int]] = []
         self._chunk = bytearray()
         self._numbers: dict[str, tuple[int, Iterator[int]]] = {}
-        """By topic: that of its channel, and those of its messages."""
+        """By key: the number of its channel, and the sequence numbers of its topic."""
         self._index: defaultdict[int, list[int]] = defaultdict(list)
         """Of each channel in this chunk: time and place of each message, in turn."""
         self._counts: defaultdict[int, int] = defaultdict(int)
@@ -76,10 +76,13 @@ class MessageWriter:
         self._chunk += _written(self._schemas[-1])
         return len(self._schemas)
 
-    def add_channel(self, topic: str, schema: int) -> int:
-        """Register a channel of JSON messages; its number."""
+    def add_channel(self, topic: str, schema: int, key: str = "") -> int:
+        """Register a channel of JSON messages and return its number.
+
+        A second channel of a topic needs a `key`, which replaces the topic in `add_messages`.
+        """
         number = len(self._channels) + 1
-        self._numbers[topic] = number, count()
+        self._numbers[key or topic] = number, self._numbers[topic][1] if key else count()
         self._channels.append(Channel(number, topic, "json", {}, schema))
         self._chunk += _written(self._channels[-1])
         return number

@@ -1,6 +1,7 @@
 """`run.mcap` holds the whole recording, byte for byte, and says what it holds."""
 
 import json
+import re
 from collections import Counter
 from collections.abc import Callable, Iterator
 from functools import cache
@@ -33,6 +34,7 @@ from protocol.wire.frames import (
     encode_link,
     seal,
 )
+from tests.commands import decmesh
 from tests.deploy.spools import SHORT, by_the_wall, opened_ns, spool, timed
 from tests.recorded import logical_sha256, read_spool_of, write_mcap
 
@@ -155,20 +157,23 @@ KINDS = {"array": list, "boolean": bool, "integer": int, "number": float, "objec
 
 
 def misfit(value: Any, schema: dict[str, Any]) -> str | None:
-    """What a value ought to be and is not; words for numbers that are none are let through."""
+    """What a value ought to be and is not."""
     if "oneOf" in schema:
         known = [one["const"] for one in schema["oneOf"]]
         return None if value in known else f"one of {known}"
+    if schema["type"] == ["number", "string"]:
+        spelled = isinstance(value, str) and re.search(schema["pattern"], value)
+        return None if spelled else misfit(value, {"type": "number"})
     allowed: tuple[type, ...] = (KINDS.get(schema["type"], str),)
     if schema["type"] == "number":
         allowed = (float, int)
-        if value in ("NaN", "Infinity", "-Infinity"):
-            return None
     return None if type(value) in allowed else str(schema["type"])
 
 
 def problems(value: Any, schema: dict[str, Any], where: str) -> Iterator[str]:
     """What a JSON schema finds wrong; fields that it does not list are wrong too."""
+    for part in schema.get("allOf", ()):
+        yield from problems(value, part, where)
     if (wanted := misfit(value, schema)) is not None:
         yield f"{where} is {value!r}, not {wanted}"
     elif isinstance(value, list):
@@ -184,31 +189,49 @@ def problems(value: Any, schema: dict[str, Any], where: str) -> Iterator[str]:
                 yield f"{where} has {name}"
 
 
+def sensors_off() -> Spool:
+    event = '{at_s=0.01, do="sensor", joint="%s", fault="off"}'
+    events = ", ".join(event % joint for joint in ("ankle", "knee", "hip"))
+    return spool("paper", "run.duration_s=0.03", f"event=[{events}]")
+
+
 @pytest.mark.parametrize(
     "made",
-    [lambda: timed(spool("storm")), lambda: odd(spool()), by_the_wall],
-    ids=["storm", "odd", "realtime"],
+    [lambda: timed(spool("storm")), lambda: odd(spool()), by_the_wall, sensors_off],
+    ids=["storm", "odd", "realtime", "sensors-off"],
 )
 def test_every_message_is_what_its_schema_says(tmp_path: Path, made: Callable[[], Spool]) -> None:
     of = made()
     path = written(of, tmp_path)
     with path.open("rb") as file:
-        summary = make_reader(file).get_summary()
+        reader = make_reader(file)
+        summary, stored = reader.get_summary(), list(reader.iter_messages())
     assert summary is not None
-    schemas = {
-        channel.topic: json.loads(summary.schemas[channel.schema_id].data)
-        for channel in summary.channels.values()
-    }
-    assert set(schemas) == set(
+    schemas = {number: json.loads(schema.data) for number, schema in summary.schemas.items()}
+    assert {channel.topic for channel in summary.channels.values()} == set(
         channels(["ankle", "knee", "hip"], in_line(3).near, in_realtime=of.in_realtime)
     )
     wrong = [
         problem
-        for topic, messages in contents(path).items()
-        for *_, body in messages
-        for problem in problems(body, schemas[topic], topic)
+        for _, channel, message in stored
+        for problem in problems(json.loads(message.data), schemas[channel.schema_id], channel.topic)
     ]
     assert wrong == []
+
+
+def test_non_finite_messages_keep_their_topic_and_order_and_replay(tmp_path: Path) -> None:
+    path = written(sensors_off(), tmp_path)
+    with path.open("rb") as file:
+        stored = list(make_reader(file).iter_messages(topics=["/knee/observation"]))
+    assert [message.sequence for *_, message in stored] == list(range(len(stored)))
+    for schema, _, message in stored:
+        assert schema is not None
+        off = json.loads(message.data)["joint_rad"] == "NaN"
+        assert schema.name == "decmesh.Observation" + ("NonFinite" if off else "")
+        listed = json.loads(schema.data)["properties"].values()
+        assert all(isinstance(field["type"], str) for field in listed), "viewers reject unions"
+    assert len({channel.id for _, channel, _ in stored}) == 2
+    assert decmesh("replay", str(path)).returncode == 0
 
 
 def descriptions(schema: dict[str, Any], where: str) -> Iterator[tuple[str, str]]:
