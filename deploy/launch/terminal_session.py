@@ -7,7 +7,7 @@ import json
 import secrets
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from pathlib import Path
 from types import TracebackType
@@ -21,9 +21,10 @@ from deploy.failure import FailedError
 from deploy.launch import rigs
 from deploy.scenario_file.event_tables import directed_pairs
 from deploy.scenario_file.ticks import MeaningError
-from protocol.process.addresses import is_loopback, name_trouble
+from protocol.process.addresses import Reach, is_loopback, name_trouble, reach
 from protocol.process.credentials import silence_trouble, with_terminal_credentials
 from protocol.process.exit_codes import ExitCode
+from protocol.process.streams import one_line
 from protocol.robot.events import Command, Pairs, Plug, values_of
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import Security
@@ -132,15 +133,30 @@ def _role(rig: Rig) -> str:
     return ONLOOKER if only_looks else OPERATOR
 
 
+def _registration(rig: Rig) -> dict[str, Any]:
+    """Return `about_rig`. A robot with a keys folder is reachable without the rig folder."""
+    with suppress(FailedError):
+        return about_rig(rig)
+    return {}
+
+
 class Terminal:
-    """A connection to one robot's plant; a context."""
+    """A connection to one robot's plant; a context. Raises `LiveError` if the robot is gone."""
 
     def __init__(self, rig: Rig) -> None:
         self.rig = rig
         self.role = _role(rig)
+        self._rig_file = _registration(rig)
+        self._has_answered = False
         access = terminal_access(rig.name, self.role)
         config = json.dumps(with_terminal_credentials(terminal_session(rig), rig, access))
-        self.session = zenoh.open(zenoh.Config.from_json5(config))
+        try:
+            self.session = zenoh.open(zenoh.Config.from_json5(config))
+        except zenoh.ZError as error:  # The secret is deleted when the run ends.
+            if self._deregistered() or self._port_closed():
+                raise self._gone() from error
+            line = f"cannot connect to the plant at {rig.endpoint(0)}: {one_line(str(error))}"
+            raise LiveError(ExitCode.NO_NETWORK, line) from error
 
     def __enter__(self) -> Self:
         return self
@@ -151,7 +167,8 @@ class Terminal:
         _error: BaseException | None,
         _trace: TracebackType | None,
     ) -> None:
-        self.session.close()  # type: ignore[no-untyped-call]
+        with suppress(zenoh.ZError):  # Closing can time out if the plant has just gone.
+            self.session.close()  # type: ignore[no-untyped-call]
 
     def status(self) -> dict[str, Any]:
         """How the robot is, as the plant sees it. Raises `LiveError`."""
@@ -181,10 +198,10 @@ class Terminal:
             raise LiveError(ExitCode.BAD_INPUT, line)
         answer = self._ask(request)
         if isinstance(command, Plug | Attach) and "to_do" not in answer:
-            self._follow(command.board)
+            self._follow(command.board, answer["tick"])
         return answer
 
-    def _follow(self, board: int) -> None:
+    def _follow(self, board: int, tick: int) -> None:
         """Wait until a launcher has plugged a board in. Raises `LiveError` if it comes to nothing.
 
         How long that can take is the plant's to say; but while a tick waits for another board, no
@@ -197,7 +214,9 @@ class Terminal:
             if about["plug_failure"] is not None:
                 line = f"{about['joint']} could not be plugged in: {about['plug_failure']}"
                 raise LiveError(ExitCode.REFUSED, line)
-            if about["incarnation"] or not about["plugging"] or status["held"]:
+            # Before the plug's tick, the joint may still have the board that it replaces.
+            arrived = about["incarnation"] and status["tick"] >= tick
+            if arrived or not about["plugging"] or status["held"]:
                 return
             late_since_s = late_since_s or now_s if status["late"] else None
             if late_since_s is not None and now_s - late_since_s > LATE_S_MAX:
@@ -226,15 +245,39 @@ class Terminal:
             for reply in replies:
                 if reply.ok is None:
                     continue
+                self._has_answered = True
                 answer: dict[str, Any] = json.loads(decompress(reply.ok.payload.to_bytes()))
                 if "refused" in answer:
                     raise LiveError(ExitCode.REFUSED, answer["refused"])
                 return answer
+            if self._deregistered():
+                raise self._gone()
             time.sleep(FOLLOW_EVERY_S)  # Where nobody is there, that is known at once.
+        raise self._timeout(read_only=looks)
+
+    def _timeout(self, *, read_only: bool) -> LiveError:
+        """Return the error for a request that got no reply."""
+        closed = self._port_closed()
+        if closed and self._has_answered:
+            return self._gone()
         line = silence_trouble(self.rig, self.role)
-        if not looks:
+        if closed:
+            line += "; its port is closed, so the run has ended or has not started"
+        elif not read_only:
             line += "; the command may still take effect"
-        raise LiveError(ExitCode.PEER_LOST, line)
+        return LiveError(ExitCode.PEER_LOST, line)
+
+    def _deregistered(self) -> bool:
+        """Whether a local robot has removed its rig file since this connection was made."""
+        return bool(self._rig_file) and _registration(self.rig) != self._rig_file
+
+    def _port_closed(self) -> bool:
+        plant = self.rig.address(0)
+        return reach(plant.host, plant.port) is Reach.CLOSED
+
+    def _gone(self) -> LiveError:
+        line = f"the robot at {self.rig.host}:{self.rig.base_port} is gone; its run has ended"
+        return LiveError(ExitCode.PEER_LOST, line)
 
 
 def tools_config(rig: Rig) -> dict[str, Any]:

@@ -25,7 +25,11 @@ def with_credentials(session: dict[str, Any], rig: Rig, access: Access) -> dict[
         return session
     if rig.security is Security.MTLS:
         return _with_certificate(session, rig, access)
-    user, _, password = shared_secret(rig.base_port).partition(":")
+    return _with_secret(session, rig, shared_secret(rig.base_port))
+
+
+def _with_secret(session: dict[str, Any], rig: Rig, secret: str) -> dict[str, Any]:
+    user, _, password = secret.partition(":")
     dictionary = str(secret_file(rig.base_port))
     known = {"user": user, "password": password, "dictionary_file": dictionary}
     return {**session, "transport": {**session["transport"], "auth": {"usrpwd": known}}}
@@ -33,9 +37,12 @@ def with_credentials(session: dict[str, Any], rig: Rig, access: Access) -> dict[
 
 def with_terminal_credentials(session: dict[str, Any], rig: Rig, access: Access) -> dict[str, Any]:
     """Do so for a terminal, which makes no secret: without one the robot is open, or not there."""
-    if rig.security is Security.SECRET and not secret_file(rig.base_port).exists():
+    if rig.security is not Security.SECRET:
+        return with_credentials(session, rig, access)
+    try:
+        return _with_secret(session, rig, secret_file(rig.base_port).read_text())
+    except FileNotFoundError:
         return session
-    return with_credentials(session, rig, access)
 
 
 def prepare_credentials(rig: Rig) -> None:

@@ -1,0 +1,87 @@
+"""Control commands with real processes: while paused, and while the robot ends."""
+
+import pytest
+import zenoh
+
+from deploy.launch.terminal_session import LiveError, Terminal, find_rig
+from protocol.process.exit_codes import ExitCode
+from protocol.robot.events import LinkRepair
+from tests.commands import decmesh
+from tests.recorded import read_run
+from tests.system.rig import PATIENCE_S, Launched, eventually, said, twin_digest
+
+UNPLUG = "event=[{at_s=0.1, do='unplug', joint='hip', duration_s=0.1}]"
+
+
+def test_unplug_and_plug_in_a_paused_run_replace_the_board(tmp_path):
+    run = Launched(tmp_path / "run", "--pace", "0.2")
+    try:
+        assert run.ask("pause").returncode == ExitCode.OK
+        eventually(lambda: run.status()["held"])
+        codes = [run.ask(word, "knee").returncode for word in ("unplug", "unplug", "plug", "plug")]
+        assert codes == [ExitCode.OK, ExitCode.REFUSED] * 2
+        assert run.ask("resume").returncode == ExitCode.OK
+        eventually(lambda: run.board("knee")["incarnation"] == 2)
+    finally:
+        run.kill()
+
+
+def test_a_timed_unplug_moves_as_in_the_twin(tmp_path):
+    settings = "run.duration_s=0.3", UNPLUG
+    options = [word for setting in settings for word in ("--set", setting)]
+    done = decmesh("run", "hotplug", *options, "--out", str(tmp_path / "run"))
+    assert done.returncode == ExitCode.OK, done.stderr
+    run = read_run(tmp_path / "run")
+    assert run is not None
+    assert run.state_sha256 == twin_digest(*settings, source="hotplug")
+
+
+def test_in_realtime_a_plug_waits_for_the_previous_process_to_end(tmp_path):
+    settings = "run.mode=realtime", "realtime.rate_hz=100", "board.*.link.inertia_kg_m2=1e5"
+    run = Launched(tmp_path / "run", *(word for setting in settings for word in ("--set", setting)))
+    try:
+        assert run.ask("unplug", "knee", "--for", "1ms").returncode == ExitCode.OK
+        eventually(lambda: run.board("knee")["incarnation"] >= 2)
+    finally:
+        run.kill()
+
+
+def test_a_client_reports_a_robot_that_ends_before_or_after_it_connects(tmp_path, monkeypatch):
+    run, connect = Launched(tmp_path / "run", "--pace", "0.2"), zenoh.open
+
+    def connect_after_the_end(config):
+        run.launcher.terminate()
+        run.launcher.wait(PATIENCE_S)
+        return connect(config)
+
+    try:
+        rig = find_rig(str(run.folder))
+        with Terminal(rig) as connected:
+            monkeypatch.setattr(zenoh, "open", connect_after_the_end)
+            requests = (
+                lambda: Terminal(rig),
+                connected.status,
+                lambda: connected.command(LinkRepair(())),
+            )
+            for request in requests:
+                with pytest.raises(LiveError, match="is gone") as caught:
+                    request()
+                assert caught.value.code == ExitCode.PEER_LOST
+    finally:
+        run.kill()
+
+
+def test_the_plant_creates_the_folder_of_its_spool(make_rig):
+    rig = make_rig("run.duration_s=0.1")
+    spool = rig.folder / "new" / "folder" / "run.spool"
+    rig.start("plant_server", "--scenario", str(rig.file), "--spool", str(spool))
+    eventually(spool.exists)
+
+
+def test_a_spool_folder_that_cannot_be_created_gets_one_line(make_rig):
+    rig = make_rig("run.duration_s=0.1")
+    spool = rig.file / "run.spool"
+    plant = rig.start("plant_server", "--scenario", str(rig.file), "--spool", str(spool))
+    assert plant.wait(PATIENCE_S) == ExitCode.NO_OUTPUT
+    (line,) = said(plant).splitlines()
+    assert str(spool) in line
