@@ -135,7 +135,8 @@ def _without_effect(
             starting.add(event.board)
         elif isinstance(event, Admission):
             present.add(event.board)
-        elif isinstance(event, Departure | MidwayDeparture):
+        elif isinstance(event, Unplug | Departure | MidwayDeparture):
+            # In realtime, the departure may follow the next plug, which is then deferred.
             present.discard(event.board)
         if isinstance(event, Unplug | Admission):
             starting.discard(event.board)

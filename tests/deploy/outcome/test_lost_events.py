@@ -14,6 +14,7 @@ from deploy.recording.trajectory import simulated
 from deploy.scenario_file.load import load
 from deploy.scenario_file.reading import available
 from protocol.robot.body_changes import Load
+from protocol.robot.events import Departure, Plug, Unplug
 from protocol.robot.scenario import ScenarioEvent
 from tests.deploy import recordings
 
@@ -75,6 +76,12 @@ def test_a_resolved_scenario_may_have_late_and_invalid_events():
     assert "no effect" in rejected
     assert "0.2 s" in late
     assert "run.duration_s" in late
+
+
+def test_a_plug_counts_while_the_unplugged_process_is_still_exiting():
+    run = recordings.run("paper", *settings(knee("unplug", 0.05), knee("plug", 0.1)))
+    events = [(50, Unplug(1)), (100, Plug(1)), (104, Departure(1, "unplugged"))]
+    assert messages(replace(run, events=events)) == []
 
 
 def test_an_early_ending_explains_the_events_after_it():
