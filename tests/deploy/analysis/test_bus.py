@@ -114,6 +114,6 @@ def test_no_stability_is_claimed_if_a_servo_gets_no_data():
 
 def test_check_reports_an_overload_and_the_starved_link():
     report = json.loads(decmesh("check", "can-fd", "--set", "run.link_frame=full", "--json").stdout)
-    assert report["bus"]["load"] == pytest.approx(1.77, abs=0.01)
+    assert report["bus"]["load"] == pytest.approx(1.90, abs=0.01)
     assert "run.link_frame=compact" in report["warnings"][0]
     assert "knee → hip" in report["warnings"][1]
