@@ -12,6 +12,7 @@ from deploy.commands.studying import (
     close_runs,
     run_sweep,
     stop_with_hint,
+    warn_of_replaced,
     warnings_of,
 )
 from deploy.commands.terminal import JsonOption, OutOption, SetOption, numbers, tell
@@ -59,7 +60,7 @@ def posture(
     ] = None,
     raised_cosine: RaisedCosineOption = None,
     seeds: Annotated[
-        int, typer.Option(min=1, help="Runs per body, each with a different seed.")
+        int, typer.Option(min=1, help="Runs per body, with seeds counting up from run.seed.")
     ] = 1,
     humans: Annotated[
         Path | None,
@@ -83,6 +84,7 @@ def posture(
     if raised_cosine is None:
         frequencies_hz = numbers(sines, float, "--sines", "0.1,0.5") if sines else ()
         cases = _periodic(scenarios, (cycles, amplitude, tuple(frequencies_hz)), seeds, settings)
+        warn_of_replaced(settings, cases)
         likeness = _human_likeness(humans)
         runs = _responses(cases, likeness, out_folder, scheduler=scheduler, as_json=as_json)
     elif sines is None:
@@ -148,6 +150,7 @@ def _raised_cosine(
     from deploy.experiments.posture.raised_cosine_table import LEGEND, raised_cosine_tables  # noqa: PLC0415 - as above
 
     cases = measuring.grid(scenarios, out_s=out_s, amplitude=amplitude, settings=settings)
+    warn_of_replaced(settings, cases)
     results, folder, complete = run_sweep(
         STEP_RESPONSES, cases, out_folder, "measure-posture", scheduler
     )

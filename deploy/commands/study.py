@@ -18,6 +18,7 @@ from deploy.commands.studying import (
     statuses_of,
     stop_with_hint,
     studying,
+    warn_of_replaced,
     warnings_of,
 )
 from deploy.commands.terminal import JsonOption, OutOption, SetOption, fraction, numbers, tell
@@ -194,6 +195,7 @@ def posture(
         seeds=seeds,
         cycles=cycles,
     )
+    warn_of_replaced(settings or [], cases)
     results, folder, complete = run_sweep(
         FREQUENCY_RESPONSES, cases, out_folder, "study-posture", scheduler
     )

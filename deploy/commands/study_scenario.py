@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from pathlib import Path
+from statistics import fmean
 from typing import TYPE_CHECKING, Annotated, Any, Literal, NamedTuple
 
 import typer
@@ -77,7 +78,7 @@ def study(
     scenario: ScenarioArgument,
     vary: VaryOption,
     seeds: Annotated[
-        int, typer.Option(min=1, help="Runs per point, each with a different seed.")
+        int, typer.Option(min=1, help="Runs per point, with seeds counting up from run.seed.")
     ] = 1,
     samples: SamplesOption = None,
     sampling: SamplingOption = "latin",
@@ -97,15 +98,12 @@ def study(
     Example: decmesh study paper --vary link.loss=0:0.4:0.2 --seeds 3
     """
     from deploy.experiments.study.optimise import least  # noqa: PLC0415 - scipy, needed only now
-    from deploy.experiments.study.run import SEED  # noqa: PLC0415 - as above
 
     names = [*([optimise] if optimise else []), *measure.split(",")]
     drawing = samples or (CANDIDATES if optimise else None)
     asked = _asked(
         scenario, settings or [], vary, names, drawing, sampling, seeds=seeds, search=bool(optimise)
     )
-    if seeds > 1 and SEED in asked.keys:
-        raise typer.BadParameter(f"--seeds cannot be combined with --vary {SEED}")
     runs, best = len(asked.points) or drawing or 0, None
     with studying(
         scenario,
@@ -116,6 +114,7 @@ def study(
         seeds=seeds,
         further=_needs_further_runs(asked),
         measured=asked.measured,
+        optimising=optimise is not None,
         scheduler=scheduler,
     ) as running:
         if optimise is None:
@@ -139,12 +138,13 @@ def _asked(
 ) -> AskedStudy:
     """Make sense of what was typed. Raises `typer.BadParameter`."""
     from deploy.experiments.study import design  # noqa: PLC0415 - scipy, needed only now
+    from deploy.experiments.study.overlaps import overlap_warnings  # noqa: PLC0415 - as above
 
     try:
         given = [design.read(text) for text in vary]
-        for warning in design.step_warnings(given):
-            say(warning)
-        return AskedStudy(
+        if seeds > 1 and (key := design.seed_key(given)):
+            raise typer.BadParameter(f"--seeds cannot be combined with --vary {key}")
+        asked = AskedStudy(
             scenario=scenario,
             settings=[*settings, *design.constructor_settings(given, settings)],
             keys=[one.key for keys in given for one in keys],
@@ -154,8 +154,11 @@ def _asked(
             in_samples=samples is not None,
             measured=list(dict.fromkeys(measured)),
         )
+        for warning in (*design.step_warnings(given), *overlap_warnings(scenario, settings, given)):
+            say(warning)
     except design.DesignError as error:
         raise typer.BadParameter(str(error), param_hint="--vary") from error
+    return asked
 
 
 def _needs_further_runs(asked: AskedStudy) -> bool:
@@ -166,11 +169,13 @@ def _needs_further_runs(asked: AskedStudy) -> bool:
     from deploy.experiments.study.measures import FurtherMeasures, names_for  # noqa: PLC0415 - as above
     from deploy.scenario_file.load import load  # noqa: PLC0415 - as above
     from deploy.scenario_file.settings import hint  # noqa: PLC0415 - as above
+    from protocol.robot.scenario_conflicts import lockstep_overrides  # noqa: PLC0415 - as above
 
     found = load(asked.scenario, list(asked.settings))
     if found.realtime is not None:
+        options = " --set ".join(lockstep_overrides(found.rig.transport))
         raise typer.BadParameter(
-            "studies run in-process and do not support realtime; add --set run.mode=lockstep"
+            f"studies run in-process and do not support realtime; add --set {options}"
         )
     known = names_for(found)
     for name in asked.measured:
@@ -190,11 +195,25 @@ def _is_solution(point: "Point", rows: "Sequence[Row]", measure: str) -> bool:
     return all(cost(row, measure) < NEVER for row in own)
 
 
+def _best_rows(rows: "Sequence[Row]", keys: Sequence[str], measure: str) -> "list[Row]":
+    """Return the runs of the best candidates: all seeds of each, and each run once."""
+    from deploy.experiments.study.optimise import cost  # noqa: PLC0415 - as above
+    from deploy.experiments.study.run import SEED  # noqa: PLC0415 - as above
+
+    candidates: dict[tuple[object, ...], dict[object, Row]] = {}
+    for row in rows:
+        candidates.setdefault(tuple(row[key] for key in keys), {})[row.get(SEED)] = row
+    ranked = sorted(
+        candidates.values(), key=lambda runs: fmean(cost(row, measure) for row in runs.values())
+    )
+    return [row for runs in ranked[:SHOWN] for row in runs.values()]
+
+
 def _best_line(measure: str, best: "tuple[Point, float] | None") -> str:
     if best is None:
         return (
-            f"No solution: every candidate failed, fell, was unstable or had no {measure}. Change"
-            " the --vary ranges or increase run.duration_s."
+            "No solution: every candidate failed, fell, lost its posture, was unstable or had no"
+            f" {measure}. Change the --vary ranges or increase run.duration_s."
         )
     point, least = best
     setting = " ".join(f"{key}={value}" for key, value in point.items())
@@ -209,8 +228,7 @@ def _tell(
     from deploy.experiments.study.figure import study_figure  # noqa: PLC0415 - matplotlib, needed only now
     from deploy.experiments.study.files import write_rows, write_scenario  # noqa: PLC0415 - as above
     from deploy.experiments.study.groups import grouped  # noqa: PLC0415 - as above
-    from deploy.experiments.study.optimise import cost  # noqa: PLC0415 - as above
-    from deploy.experiments.study.table import study_table  # noqa: PLC0415 - as above
+    from deploy.experiments.study.table import study_table, table_notes  # noqa: PLC0415 - as above
 
     rows, title, words = study.rows, f"{len(study.rows):,} runs", list[str]()
     if not rows:
@@ -221,7 +239,7 @@ def _tell(
         )
     facts: dict[str, Any] = {"complete": study.complete, "runs": len(rows)}
     if best is not None:
-        rows = sorted(rows, key=lambda row: cost(row, asked.measured[0]))[:SHOWN]
+        rows = _best_rows(rows, asked.keys, asked.measured[0])
         title = f"The best of {title}"
         best = best if _is_solution(best[0], study.rows, asked.measured[0]) else None
         words = [_best_line(asked.measured[0], best), ""]
@@ -239,6 +257,6 @@ def _tell(
         )
         return [*files, *drawn]
 
-    shown: list[Table | str] = [study_table(title, asked.keys, asked.measured, groups), *words]
-    shown += warnings_of(statuses_of(study))
+    shown: list[Table | str] = [study_table(title, asked.keys, asked.measured, groups)]
+    shown += [*table_notes(groups), *words, *warnings_of(statuses_of(study))]
     tell({**facts, "groups": groups}, shown, write, as_json=as_json)

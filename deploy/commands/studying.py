@@ -18,6 +18,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.process.stopping import StoppedError
 
 if TYPE_CHECKING:
+    from deploy.experiments.posture.run import PostureCase
     from deploy.experiments.run_status import RunStatus
     from deploy.experiments.study.run import Study
 
@@ -42,6 +43,7 @@ def studying(
     further: bool = False,
     summarise: bool = False,
     measured: Sequence[str] = (),
+    optimising: bool = False,
     scheduler: str | None = None,
 ) -> "Iterator[Study]":
     """Have runs done, and show how far they are; results are for `out_folder`, or a new one.
@@ -66,6 +68,7 @@ def studying(
             further=further,
             summarise=summarise,
             measured=measured,
+            optimising=optimising,
             on_row=lambda _row: advance(1),
             on_note=say,
         )
@@ -81,6 +84,14 @@ def check_run_count(runs: int) -> None:
         design.check_run_count(runs)
     except design.DesignError as error:
         raise typer.BadParameter(str(error)) from error
+
+
+def warn_of_replaced(settings: Sequence[str], cases: "Sequence[PostureCase]") -> None:
+    """Print a warning for each `--set` that the cases of a posture study override."""
+    from deploy.experiments.study.overlaps import replaced_settings  # noqa: PLC0415 - as above
+
+    for line in replaced_settings(cases[0].scenario, settings, (one.settings for one in cases)):
+        say(line)
 
 
 def insist_on_end(study: "Study") -> None:
@@ -162,7 +173,7 @@ def _open_sweep(
     work = experiment.work
     with (
         LocalCrew(work) if scheduler is None else ClusterCrew(work, scheduler) as crew,
-        Journal(study_folder(out_folder, name)) as journal,
+        Journal(study_folder(out_folder, name, exclusive=True)) as journal,
     ):
         if len(journal):
             say(f"{journal.folder} has {len(journal)} runs already; matching runs are reused")

@@ -1,5 +1,7 @@
 """The figure of the loss study: (A) agreement and (B) balance over the loss of frames.
 
+If a run fell, a third panel (C) shows the fall rate.
+
 Rule: as in `deploy.outcome.figures`, the same results give the same file, byte for byte.
 """
 
@@ -14,10 +16,12 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import PercentFormatter
 
 from deploy.experiments.consensus.theory import several_enabled
+from deploy.experiments.fall_rate_figure import TITLE, draw_fall_rates, mark_point
 from deploy.experiments.figure_files import save_figure
 from deploy.experiments.loss import LOSS, LOSSES, ROUNDS
 from deploy.experiments.study.groups import MeasureSpread, StudyGroup
 from deploy.experiments.study.measures import STANDING_FROM_S
+from deploy.experiments.study.table import mark_legend, marks
 from deploy.outcome.drawing import INK, series_look
 from deploy.outcome.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from deploy.outcome.legends import add_legend
@@ -35,14 +39,20 @@ ASIDE = 0.004
 
 
 def loss_figure(groups: Sequence[StudyGroup], stem: Path) -> list[Path]:
-    """Draw both panels; return the files written. Raises OSError."""
+    """Draw all panels; return the files written. Raises OSError."""
     with style.context(["default", STYLE]):
-        figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH)
-        agreement, balance = figure.subplots(1, 2)
-        figure.subplots_adjust(left=0.075, right=0.985, bottom=0.15, top=0.9, wspace=0.22)
-        draw_agreement(agreement, groups)
-        draw_balance(balance, groups)
-        for axes in (agreement, balance):
+        falls = any(group.fell for group in groups)
+        figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN * (2 if falls else 1)), dpi=DOTS_PER_INCH)
+        grid = figure.add_gridspec(2 if falls else 1, 2)
+        bottom, top = (0.1, 0.95) if falls else (0.15, 0.9)
+        figure.subplots_adjust(0.075, bottom, 0.985, top, wspace=0.22, hspace=0.3)
+        draw_agreement(figure.add_subplot(grid[0, 0]), groups)
+        draw_balance(figure.add_subplot(grid[0, 1]), groups)
+        if falls:
+            draw_falls(figure.add_subplot(grid[1, :]), groups)
+        if any(group.complete < group.runs for group in groups):
+            figure.text(0.075, 0.005, "   ".join(mark_legend(groups)), color=INK, size=6.5)
+        for axes in figure.axes:
             last = float(LOSSES[-1])
             axes.set(xlabel="Packet loss on every link", xlim=(-0.015, last + 0.015))
             axes.xaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
@@ -59,6 +69,7 @@ def draw_agreement(axes: Axes, groups: Sequence[StudyGroup]) -> None:
         found = _spreads(line, "several_enabled")
         means = [spread.mean for spread in found.values()]
         axes.plot(list(found), means, label=f"R = {rounds}", **_look(order))
+        _mark(axes, line, "several_enabled", 0.0, order)
     axes.set(ylabel="Elections with several winners", ylim=(-0.02, 0.82))
     axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
     axes.set_title(r"$\bf{A}$  Agreement", loc="left", parse_math=True)
@@ -73,6 +84,7 @@ def draw_balance(axes: Axes, groups: Sequence[StudyGroup]) -> None:
         for name, hollow in (("standing_deg", False), ("astray_deg", True)):
             spreads = _spreads(line, name)
             _draw_spreads(axes, spreads, aside, order, hollow=hollow)
+            _mark(axes, line, name, aside, order)
             top = max([top, *(spread.most for spread in spreads.values())])
         fallen = [one.values[LOSS] + aside for one in line if one.complete < one.runs]
         axes.plot(fallen, [0.0] * len(fallen), "x", color=_look(order)["color"], markersize=6.0)
@@ -80,6 +92,24 @@ def draw_balance(axes: Axes, groups: Sequence[StudyGroup]) -> None:
     for text, height in ((STANDING, 1.14), (ASTRAY, 0.8)):
         axes.text(0.0, height * top, text, color=INK, size=6.5, va="center")
     axes.set_title(r"$\bf{B}$  Balance", loc="left", parse_math=True)
+
+
+def draw_falls(axes: Axes, groups: Sequence[StudyGroup]) -> None:
+    """Draw the fall rate, one line per R (C)."""
+    lines = _lines(groups)
+    for order, (_rounds, line) in enumerate(lines):
+        aside = ASIDE * (order - (len(lines) - 1) / 2)
+        rates = [(group.values[LOSS] + aside, group.fall_rate) for group in line]
+        draw_fall_rates(axes, rates, **_look(order))
+    axes.set_title(rf"$\bf{{C}}$  {TITLE}", loc="left", parse_math=True)
+
+
+def _mark(axes: Axes, line: Sequence[StudyGroup], name: str, aside: float, order: int) -> None:
+    """Mark the means that leave runs out or include a fall."""
+    for group in line:
+        if (spread := group.spreads[name]) is not None:
+            x = group.values[LOSS] + aside
+            mark_point(axes, x, spread.mean, marks(group, name), _look(order)["color"])
 
 
 def _draw_spreads(

@@ -5,6 +5,7 @@ from deploy.experiments.study.measures import (
     FurtherMeasures,
     LatencyMeasures,
     McuMeasures,
+    OutcomeMeasures,
     RunMeasures,
 )
 from deploy.generated.markdown import attribute_docs, table
@@ -14,13 +15,15 @@ from deploy.generated.scenario_keys import unit
 def study_measures() -> str:
     """Give a line for each measure."""
     docs = (
-        attribute_docs(RunMeasures)
+        attribute_docs(OutcomeMeasures)
+        | attribute_docs(RunMeasures)
         | attribute_docs(LatencyMeasures)
         | attribute_docs(McuMeasures)
         | attribute_docs(BusMeasures)
         | attribute_docs(FurtherMeasures)
     )
     names = (
+        *OutcomeMeasures._fields,
         *RunMeasures._fields,
         *LatencyMeasures._fields,
         *McuMeasures._fields,

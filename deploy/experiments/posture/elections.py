@@ -14,6 +14,7 @@ from typing import NamedTuple
 import numpy as np
 
 from deploy.csv_file import write_csv_rows
+from deploy.experiments.fall_rate import FallRate, fall_rate
 from deploy.experiments.posture.excitation import AskedMotion, settings_of
 from deploy.experiments.posture.run import (
     BODY_SWAY,
@@ -23,6 +24,8 @@ from deploy.experiments.posture.run import (
     PostureCase,
     PostureResult,
 )
+from deploy.experiments.study.design import Point
+from deploy.experiments.study.overlaps import SettingOrder
 from deploy.scenario_file.load import load
 from protocol.robot.scenario import ScenarioError
 
@@ -49,6 +52,16 @@ class ElectionSway(NamedTuple):
     failed: int = 0
     """Runs with a controller fault."""
 
+    @property
+    def partial(self) -> bool:
+        """Whether its means cover only some of the runs."""
+        return 0 < self.fell + self.failed < self.runs
+
+    @property
+    def fall_rate(self) -> FallRate | None:
+        """The fall rate of the runs that did not fail."""
+        return fall_rate(self.fell, self.runs - self.failed)
+
 
 class Spread(NamedTuple):
     """Of a number over runs."""
@@ -69,13 +82,14 @@ def grid(
 ) -> list[PostureCase]:
     """Run the original first, then every T_e with every loss. Raises `ScenarioError`."""
     common = settings_of(scenario, settings, AskedMotion(cycles))
+    order, first_seed = SettingOrder(scenario, common), load(scenario, common).run.seed
     cases: list[PostureCase] = []
     complaints: dict[str, None] = {}
 
     def add(
-        body: str, seed: int, *own: str, period_s: float | None = None, loss: float = 0.0
+        body: str, seed: int, own: Point, period_s: float | None = None, loss: float = 0.0
     ) -> None:
-        changes = (*common, *own)
+        changes = tuple(order.of(own))
         try:
             resolved = load(scenario, list(changes))
         except ScenarioError as error:
@@ -83,11 +97,12 @@ def grid(
         else:
             cases.append(PostureCase(scenario, body, seed, changes, resolved, period_s, loss))
 
-    add(ORIGINAL, 1, "election.enabled=false")
+    add(ORIGINAL, first_seed, {"election.enabled": "false"})
     for period_s, loss in product(periods_s, losses):
-        for seed in range(1, (seeds if loss else 1) + 1):
-            own = (f"election.period_s={period_s}", f"link=[{{loss={loss}}}]", f"run.seed={seed}")
-            add(DISTRIBUTED, seed, "election.enabled=true", *own, period_s=period_s, loss=loss)
+        for seed in range(first_seed, first_seed + (seeds if loss else 1)):
+            own = {"election.period_s": period_s, "link.loss": loss, "run.seed": seed}
+            point = {"election.enabled": "true"} | {key: str(value) for key, value in own.items()}
+            add(DISTRIBUTED, seed, point, period_s, loss)
     if complaints:
         raise ScenarioError("\n".join(complaints))
     return cases

@@ -13,14 +13,18 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import FixedLocator, FuncFormatter, NullLocator
 
+from deploy.experiments.fall_rate import LEFT_OUT, SURVIVORS_LEGEND
+from deploy.experiments.fall_rate_figure import TITLE, draw_fall_rates, mark_point
 from deploy.experiments.figure_files import save_figure
 from deploy.experiments.posture.elections import ElectionSway, Spread
 from deploy.experiments.posture.run import BODY_SWAY, TRUNK
-from deploy.outcome.drawing import PALE, series_look
+from deploy.outcome.drawing import INK, PALE, series_look
 from deploy.outcome.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from deploy.outcome.legends import add_legend
 
 HEIGHT_IN = 3.4
+FALLS_IN = 1.8
+"""Added height for the fall rate, if a run fell."""
 ASIDE = 0.04
 """Lines are moved apart by such a share of T_e, where they would hide each other."""
 ROOM = 1.15
@@ -43,8 +47,11 @@ def elections_figure(rows: Sequence[ElectionSway], stem: Path) -> list[Path]:
 
 def elections_drawing(rows: Sequence[ElectionSway]) -> Figure:
     """Draw all panels. To be called, as all that draws, in the style."""
-    figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH)
-    figure.subplots_adjust(left=0.09, right=0.99, bottom=0.11, top=0.84, wspace=0.18, hspace=0.16)
+    falls = any(row.fell for row in rows)
+    height_in = HEIGHT_IN + (FALLS_IN if falls else 0.0)
+    figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
+    bottom, top = (1.0 - (1.0 - share) * HEIGHT_IN / height_in for share in (0.11, 0.84))
+    figure.subplots_adjust(left=0.09, right=0.99, bottom=bottom, top=top, wspace=0.18, hspace=0.16)
     panels = figure.subplots(2, len(PANELS), sharex=True, sharey="col")
     losses = sorted({row.loss for row in rows})
     for angle, line in zip((BODY_SWAY, TRUNK), panels, strict=True):
@@ -56,9 +63,25 @@ def elections_drawing(rows: Sequence[ElectionSway]) -> Figure:
             for order, loss in enumerate(losses):
                 some = [row for row in rows if (row.angle, row.loss) == (angle, loss)]
                 _draw(axes, some, reading, order, 1.0 + ASIDE * (order - (len(losses) - 1) / 2))
-    _period_axis(panels[-1], sorted({row.period_s for row in rows}))
+    lowest = list(panels[-1])
+    if falls:
+        lowest.append(figure.add_axes((0.09, 0.1, 0.9, 0.2)))
+        _draw_falls(lowest[-1], rows, losses)
+    if any(row.partial for row in rows):
+        figure.text(0.09, 0.005, SURVIVORS_LEGEND, color=INK, size=6.5)
+    _period_axis(lowest, sorted({row.period_s for row in rows}))
     _key(figure, losses)
     return figure
+
+
+def _draw_falls(axes: Axes, rows: Sequence[ElectionSway], losses: Sequence[float]) -> None:
+    """Draw the fall rate, one line per loss (D)."""
+    for order, loss in enumerate(losses):
+        aside = 1.0 + ASIDE * (order - (len(losses) - 1) / 2)
+        own = [row for row in rows if (row.angle, row.loss) == (BODY_SWAY, loss)]
+        rates = [(row.period_s * aside, row.fall_rate) for row in own]
+        draw_fall_rates(axes, rates, **series_look(order), linewidth=0.9, markersize=2.8)
+    axes.set_title(rf"$\bf{{D}}$  {TITLE}", loc="left", parse_math=True)
 
 
 def _draw(
@@ -74,6 +97,9 @@ def _draw(
     axes.plot(list(found), [spread.mean for spread in found.values()], **look)
     for at, spread in found.items():
         axes.plot((at, at), (spread.least, spread.most), color=look["color"], linewidth=0.8)
+    for row in rows:
+        if row.partial and (partial := reading(row)) is not None:
+            mark_point(axes, row.period_s * aside, partial.mean, LEFT_OUT, look["color"])
 
 
 def _period_axis(lowest: Sequence[Axes], periods_s: Sequence[float]) -> None:

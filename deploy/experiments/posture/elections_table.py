@@ -4,7 +4,8 @@ from collections.abc import Iterator, Sequence
 
 from rich.table import Table
 
-from deploy.experiments.posture.elections import ElectionSway, Spread
+from deploy.experiments.fall_rate import HEADING, LEFT_OUT, SURVIVORS_LEGEND, rate_text
+from deploy.experiments.posture.elections import ElectionSway
 from deploy.experiments.posture.run import BODY_SWAY, TRUNK
 from deploy.experiments.tables import titled_table
 
@@ -20,7 +21,10 @@ def elections_table(rows: Sequence[ElectionSway]) -> Table:
     """Means of all runs of each T_e and loss, body sway and trunk beside each other."""
     table = titled_table("Effect of election period and packet loss on a moving support")
     angles = [f"{angle}\n{heading}" for angle in ("body", "trunk") for heading in HEADINGS]
-    for heading in ("loss", "T_e\ns", *angles, "fell"):
+    falls = any(row.fell for row in rows)
+    if any(row.partial for row in rows):
+        table.caption, table.caption_justify = SURVIVORS_LEGEND, "left"
+    for heading in ("loss", "T_e\ns", *angles, *([HEADING] if falls else []), "fell"):
         table.add_column(heading, justify="right", no_wrap=True)
     trunks = {(row.loss, row.period_s): row for row in rows if row.angle == TRUNK}
     bodies = [row for row in rows if row.angle == BODY_SWAY]
@@ -32,6 +36,7 @@ def elections_table(rows: Sequence[ElectionSway]) -> Table:
             f"{row.period_s:g}",
             *_cells(row),
             *_cells(trunks[row.loss, row.period_s]),
+            *([rate_text(row.fall_rate)] if falls else []),
             f"{row.fell}/{row.runs}" + (f"\n{row.failed} failed" if row.failed else ""),
             end_section=ends,
         )
@@ -40,8 +45,4 @@ def elections_table(rows: Sequence[ElectionSway]) -> Table:
 
 def _cells(row: ElectionSway) -> Iterator[str]:
     for spread in (row.rms_share, row.apart, row.coherence_share):
-        yield _mean(spread)
-
-
-def _mean(spread: Spread | None) -> str:
-    return "-" if spread is None else f"{spread.mean:.2f}"
+        yield "-" if spread is None else f"{spread.mean:.2f}{LEFT_OUT if row.partial else ''}"

@@ -15,6 +15,7 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 from matplotlib.ticker import FuncFormatter, LogLocator, MultipleLocator, NullFormatter
 
+from deploy.experiments.fall_rate import fall_rate, rate_text
 from deploy.experiments.figure_files import save_figure
 from deploy.experiments.posture.humans import HumanGroup
 from deploy.experiments.posture.means import GAIN_MIN, PostureMean, humans_beside
@@ -127,6 +128,14 @@ def _key(figure: Figure, bodies: Sequence[PostureMean]) -> None:
         handles += [Line2D([], [], **HUMAN), Patch(facecolor=PALE)]
         labels += ["humans, eyes closed", "standard deviation"]
     figure.text(0.07, 0.975, describe(bodies[0]), color=INK, va="center")
+    if any(body.fell for body in bodies):
+        rates = (
+            f"{body.body} {rate_text(fall_rate(body.fell, body.runs - body.failed))}"
+            for body in bodies
+        )
+        note = f"Lines leave out runs that fell. Fall rate in % (95 % CI): {', '.join(rates)}"
+        figure.subplots_adjust(bottom=0.105)
+        figure.text(0.07, 0.008, note, color=INK, size=6.5)
     add_legend(
         figure,
         handles,
@@ -141,9 +150,8 @@ def _key(figure: Figure, bodies: Sequence[PostureMean]) -> None:
 
 def _without(body: PostureMean) -> str:
     """Say why a line is not there, or is of fewer runs."""
-    if body.failed:
-        return f" (failed in {body.failed} of {body.runs} runs)"
-    if body.fell:
-        return f" (fell in {body.fell} of {body.runs} runs)"
+    counts = {"fell": body.fell, "failed": body.failed}
+    if reasons := [f"{ending} in {count}" for ending, count in counts.items() if count]:
+        return f" ({', '.join(reasons)} of {body.runs} runs)"
     answers = any((answer.gain_most >= GAIN_MIN).any() for answer in body.angles.values())
     return "" if answers else f" (gain below {GAIN_MIN:g})"

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from rich.table import Table
 
+from deploy.experiments.fall_rate import HEADING, LEFT_OUT, SURVIVORS_LEGEND, fall_rate, rate_text
 from deploy.experiments.posture.excitation import TILT, TRANSLATION
 from deploy.experiments.posture.humans import HumanGroup
 from deploy.experiments.posture.means import (
@@ -32,6 +33,8 @@ def posture_tables(means: Sequence[PostureMean]) -> Iterator[Table | str]:
     for table in (*response_tables(means), sway_table(means)):
         yield table
         yield ""
+    if any(map(_mark, means)):
+        yield SURVIVORS_LEGEND
 
 
 def response_tables(means: Sequence[PostureMean]) -> Iterator[Table]:
@@ -45,6 +48,7 @@ def response_tables(means: Sequence[PostureMean]) -> Iterator[Table]:
 
 def sway_table(means: Sequence[PostureMean]) -> Table:
     """How much each body sways."""
+    falls = any(mean.fell for mean in means)
     headings = (
         "",
         "body\nrms °",
@@ -53,12 +57,13 @@ def sway_table(means: Sequence[PostureMean]) -> Table:
         "body\npower",
         "path\nmm/s",
         "D",
+        *([HEADING] if falls else []),
         "fell",
     )
     table = _table("Sway while the support moves", headings)
     for number, mean in enumerate(means):
         ends = number + 1 < len(means) and means[number + 1].scenario != mean.scenario
-        table.add_row(*_sway_cells(mean), end_section=ends)
+        table.add_row(*_sway_cells(mean, falls=falls), end_section=ends)
     return table
 
 
@@ -76,7 +81,7 @@ def _response_table(angle: str, bodies: Sequence[PostureMean]) -> Table:
     group = humans_beside(angle, bodies[0].excitation)
     headings = ["Hz"]
     for body in stood:
-        headings += [f"{body.body}\ngain", "\nphase", "\ncoh"]
+        headings += [f"{body.body}{_mark(body)}\ngain", "\nphase", "\ncoh"]
     headings += ["humans\ngain", "\nSD", "\nphase"] if group else []
     table = _table(f"{angle.capitalize()} ({describe(bodies[0])})", headings)
     for band, frequency_hz in enumerate(stood[0].angles[angle].response.frequencies_hz):
@@ -100,20 +105,26 @@ def _human_cells(group: HumanGroup | None, band: int) -> Iterator[str]:
         yield f"{group.phase_deg[band]:.0f}°"
 
 
-def _sway_cells(mean: PostureMean) -> Iterator[str]:
+def _sway_cells(mean: PostureMean, *, falls: bool) -> Iterator[str]:
     body, trunk = mean.angles.get(BODY_SWAY), mean.angles.get(TRUNK)
     yield f"{Path(mean.scenario).stem}, {mean.body}"
-    yield _number(body and body.sway.rms_deg)
-    yield _number(trunk and trunk.sway.rms_deg)
-    yield _number(body and body.sway.peak_to_peak_gain)
-    yield _number(body and body.sway.power)
-    yield _number(mean.path_mm_s)
-    yield _number(mean.score)
+    for value in (
+        body and body.sway.rms_deg,
+        trunk and trunk.sway.rms_deg,
+        body and body.sway.peak_to_peak_gain,
+        body and body.sway.power,
+        mean.path_mm_s,
+        mean.score,
+    ):
+        yield NOT_KNOWN if value is None else f"{value:.2f}{_mark(mean)}"
+    if falls:
+        yield rate_text(fall_rate(mean.fell, mean.runs - mean.failed))
     yield f"{mean.fell}/{mean.runs}" + (f"\n{mean.failed} failed" if mean.failed else "")
 
 
-def _number(value: float | None) -> str:
-    return NOT_KNOWN if value is None else f"{value:.2f}"
+def _mark(mean: PostureMean) -> str:
+    """Return the mark of means that cover only some of the runs."""
+    return LEFT_OUT if mean.angles and (mean.fell or mean.failed) else ""
 
 
 def _table(title: str, headings: Sequence[str]) -> Table:

@@ -79,6 +79,17 @@ def step_warnings(given: Sequence[Together]) -> Iterator[str]:
             )
 
 
+def seed_key(given: Sequence[Together]) -> str | None:
+    """Return the varied key that sets the seed, if any: `run.seed`, or a `run` table with it."""
+    for key, values in chain(*given):
+        tables = (
+            map(value_of, values) if key == "run" and not isinstance(values, ValueRange) else ()
+        )
+        if key == "run.seed" or any(isinstance(one, dict) and "seed" in one for one in tables):
+            return key
+    return None
+
+
 def check_run_count(runs: int) -> None:
     """Raise `DesignError` if a study has too many runs."""
     if runs > RUNS_MAX:

@@ -1,14 +1,17 @@
-"""Rows of a study summed up: the runs with the same values together, with their spread.
+"""Statistics of the runs of a study that share their parameter values.
 
-Rule: means are of runs that came to their end; of the others it is said how many there are.
+A run that fell counts with its values up to the fall. A run that failed or diverged has no valid
+values. Every statistic states how many runs it leaves out.
 """
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
+from deploy.experiments.fall_rate import FallRate, fall_rate
 from deploy.experiments.run_status import FAILED, status_in
-from plant_server.session.record import COMPLETE
+from deploy.experiments.study.measures import COVERED_BY, LOWER_BOUNDS, OutcomeMeasures
+from plant_server.session.record import COMPLETE, FELL
 
 
 class MeasureSpread(NamedTuple):
@@ -18,46 +21,98 @@ class MeasureSpread(NamedTuple):
     least: float
     most: float
     never: int
-    """Runs in which it never happened; they are in none of the numbers."""
+    """Runs in which the measure is undefined."""
+    left_out: int = 0
+    """Runs that are not in the statistics: those of `never`, and those that failed or diverged."""
+    fallen: int = 0
+    """Runs in the statistics whose measurement a fall cut short."""
+    lower_bound: bool = False
+    """Whether the value of some run, and thus the mean, is only a lower bound."""
 
 
 class StudyGroup(NamedTuple):
-    """Runs that differ by chance alone."""
+    """Runs that differ only in their seed."""
 
     values: dict[str, Any]
-    """What was set for them, by key."""
+    """The varied values, by key."""
     runs: int
     complete: int
-    """How many came to their end."""
+    """Runs that reached their last tick."""
     spreads: dict[str, MeasureSpread | None]
-    """By measure; None where it never happened."""
+    """By measure; None if it is undefined in all runs."""
     failed: int
     """Runs that were invalid, crashed or had a controller fault."""
     verdicts: dict[str, int]
     """Number of runs with each kind of verdict."""
+    fell: int
+    """Runs that ended in a fall."""
+    fall_rate: FallRate | None
+    """Over the runs that completed or fell; None if there are none."""
+    elections: int
+    """Elections in the runs that completed or fell."""
+    elections_covered: dict[str, int]
+    """For each latency measure that skips elections, the number that it covers."""
 
 
 def grouped(
     rows: Iterable[dict[str, Any]], keys: Sequence[str], measured: Sequence[str]
 ) -> list[StudyGroup]:
-    """Sum up runs with the same values of these keys, in the order in which they come."""
+    """Summarise the runs with the same values of `keys`, in the order of their first rows."""
     together: dict[tuple[Any, ...], list[dict[str, Any]]] = {}
     for row in rows:
         together.setdefault(tuple(row[key] for key in keys), []).append(row)
-    found = []
-    for values, runs in together.items():
-        complete = [run for run in runs if run["ending"] == COMPLETE]
-        spreads = {name: _spread([run[name] for run in complete]) for name in measured}
-        failed = sum(run["ending"] == FAILED for run in runs)
-        kinds = dict(Counter(kind for run in runs for kind in status_in(run).kinds))
-        varied = dict(zip(keys, values, strict=True))
-        found.append(StudyGroup(varied, len(runs), len(complete), spreads, failed, kinds))
-    return found
+    return [
+        group_of(runs, measured, dict(zip(keys, values, strict=True)))
+        for values, runs in together.items()
+    ]
 
 
-def _spread(values: Sequence[float | None]) -> MeasureSpread | None:
-    known = [value for value in values if value is not None]
+def group_of(
+    runs: Sequence[dict[str, Any]], measured: Sequence[str], values: dict[str, Any] | None = None
+) -> StudyGroup:
+    """Summarise runs as one group."""
+    valid = list(filter(is_valid, runs))
+    endings = Counter(run["ending"] for run in runs)
+    return StudyGroup(
+        values=values or {},
+        runs=len(runs),
+        complete=endings[COMPLETE],
+        spreads={name: _spread(name, valid, len(runs)) for name in measured},
+        failed=endings[FAILED],
+        verdicts=dict(Counter(kind for run in runs for kind in status_in(run).kinds)),
+        fell=endings[FELL],
+        fall_rate=fall_rate(endings[FELL], len(valid)),
+        elections=sum(run.get("epochs") or 0 for run in valid),
+        elections_covered={
+            name: sum(run.get(COVERED_BY[name]) or 0 for run in valid)
+            for name in measured
+            if name in COVERED_BY
+        },
+    )
+
+
+def is_valid(run: dict[str, Any]) -> bool:
+    """Whether the measures of a run count: it completed or fell."""
+    return run["ending"] in (COMPLETE, FELL)
+
+
+def is_lower_bound(run: dict[str, Any], name: str) -> bool:
+    """Whether a measure of a run is only a lower bound."""
+    return name in (run.get(LOWER_BOUNDS) or "").split()
+
+
+def _spread(name: str, valid: Sequence[dict[str, Any]], runs: int) -> MeasureSpread | None:
+    known = [run for run in valid if run.get(name) is not None]
     if not known:
         return None
-    never = len(values) - len(known)
-    return MeasureSpread(sum(known) / len(known), min(known), max(known), never)
+    values = [run[name] for run in known]
+    fallen = sum(run["ending"] == FELL for run in known)
+    return MeasureSpread(
+        mean=sum(values) / len(values),
+        least=min(values),
+        most=max(values),
+        never=len(valid) - len(known),
+        left_out=runs - len(known),
+        fallen=0 if name in OutcomeMeasures._fields else fallen,
+        lower_bound=any(is_lower_bound(run, name) for run in known),
+    )

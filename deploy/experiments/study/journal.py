@@ -1,13 +1,15 @@
 """The journal of a study: one JSON line per finished case, so that the study can resume."""
 
 import json
+import os
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Self
 
 from deploy.failure import FailedError, writing
-from deploy.launch.folders import new_folder
+from deploy.launch.folders import CLAIM, new_folder
 from protocol.process.exit_codes import ExitCode
+from protocol.process.rig_folder import try_lock
 from protocol.version import RELEASE
 
 JOURNAL = "runs.jsonl"
@@ -15,19 +17,39 @@ DIGEST = "digest"
 WRITER = "written_by"
 FORMAT = 1
 Entry = dict[str, Any]
+_LOCKS: list[int] = []
+"""Descriptors of the journals that this process has locked."""
 
 
-def study_folder(out: Path | None, name: str) -> Path:
-    """A folder for a study: a new one, or that of a study, to go on with.
+def study_folder(out: Path | None, name: str, *, exclusive: bool = False) -> Path:
+    """Return a new folder for a study, or `out` if it has a journal to resume.
 
-    Raises `FailedError` if there is something else in it.
+    With `exclusive`, the journal is locked until this process ends, so the lock also covers the
+    tables and figures, and cannot become stale. Raises `FailedError` if the folder has other
+    content or another process holds the lock.
     """
-    if out is not None and (out / JOURNAL).exists():
-        return out
-    folder = new_folder(out, name)
+    resumed = out is not None and (out / JOURNAL).exists()
+    folder = out if out is not None and resumed else new_folder(out, name)
     with writing(folder):
-        (folder / JOURNAL).touch()
+        if exclusive:
+            _lock(folder)
+        else:
+            (folder / JOURNAL).touch()
+        # The journal now keeps runs out, and a claim would outlast a killed study.
+        (folder / CLAIM).unlink(missing_ok=True)
     return folder
+
+
+def _lock(folder: Path) -> None:
+    """Create the journal if necessary and lock it, where the file system has locks."""
+    descriptor = os.open(folder / JOURNAL, os.O_WRONLY | os.O_CREAT, 0o666)
+    ours = any(os.path.sameopenfile(descriptor, held) for held in _LOCKS)
+    with suppress(OSError):  # Some network file systems have no locks; studies still run there.
+        if not ours and not try_lock(descriptor):
+            os.close(descriptor)
+            line = f"{folder} is in use by another study; wait for it or choose another --out"
+            raise FailedError(ExitCode.NO_OUTPUT, line)
+    _LOCKS.append(descriptor)
 
 
 class Journal:

@@ -5,14 +5,14 @@ from functools import lru_cache
 from typing import NamedTuple
 
 import numpy as np
-from msgspec import structs
 
 from deploy.columns import Floats
+from deploy.experiments.study.fault_free import without_faults
 from deploy.launch.twin import run_twin
 from deploy.outcome.bus import bus_summary
 from deploy.outcome.chatter import chatter
 from deploy.outcome.com_path import com_path
-from deploy.outcome.consensus_summary import latency_summary
+from deploy.outcome.consensus_summary import latency_summary, leader_summary
 from deploy.outcome.heals import heal_timings
 from deploy.outcome.indices import (
     NEVER,
@@ -26,12 +26,31 @@ from deploy.outcome.indices import (
 from deploy.outcome.plugs import plug_timings
 from deploy.recording.election_latency import election_latency
 from deploy.recording.epochs import epochs as find_epochs
+from deploy.recording.time_to_leader import time_to_leader
 from deploy.recording.trajectory import Trajectory, trajectory
+from plant_server.session.record import FELL
 from protocol.robot.scenario import Scenario, canonical, decode
 from protocol.robot.states import State
 
 STANDING_FROM_S = 2.0
 """The paper's body has risen by then; what follows is standing."""
+LOWER_BOUNDS = "lower_bounds"
+"""The column that lists, separated by spaces, the measures of a run that are only lower bounds."""
+COVERED_BY = {
+    f"{name}_{rank}_ms": f"{name}_elections"
+    for name in ("latency", "decision")
+    for rank in ("p50", "p99", "max")
+}
+"""For each measure that skips elections, the measure that counts those it covers."""
+
+
+class OutcomeMeasures(NamedTuple):
+    """How a run ended."""
+
+    ended_s: float
+    """Simulated time at which the run ended; for a fall, the time of the fall."""
+    fell: int
+    """1 if the body fell, otherwise 0. Its mean is the fall rate."""
 
 
 class RunMeasures(NamedTuple):
@@ -78,18 +97,28 @@ class RunMeasures(NamedTuple):
 class LatencyMeasures(NamedTuple):
     """Consensus latency in simulated time, and traffic. All are None without elections."""
 
+    leader_p50_ms: float | None
+    """Median time from the start of an epoch to the next correct decision, over all epochs."""
+    leader_p99_ms: float | None
+    """99th percentile of the time to leader."""
+    leader_max_ms: float | None
+    """Longest time to leader."""
     latency_p50_ms: float | None
     """Median simulated time to agreement, over the elections that reached it."""
     latency_p99_ms: float | None
     """99th percentile of the time to agreement."""
     latency_max_ms: float | None
     """Longest time to agreement."""
+    latency_elections: int | None
+    """Number of elections that the three measures above cover."""
     decision_p50_ms: float | None
     """Median simulated time until the last board of an election had decided."""
     decision_p99_ms: float | None
     """99th percentile of the time to decision."""
     decision_max_ms: float | None
     """Longest time to decision."""
+    decision_elections: int | None
+    """Number of elections that the three measures above cover."""
     messages_per_election: float | None
     """Mean number of link frames that carried a vote; in a wireless election, broadcasts."""
     bytes_per_election: float | None
@@ -128,7 +157,7 @@ class FurtherMeasures(NamedTuple):
     """Measures that need a second run and are computed only on request."""
 
     astray_deg: float
-    """RMS of the largest segment angle difference from the same run without `[[link]]` faults."""
+    """RMS of the largest segment angle difference from the same run without faults."""
 
 
 def names_for(scenario: Scenario) -> list[str]:
@@ -138,6 +167,7 @@ def names_for(scenario: Scenario) -> list[str]:
     of_each = [f"{name}_{index}" for name in variables for index in Indices._fields]
     emulated = McuMeasures._fields if scenario.emulated else ()
     return [
+        *OutcomeMeasures._fields,
         *RunMeasures._fields,
         *LatencyMeasures._fields,
         *emulated,
@@ -145,6 +175,11 @@ def names_for(scenario: Scenario) -> list[str]:
         *FurtherMeasures._fields,
         *of_each,
     ]
+
+
+def outcome_measures(run: Trajectory) -> OutcomeMeasures:
+    """Return whether and when a run fell."""
+    return OutcomeMeasures(run.ticks * run.tick_s, int(run.ending == FELL))
 
 
 def measures(run: Trajectory) -> RunMeasures:
@@ -175,16 +210,23 @@ def measures(run: Trajectory) -> RunMeasures:
     )
 
 
-def latency_measures(run: Trajectory) -> dict[str, float | None]:
-    """Return the `LatencyMeasures` by name."""
-    found: dict[str, float | None] = dict.fromkeys(LatencyMeasures._fields)
+def latency_measures(run: Trajectory) -> dict[str, float | str | None]:
+    """Return the `LatencyMeasures` by name, and `LOWER_BOUNDS`."""
+    found: dict[str, float | str | None] = dict.fromkeys((*LatencyMeasures._fields, LOWER_BOUNDS))
     epochs = find_epochs(run)
-    if epochs is None or not len(epochs.number):
+    if epochs is None:
+        return found
+    leader = leader_summary(time_to_leader(run, epochs))
+    found |= {f"leader_{rank}_ms": ms for rank, ms in (leader.time_to_leader_ms or {}).items()}
+    bounds = leader.time_to_leader_lower_bound or {}
+    found[LOWER_BOUNDS] = " ".join(f"leader_{rank}_ms" for rank in bounds if bounds[rank])
+    if not len(epochs.number):
         return found
     latency = election_latency(run, epochs)
     times = latency_summary(latency)
     for name, values in (("latency", times.latency_ms), ("decision", times.decision_ms)):
         found |= {f"{name}_{rank}_ms": value for rank, value in (values or {}).items()}
+        found[f"{name}_elections"] = times.elections_covered[f"{name}_ms"]
     found["messages_per_election"] = float(latency.messages.mean())
     if times.bytes_per_election is not None:
         found["bytes_per_election"] = float(latency.bytes.mean())
@@ -219,11 +261,8 @@ def bus_measures(run: Trajectory) -> dict[str, float | None]:
 
 
 def further_measures(run: Trajectory) -> FurtherMeasures:
-    """Measure a run beside another one."""
-    # Without faults nothing is drawn by chance, so any seed will do.
-    settings = structs.replace(run.scenario.run, seed=1)
-    there = structs.replace(run.scenario, link_faults=(), run=settings)
-    there_rad = _orientations_rad(canonical(there))
+    """Compare a run with its fault-free counterpart, for as long as both last."""
+    there_rad = _orientations_rad(canonical(without_faults(run.scenario)))
     here_rad = samples(run).orientations_rad
     both = min(len(there_rad), len(here_rad))
     return FurtherMeasures(_rms_deg(_farthest_rad(here_rad[:both] - there_rad[:both])))

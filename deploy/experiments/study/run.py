@@ -9,6 +9,7 @@ Rule 4: rows are in the order of the grid, whoever was first.
 """
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from math import isfinite
 from operator import attrgetter
 from pathlib import Path
@@ -16,8 +17,10 @@ from typing import Any, NamedTuple
 
 from deploy.experiments.run_status import FAILED, status_of, stored_status
 from deploy.experiments.study.design import Point, cell_of
+from deploy.experiments.study.fault_free import first_baseline_differs
 from deploy.experiments.study.journal import DIGEST, Entry
 from deploy.experiments.study.measures import (
+    COVERED_BY,
     FurtherMeasures,
     LatencyMeasures,
     bus_measures,
@@ -26,7 +29,9 @@ from deploy.experiments.study.measures import (
     mcu_measures,
     measures,
     of_variables,
+    outcome_measures,
 )
+from deploy.experiments.study.overlaps import SettingOrder
 from deploy.experiments.sweep import Experiment, Sweep, journal_key
 from deploy.launch.emulation import check_emulation
 from deploy.outcome.summary import summary
@@ -44,6 +49,8 @@ SUMMARY = "summary"
 """Key of the optional run summary in a row. It is nested, so tables omit it."""
 SETTLING_TIMES = ("settling_paper_s", "settling_band_s")
 FURTHER = FurtherMeasures._fields
+BASELINE = "baseline"
+"""Key of a journal entry whose `FURTHER` measures compare with the run without any fault."""
 Row = dict[str, Any]
 """A run: what was set for it, by key, and then what came of it, by the names in `measures`."""
 
@@ -60,6 +67,8 @@ class StudyPiece(NamedTuple):
     """Whether to include the run summary."""
     measured: tuple[str, ...] = ()
     """The measures that the user asked for. A stored result without one is computed again."""
+    optimising: bool = False
+    """Whether the verdicts select a solution, so that those of earlier releases do not suffice."""
 
 
 class Study:
@@ -75,10 +84,11 @@ class Study:
         further: bool = False,
         summarise: bool = False,
         measured: Sequence[str] = (),
+        optimising: bool = False,
         on_row: Callable[[Row], object] = lambda _row: None,
         on_note: Callable[[str], object] = lambda _line: None,
     ) -> None:
-        """`settings` are for all runs. With one seed it is the scenario's own.
+        """`settings` are for all runs. Seeds count up from the scenario's `run.seed`.
 
         `further`: measure what takes another run for each, too. `on_note` receives each distinct
         warning about a stimulus file, up to `NOTES_MAX`.
@@ -89,11 +99,16 @@ class Study:
         """Whether nothing of it was stopped."""
         self._source = source
         self._settings = list(settings)
+        self._order = SettingOrder(source, settings)
         self._sweep = sweep
-        self._summarise = summarise
-        self._measured = tuple(measured)
+        self._piece = partial(
+            StudyPiece,
+            further=further,
+            summarise=summarise,
+            measured=tuple(measured),
+            optimising=optimising,
+        )
         self._seeds = seeds
-        self._further = further
         self._on_row = on_row
         self._on_note = on_note
         self._notes: set[str] = set()
@@ -110,7 +125,8 @@ class Study:
         Raises `StoppedError` when that comes up meanwhile; `rows` has what was done until then.
         """
         if self._seeds > 1:
-            seeds = range(1, self._seeds + 1)
+            first = load(self._source, self._settings, self._may_import).run.seed
+            seeds = range(first, first + self._seeds)
             points = [{**point, SEED: str(seed)} for point in points for seed in seeds]
         found: dict[int, Row] = {}
 
@@ -129,7 +145,7 @@ class Study:
                     keep(number, failure(str(error)))
                     continue
                 self._report_notes(scenario)
-                yield StudyPiece(number, scenario, self._further, self._summarise, self._measured)
+                yield self._piece(number, scenario)
 
         self._sweep.run(
             pieces(), lambda piece, row: keep(piece.number, row, piece.scenario.digest.hex())
@@ -143,7 +159,7 @@ class Study:
 
     def settings_of(self, point: Point) -> list[str]:
         """What `--set` makes of the scenario to get a run."""
-        return [*self._settings, *(f"{key}={value}" for key, value in point.items())]
+        return self._order.of(point)
 
     def _report_notes(self, scenario: Scenario) -> None:
         for note in stimulus_notes(scenario):
@@ -181,7 +197,7 @@ def play(piece: StudyPiece) -> Row:
         name: None if isinstance(value, float) and not isfinite(value) else value
         for name, value in result.items()
     }
-    ended = {"ending": status.ending, "ended_s": run.ticks * run.tick_s}
+    ended = {"ending": status.ending, **outcome_measures(run)._asdict()}
     row = {**ended, **numbers, "state_sha256": run.state_sha256, "verdicts": status.verdicts}
     return row if status.failure is None else row | failure(status.failure)
 
@@ -191,21 +207,33 @@ def failure(why: str) -> Row:
     return {"ending": FAILED, "failure": " ".join(why.split())}
 
 
+def _encode(row: Row) -> Entry | None:
+    if row["ending"] == FAILED:
+        return None
+    return row if row.keys().isdisjoint(FURTHER) else {**row, BASELINE: "fault-free"}
+
+
 def _decode(piece: StudyPiece, entry: Entry) -> Row:
+    outdated = BASELINE not in entry and first_baseline_differs(piece.scenario)
+    dropped = (BASELINE, *(FURTHER if outdated else ()))
+    entry = {name: value for name, value in entry.items() if name not in dropped}
     latency = set(LatencyMeasures._fields).intersection(piece.measured)
+    latency |= {COVERED_BY[name] for name in latency if name in COVERED_BY}
     if missing := {"ending", *latency, *(FURTHER if piece.further else ())} - entry.keys():
         raise KeyError(missing)
+    if piece.optimising and "fell" not in entry:  # Its release did not detect a collapsed posture.
+        raise KeyError("fell")
     status = stored_status(piece.scenario, entry)
     if status.ending in (FELL, DIVERGED):  # Earlier releases stored settling times for these.
         entry = entry | {name: None for name in entry if name.endswith(SETTLING_TIMES)}
-    return entry | {"verdicts": status.verdicts}
+    return entry | {"fell": int(status.ending == FELL), "verdicts": status.verdicts}
 
 
 SCENARIO_RUNS = Experiment[StudyPiece, Row](
     task=play,
     scenario=attrgetter("scenario"),
     key=lambda piece: journal_key(piece.scenario),
-    encode=lambda row: None if row["ending"] == FAILED else row,
+    encode=_encode,
     decode=_decode,
     lost=lambda _piece, error: failure(str(error)),
 )
