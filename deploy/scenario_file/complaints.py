@@ -36,6 +36,8 @@ def complaints_of(error: ValidationError, root: type[BaseModel]) -> Iterator[str
             message = f"{issue['input']!r:.20} is not a number; write a fraction, e.g. 0.2 for 20%"
         elif issue["type"] in ("float_type", "int_type"):
             message += f", not {issue['input']!r:.40}"
+        elif issue["type"] == "literal_error" and not str(issue["input"]).isascii():
+            message += f", not {issue['input']!r:.40}"  # It may only look like a valid choice.
         yield f"{path}: {message[0].lower()}{message[1:]}"
 
 
