@@ -36,6 +36,7 @@ from deploy.scenario_file.event_tables import commands, merged_links
 from deploy.scenario_file.mcu_table import mcu_sheet, settle_elf_paths
 from deploy.scenario_file.parents import structure_from
 from deploy.scenario_file.programs import settle
+from deploy.scenario_file.radio_range import check_radio_range
 from deploy.scenario_file.reading import WrittenScenario, explained, written
 from deploy.scenario_file.realtime_tables import resolve_realtime
 from deploy.scenario_file.settings import change
@@ -154,6 +155,7 @@ def _checked(
         raise ScenarioError(line) from error
     try:
         check(found)
+        check_radio_range(found)
         check_engine(found.run)
     except ScenarioError as error:
         raise ScenarioError(f"{path}: {error}") from error
