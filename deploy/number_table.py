@@ -29,6 +29,9 @@ _NUMBER = re.compile(r"[+-]?(?:\d++(?:[.,]\d++|\.)?|[.,]\d++)(?:[eE][+-]?\d++)?"
 _GROUPED = re.compile(r"[+-]?[1-9]\d{0,2}([.,'\u2019\s])\d{3}(?:\1\d{3})*(?:(?!\1)[.,]\d+)?")
 _AMBIGUOUS = re.compile(r"[+-]?[1-9]\d{0,2}[.,]\d{3}")
 _INDEX_NAME = re.compile(r"|unnamed_\d+|index|idx|id|no|nr|row|sample|frame")
+_LOOK_ALIKES = str.maketrans(
+    "\u2010\u2011\u2012\u2013\u2212\uff0d\uff0b\uff0e", "------+.", "\u200b\u200e\u200f\u2060\ufeff"
+)
 _PAIR = 2
 
 
@@ -224,8 +227,10 @@ def _counts(cells: Sequence[str]) -> bool:
 
 
 def _plain(cell: str) -> str:
-    """Remove a trailing comment, a typographic minus and unambiguous thousands separators."""
-    text = cell.partition(" #")[0].rstrip().replace("\u2212", "-")
+    """Remove a trailing comment, look-alike characters and unambiguous thousands separators."""
+    text = cell.partition(" #")[0].rstrip()
+    if not text.isascii():
+        text = text.translate(_LOOK_ALIKES).strip()
     if (grouped := _GROUPED.fullmatch(text)) and not _AMBIGUOUS.fullmatch(text):
         return text.replace(grouped[1], "")
     return text

@@ -16,6 +16,8 @@ DELIMITERS = ("\t", ";", "|", ",", SPACES)
 """In the order of trial: the later ones also occur within the cells of the earlier ones."""
 _COMMENT = re.compile(r'\s*(?:%\s|"?#(?!N/A|NV\b|NAME\?|[A-Z/0]+!))')
 """Spreadsheet errors such as #DIV/0! are cells."""
+_FENCE = "```"
+"""Around a table that was copied from Markdown."""
 _AFTER_QUOTE = re.compile(r'" ++(?=[,;|\t])')
 
 
@@ -60,7 +62,9 @@ def lines_of(text: str, rows_max: int) -> list[TextLine]:
     count = text.count("\n")
     if count > 2 * rows_max + TITLE_LINES_MAX:
         raise TableError(f"{count:,} lines exceed the limit of {rows_max:,} rows")
-    return [TextLine(*pair) for pair in enumerate(text.split("\n"), 1) if pair[1].strip()]
+    lines = [TextLine(*pair) for pair in enumerate(text.split("\n"), 1) if pair[1].strip()]
+    fenced = lines[1:] and lines[0].text.startswith(_FENCE) and lines[-1].text.strip() == _FENCE
+    return lines[1:-1] if fenced else lines
 
 
 def leading(lines: Sequence[TextLine]) -> Iterator[TextLine]:

@@ -42,6 +42,8 @@ _TOKEN = re.compile(
     r"""|(?P<unclosed>["'].*)"""
     r"|(?P<character>[^\t\n -~])"
 )
+_FENCED = re.compile(r"(\s*+)```\w*+(.*\n)```\s*+", re.DOTALL)
+"""A whole file inside a Markdown code fence."""
 _ERROR_LINE = re.compile(r"\(at line (\d+),")
 
 
@@ -66,6 +68,8 @@ def _plain_token(token: re.Match[str]) -> str:
 
 def parse_pasted(text: str) -> dict[str, Any]:
     """Parse TOML after `plain_syntax`. Raises ValueError, naming a suspect character if any."""
+    if fenced := _FENCED.fullmatch(text):
+        text = fenced[1] + fenced[2]
     try:
         return tomllib.loads(plain_syntax(text))
     except tomllib.TOMLDecodeError as error:

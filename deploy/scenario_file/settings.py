@@ -157,4 +157,5 @@ def _is_number(key: str) -> bool:
 def hint(name: str, known: list[str]) -> str:
     """What somebody may have meant by a name that there is not."""
     close = difflib.get_close_matches(name, known, n=1)
+    close = close or difflib.get_close_matches(name.lower(), known, n=1)
     return f"did you mean {close[0]!r}?" if close else f"choose from {', '.join(known)}"

@@ -10,6 +10,7 @@ from deploy.scenario_file.module_file import MODULES, read_module
 from deploy.scenario_file.pasted_text import parse_pasted, plain_syntax
 from deploy.scenario_file.reading import SCENARIOS, tree_of
 from deploy.scenario_file.settings import value_of
+from deploy.scenario_file.stimulus_file import read_column
 from protocol.robot.modules import ModuleError
 from protocol.robot.scenario import ScenarioError
 
@@ -25,6 +26,7 @@ ODD = "\u00a0\u201cx\u201d \u2212 \u200b\u2019"
         ("a = \u201cit\u2019s\u00a0#1\u201d # \u201c", 'a = "it\u2019s\u00a0#1"'),
         ("a = [\u201ex\u201c, \u2018y\\z\u2019, \u00abz\u00bb]", "a = ['x', 'y\\z', 'z']"),
         ('a = "x\u201d\nb = \u201cy"', 'a = "x"\nb = "y"'),
+        ("\n```toml\na =\u00a01\n```\n", "a = 1"),
         ("a\uff1d1\u2028\ufb01le = 2\ndur\u00adation = 3", "a = 1\nfile = 2\nduration = 3"),
     ],
 )
@@ -74,6 +76,11 @@ def test_a_character_in_the_name_of_the_base_is_named(tmp_path: Path) -> None:
         load(str(path))
 
 
+def test_a_name_in_capitals_gets_a_suggestion() -> None:
+    with pytest.raises(ScenarioError, match="did you mean 'paper'"):
+        load("PAPER")
+
+
 def test_a_character_in_the_path_is_not_blamed(tmp_path: Path) -> None:
     path = tmp_path / "a\u2013b.toml"
     path.write_text('extends = "paper"\nrun.seed = -1\n', "utf-8")
@@ -115,6 +122,12 @@ def test_a_pasted_module_is_the_same(tmp_path: Path) -> None:
 )
 def test_pasted_values_of_settings(text: str, value: object) -> None:
     assert value_of(text) == value
+
+
+def test_a_pasted_stimulus_table(tmp_path: Path) -> None:
+    text = "```csv\ntime_s,tilt_rad\n0,0\u200b\n1,\u20130.5\n2,\uff10\uff0e\uff12\n```\n"
+    (tmp_path / "tilt.csv").write_text(text, "utf-8")
+    assert read_column("tilt.csv", "", unit="rad", folders=[tmp_path]).values == [0, -0.5, 0.2]
 
 
 def test_pasted_keys_of_settings() -> None:
