@@ -89,9 +89,9 @@ def padded_to_wrap(line: str, width: int) -> str:
     Unlike line breaks, spaces leave a command in the line intact when it is copied.
     """
     padded, column = "", 0
-    for word in re.findall(r" +|[^ ]+", line):
+    for word in re.findall(r"[^ ]+ ?| ", line):  # With its space, so that no row starts with one.
         size = cell_len(word)
-        if not word.isspace() and width - column < size <= width:
+        if width - column < size <= width:
             padded, column = padded + " " * (width - column), 0
         padded, column = padded + word, (column + size) % width
     return padded

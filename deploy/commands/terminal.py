@@ -64,11 +64,13 @@ def print_json(value: Any) -> None:
 
 def print_table(table: Table) -> None:
     """Print a table without cutting a value: fitted to a terminal, or unwrapped in a pipe."""
-    blocks = fitted(table, out.width) if out.file.isatty() else [table]
+    piped = not out.file.isatty()
+    blocks = [table] if piped else fitted(table, out.width)
     for number, block in enumerate(blocks):
         if number:
             out.line()
-        PlainConsole(width=max(out.width, natural_width(block))).print(block, crop=False)
+        console = PlainConsole(width=max(out.width, natural_width(block)))
+        console.print(block, soft_wrap=piped)
 
 
 def print_files(paths: Iterable[Path]) -> None:

@@ -80,6 +80,7 @@ except StoppedError:
     [
         ("short line", "short line"),
         ("one two three four", "one two   three four"),
+        ("one eleven two", "one       eleven two"),
         ("a longer-than-a-row b", "a longer-than-a-row b"),
         ("漢字 漢字漢", "漢字      漢字漢"),
     ],
