@@ -65,7 +65,7 @@ def loss(
     from deploy.experiments import loss as losses  # noqa: PLC0415 - numpy and matplotlib, needed only now
     from deploy.experiments.legacy_outputs import loss_means, write_loss_csv  # noqa: PLC0415
     from deploy.experiments.loss_figure import loss_figure  # noqa: PLC0415 - as above
-    from deploy.experiments.loss_table import loss_table  # noqa: PLC0415 - as above
+    from deploy.experiments.loss_table import fall_tables, loss_table  # noqa: PLC0415 - as above
     from deploy.experiments.study.files import write_rows  # noqa: PLC0415 - as above
 
     points, settings = losses.points(), [f"run.duration_s={live_cli.quantity(duration, 'time')}"]
@@ -84,14 +84,13 @@ def loss(
         groups = losses.summed_up(running.rows)
 
         def write() -> list[Path]:
-            tables = [*write_rows(running), write_loss_csv(running.rows, running.folder)]
-            return [*tables, *loss_figure(groups, running.folder / "loss")]
+            files = [*write_rows(running), write_loss_csv(running.rows, running.folder)]
+            return [*files, *loss_figure(groups, running.folder / "loss")]
 
         means = list(loss_means(running.rows))
         facts = {"complete": running.complete, "groups": groups, "means": means}
-        tell(
-            facts, [loss_table(groups), *warnings_of(statuses_of(running))], write, as_json=as_json
-        )
+        tables = [loss_table(groups), *fall_tables(groups)]
+        tell(facts, [*tables, *warnings_of(statuses_of(running))], write, as_json=as_json)
     close_study(running, strict=strict)
 
 

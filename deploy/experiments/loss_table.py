@@ -5,15 +5,14 @@ from collections.abc import Iterator, Sequence
 from rich import box
 from rich.table import Table
 
-from deploy.experiments.fall_rate import HEADING
 from deploy.experiments.loss import LOSS, ROUNDS, SETTLING
 from deploy.experiments.study.groups import StudyGroup
 from deploy.experiments.study.table import mark_legend, marks, rate_cell
+from deploy.experiments.tables import titled_table
 
 
 def loss_table(groups: Sequence[StudyGroup]) -> Table:
     """The means for a terminal."""
-    falls = any(group.fell for group in groups)
     table = Table(
         box=box.SIMPLE_HEAD,
         title="Effect of packet loss on every link",
@@ -23,16 +22,30 @@ def loss_table(groups: Sequence[StudyGroup]) -> Table:
         padding=(0, 1, 0, 0),
         show_edge=False,
     )
-    for heading in (*_HEADINGS, *([HEADING] if falls else []), "fell"):
+    for heading in _HEADINGS:
         table.add_column(heading, justify="right", no_wrap=True)
     last = None
     for group in groups:
         loss = group.values[LOSS]
         if last not in (None, loss):
             table.add_section()
-        table.add_row(*_cells(group, first=loss != last, falls=falls))
+        table.add_row(*_cells(group, first=loss != last))
         last = loss
     return table
+
+
+def fall_tables(groups: Sequence[StudyGroup]) -> Iterator[Table]:
+    """Yield a table of the fall rate by loss and R, if a run fell."""
+    if not any(group.fell for group in groups):
+        return
+    cells = {(group.values[LOSS], group.values[ROUNDS]): rate_cell(group) for group in groups}
+    rounds = sorted({number for _, number in cells})
+    table = titled_table("Fall rate in % (95 % CI)")
+    for heading in ("loss", *(f"R = {number}" for number in rounds)):
+        table.add_column(heading, justify="right", no_wrap=True)
+    for loss in sorted({loss for loss, _ in cells}):
+        table.add_row(f"{loss:.0%}", *(cells.get((loss, number), "-") for number in rounds))
+    yield table
 
 
 _LEGEND = (
@@ -51,10 +64,11 @@ _HEADINGS = (
     "held",
     "extra-\npol.",
     "dead\nreck.",
+    "fell",
 )
 
 
-def _cells(group: StudyGroup, *, first: bool, falls: bool) -> Iterator[str]:
+def _cells(group: StudyGroup, *, first: bool) -> Iterator[str]:
     def shown(name: str, kind: str) -> str:
         spread = group.spreads[name]
         return "-" if spread is None else format(spread.mean, kind) + marks(group, name)
@@ -72,8 +86,6 @@ def _cells(group: StudyGroup, *, first: bool, falls: bool) -> Iterator[str]:
         yield f"{settled.most:.2f} s{marks(group, SETTLING)}"
     for name in ("holding", "extrapolating", "reckoning"):
         yield shown(name, ".1%")
-    if falls:
-        yield rate_cell(group)
     diverged = group.runs - group.complete - group.fell - group.failed
     others = {"failed": group.failed, "diverged": diverged}
     counts = (f"{count} {ending}" for ending, count in others.items() if count)

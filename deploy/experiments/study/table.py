@@ -49,7 +49,7 @@ def table_notes(groups: Sequence[StudyGroup]) -> Iterator[str]:
     """Yield the lines below `study_table`: its marks, and the points that it omits."""
     yield from mark_legend(groups[:LINES_MAX])
     if any(None in group.spreads.values() for group in groups[:LINES_MAX]):
-        yield "- no run has a value for the measure."
+        yield "A dash means that no run has a value for the measure."
     if len(groups) > LINES_MAX:
         yield f"The table shows the first {LINES_MAX} of {len(groups):,} points; runs.csv has all."
     if fell := sum(group.fell for group in groups):

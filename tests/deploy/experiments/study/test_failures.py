@@ -9,8 +9,10 @@ from rich.table import Table
 from scipy.stats import binomtest
 
 from deploy.commands.study_scenario import _best_rows
+from deploy.experiments import loss
 from deploy.experiments.fall_rate import clopper_pearson, fall_rate, rate_text
 from deploy.experiments.fall_rate_figure import TITLE
+from deploy.experiments.loss_table import fall_tables, loss_table
 from deploy.experiments.posture.elections import ElectionSway, Spread
 from deploy.experiments.posture.elections_figure import elections_drawing
 from deploy.experiments.posture.elections_table import elections_table
@@ -122,6 +124,17 @@ def test_the_best_candidates_keep_their_seeds_that_fell() -> None:
     ]
     groups = grouped(_best_rows(rows * 2, ["x"], "m"), ["x"], ["m"])
     assert [(group.runs, group.fell) for group in groups] == [(2, 1)] * 10
+
+
+def test_the_loss_study_marks_its_cells_and_shows_the_fall_rate() -> None:
+    stood = {**played(further=True), loss.LOSS: 0.5, loss.ROUNDS: 2}
+    groups = loss.summed_up([stood, stood | {"ending": "fell", "astray_deg": None}])
+    text = text_of(loss_table(groups))
+    assert "100.0%†" in text
+    assert "0.000*" in text
+    (rates,) = fall_tables(groups)
+    assert "50 (1.3-99)" in text_of(rates)
+    assert not list(fall_tables(loss.summed_up([stood])))
 
 
 def test_the_posture_study_marks_the_means_of_survivors() -> None:
