@@ -185,9 +185,7 @@ def _arguments() -> argparse.Namespace:
         metavar="KEY=VALUE",
         help="override a scenario value; pass the same overrides to the boards",
     )
-    parser.add_argument(
-        "--spool", type=Path, help="record every tick in this new file; creates its folder"
-    )
+    parser.add_argument("--spool", type=Path, help="record every tick here; creates the folder")
     parser.add_argument(
         "--progress",
         action="store_true",
