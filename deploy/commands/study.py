@@ -178,39 +178,37 @@ def posture(
 
     Example: decmesh study posture translation --te 0.05,0.1,0.5 --seeds 2
     """
-    from deploy.experiments.posture import elections  # noqa: PLC0415 - as above
+    from deploy.experiments.posture import elections, journal  # noqa: PLC0415 - as above
     from deploy.experiments.posture.elections_figure import elections_figure  # noqa: PLC0415 - as above
     from deploy.experiments.posture.elections_table import LEGEND, elections_table  # noqa: PLC0415 - as above
-    from deploy.experiments.posture.journal import FREQUENCY_RESPONSES  # noqa: PLC0415 - as above
 
-    periods_s = numbers(periods, float, "--te", "0.05,0.1")
+    periods_s, settings = numbers(periods, float, "--te", "0.05,0.1"), settings or []
     losses = numbers(loss, fraction, "--loss", "0,0.1 or 0,10%")
     check_run_count(1 + len(periods_s) * sum(seeds if one else 1 for one in losses))
     cases = elections.grid(
         scenario=scenario,
-        settings=settings or [],
+        settings=settings,
         periods_s=periods_s,
         losses=losses,
         seeds=seeds,
         cycles=cycles,
     )
-    warn_of_replaced(settings or [], cases)
-    results, folder, complete = run_sweep(
-        FREQUENCY_RESPONSES, cases, out_folder, "study-posture", scheduler
-    )
+    warn_of_replaced(settings, cases)
+    experiment = journal.FREQUENCY_RESPONSES
+    results, folder, complete = run_sweep(experiment, cases, out_folder, "study-posture", scheduler)
     rows, runs = elections.summed_up(results), [result.status for result in results]
+
+    def write() -> list[Path]:
+        elections.write_csv(rows, folder / elections.CSV)
+        return [folder / elections.CSV, *elections_figure(rows, folder / "elections")]
+
     if rows:
-
-        def write() -> list[Path]:
-            elections.write_csv(rows, folder / elections.CSV)
-            return [folder / elections.CSV, *elections_figure(rows, folder / "elections")]
-
         facts = {"complete": complete, "elections": rows}
         tell(facts, [elections_table(rows), LEGEND, *warnings_of(runs)], write, as_json=as_json)
-    elif complete:
-        raise _no_baseline(scenario, results[0].failure)
     if not complete:
         stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
+    if not rows:
+        raise _no_baseline(scenario, results[0].failure)
     close_runs(runs, strict=strict)
 
 

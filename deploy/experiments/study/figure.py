@@ -172,10 +172,10 @@ def _line(axes: Axes, x: KeyScale, groups: Sequence[StudyGroup], name: str, **lo
     for place, spread in known:
         axes.plot([place] * 2, [spread.least, spread.most], color=look["color"], linewidth=0.8)
     axes.plot([place for place, _ in known], [spread.mean for _, spread in known], **look)
-    for place, group, spread in zip(places, groups, spreads, strict=True):
-        if spread is not None:
-            bound = LOWER_BOUND if spread.lower_bound else ""
-            mark_point(axes, place, spread.mean, bound + marks(group, name), look["color"])
+    for place, group in zip(places, groups, strict=True):
+        if (own := group.spreads[name]) is not None:
+            bound = LOWER_BOUND if own.lower_bound else ""
+            mark_point(axes, place, own.mean, bound + marks(group, name), look["color"])
     _crosses(axes, [place for place, spread in zip(places, spreads, strict=True) if not spread])
 
 

@@ -86,7 +86,7 @@ def test_table_and_file_and_figure_have_them_all(tmp_path: Path) -> None:
     with console.capture() as capture:
         console.print(elections_table(rows))
     lines = [line.split() for line in capture.get().splitlines()]
-    assert ["20%", "0.05", "2.00", "1.00", "0.50", "2.00", "1.00", "0.50", "1/2"] in lines
+    assert ["20%", "0.05", *["2.00*", "1.00*", "0.50*"] * 2, "50", "(1.3-99)", "1/2"] in lines
     write_csv(rows, tmp_path / "elections.csv")
     with (tmp_path / "elections.csv").open(encoding="utf-8", newline="") as file:
         written = list(csv.DictReader(file))
