@@ -55,11 +55,12 @@ def scenarios(as_json: JsonOption = False) -> None:
     if as_json:
         print_json(shown)
         return
+    width = max(map(len, shown))
     for name, description in shown.items():
-        line = f"{name:14} {description}"
+        line = f"{name:{width}} {description}"
         print(
             textwrap.fill(
-                line, SCENARIO_COLUMNS, subsequent_indent=" " * 15, break_on_hyphens=False
+                line, SCENARIO_COLUMNS, subsequent_indent=" " * (width + 1), break_on_hyphens=False
             )
         )
 
