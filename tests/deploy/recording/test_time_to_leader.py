@@ -13,8 +13,9 @@ from deploy.recording.epochs import epochs
 from deploy.recording.late_boards import LATE_TICKS_MAX
 from deploy.recording.time_to_leader import TimeToLeader, time_to_leader
 from deploy.scenario_file.board_tables import OVERRUNS_MAX
+from deploy.scenario_file.load import load
 from tests.deploy import recordings
-from tests.deploy.spools import by_the_wall
+from tests.realtime.robot import Host, RealtimeRobot
 
 SHORT = "run.duration_s=0.5"
 CUT = 'event=[{at_s=0.1, do="cut", link="ankle-knee", duration_s=0.2}]'
@@ -156,7 +157,8 @@ def test_an_overrun_delays_the_leader_and_the_recovery():
 
 @pytest.mark.slow
 def test_in_realtime_a_stall_of_more_than_a_round_counts():
-    run = recordings.read_back(by_the_wall("run.duration_s=0.3", "event=[]")).trajectory
+    scenario = load("paper", ["run.mode=realtime", "run.duration_s=0.3"])
+    run = recordings.read_back(RealtimeRobot(scenario, Host()).spool()).trajectory
     scheduled_ms = run.scenario.election.rounds * run.scenario.realtime.ticks_per_round
     assert time_to_leader(run, epochs(run)).time_ms[0] == scheduled_ms
     columns = {name: getattr(run, name).copy() for name in ("round", "urgency", "candidate")}
