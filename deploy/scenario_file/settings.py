@@ -92,7 +92,7 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
             tree.setdefault(LINK, []).append(entry)
         else:
             for place, last in _places(tree, [first, *inner]):
-                place[last] = value
+                place[last] = deepcopy(value) if isinstance(value, dict | list) else value
             if first == "election" and len(inner) == 1:
                 drop_replaced_protocol(tree[first], inner)
     except NoPlaceError:
