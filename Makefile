@@ -71,7 +71,7 @@ bench: .venv/bench
 	$(BIN)/python -m tests.bench $(BENCH)
 
 docs: .venv/run
-	$(BIN)/python -m deploy.generated --write
+	$(BIN)/python -m deploy.codegen --write
 
 .venv/bin/python:
 	$(PYTHON) -m venv .venv
@@ -79,6 +79,8 @@ docs: .venv/run
 .venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] module_agent/mcu/*.c plant_server/body/*.c protocol/arithmetic/*.[ch])
 	$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes -r requirements.lock
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
+	@# A plain path entry takes precedence over a folder named decmesh, such as this clone.
+	echo "$(CURDIR)/deploy" > "$$($(BIN)/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')/decmesh-source.pth"
 	@$(BIN)/python -c "from module_agent.firmware import board_in_c as c; c.THERE or print('no C compiler: boards run in Python')"
 	touch $@
 

@@ -1,7 +1,7 @@
 """Commands as they are typed: each a process of its own, with folder, environment and exit code.
 
 Most of what a short command takes is the loading of libraries. So a process that has loaded them is
-kept ready, and each command is forked from it. `python -m deploy` itself is started where a test
+kept ready, and each command is forked from it. `python -m decmesh` itself is started where a test
 looks at the process, and not at what it says.
 """
 
@@ -20,10 +20,11 @@ from select import select
 from tempfile import TemporaryFile
 
 LOADED = (
-    "zenoh", "typer", "deploy.report.compose", "deploy.outcome.results",
-    "deploy.recording.replay.verification",
-    "deploy.scenario_file.load", "deploy.analysis.stability", "deploy.launch.processes",
-    "rich.progress", "deploy.launch.run", "deploy.launch.terminal_session", "deploy.launch.cluster",
+    "zenoh", "typer", "decmesh.report.compose", "decmesh.metrics.results",
+    "decmesh.recording.replay.verification",
+    "decmesh.scenario.load", "decmesh.stability.stability", "decmesh.launch.processes",
+    "rich.progress", "decmesh.launch.run", "decmesh.launch.terminal_session",
+    "decmesh.launch.cluster",
 )  # fmt: skip
 """What asks nobody how wide the terminal is."""
 REQUEST_BYTES_MAX = 1 << 17
@@ -103,7 +104,7 @@ def _serve(requests: socket.socket) -> None:
 def _run(
     words: list[str], folder: str, environment: dict[str, str], streams: tuple[int, int]
 ) -> None:
-    """Do what `python -m deploy` does."""
+    """Do what `python -m decmesh` does."""
     for stream, descriptor in enumerate(streams, 1):
         os.dup2(descriptor, stream)
         os.close(descriptor)
@@ -111,7 +112,7 @@ def _run(
     os.environ.clear()
     os.environ.update(environment)
     sys.argv = ["decmesh", *words]
-    import_module("deploy.__main__").run()
+    import_module("decmesh.__main__").main()
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from deploy.__main__ import YOUNG_OBJECTS_MAX
+from decmesh.__main__ import YOUNG_OBJECTS_MAX
 
 # As the command line has it; here every core has tests of its own.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")

@@ -1,11 +1,11 @@
 """Whole recordings in memory: shortcuts through the streaming pipeline, for short runs."""
 
-from deploy.recording.export import tables as table_blocks
-from deploy.recording.reading import collect
-from deploy.recording.replay.custom import RecordedParts
-from deploy.recording.replay.verification import verify
-from deploy.recording.source import RecordSource
-from deploy.recording.writing import write_recording
+from decmesh.recording.export import tables as table_blocks
+from decmesh.recording.reading import collect
+from decmesh.recording.replay.custom import RecordedParts
+from decmesh.recording.replay.verification import verify
+from decmesh.recording.source import RecordSource
+from decmesh.recording.writing import write_recording
 from plant_server.session.record import CUT_OFF
 from plant_server.spool.spool import joined
 from protocol.wire.trace import Trace

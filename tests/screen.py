@@ -133,4 +133,4 @@ class Screen:
 
 def decmesh_screen(command: str, *, columns: int, cwd: Path) -> Screen:
     """Start `decmesh` with the words of `command`."""
-    return Screen("-m", "deploy", *command.split(), columns=columns, cwd=cwd)
+    return Screen("-m", "decmesh", *command.split(), columns=columns, cwd=cwd)

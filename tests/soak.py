@@ -26,9 +26,9 @@ import psutil
 from rich.console import Console
 from rich.table import Table
 
-from deploy.launch.rigs import claim
-from deploy.launch.twin import Twin
-from deploy.scenario_file.load import load
+from decmesh.launch.rigs import claim
+from decmesh.launch.twin import Twin
+from decmesh.scenario.load import load
 from protocol.robot.scenario import canonical
 
 SAMPLE_EVERY_S = 5.0

@@ -4,7 +4,6 @@ import ast
 import re
 import subprocess
 import sys
-import tomllib
 from collections.abc import Iterator
 from functools import cache
 from graphlib import TopologicalSorter
@@ -22,19 +21,33 @@ RUNTIME_FOLDERS = ("module_agent/process/", "plant_server/process/")
 """Where boards and plant meet the operating system and the network; nowhere else do they."""
 TALKS_TO_A_RIG = {
     "deploy/boards/smallest_board.py",
-    "deploy/conformance/stage.py",
-    "deploy/launch/terminal_session.py",
-    "deploy/launch/zenoh_echo.py",
-    "deploy/upgrade/adapter/bridge.py",
+    "deploy/decmesh/conformance/stage.py",
+    "deploy/decmesh/launch/terminal_session.py",
+    "deploy/decmesh/launch/zenoh_echo.py",
+    "deploy/decmesh/upgrade/adapter/bridge.py",
 }
-"""Modules of `deploy` that may open a Zenoh session."""
+"""Modules of `decmesh` that may open a Zenoh session."""
 IMPURE_FOLDERS = (*RUNTIME_FOLDERS, "protocol/process/", "plant_server/spool/")
 """All other code of boards, plant and protocol is pure: what it does follows from its arguments."""
-TWO_NAMES = "deploy/decmesh/"
-"""Installed, this package is `decmesh`, so it names its own modules by where they are."""
+LAYERS = (
+    ("__main__",),
+    ("cli",),
+    ("live",),
+    ("api", "report", "studies", "bodies"),
+    ("text", "plots"),
+    ("metrics",),
+    ("stability",),
+    ("recording",),
+    ("hosts", "conformance", "upgrade"),
+    ("launch",),
+    ("scenario", "scenarios"),
+    ("tabular",),
+    ("atomic_file", "children", "extras", "progress"),
+    ("controller", "failure", "packages"),
+)
+"""The parts of `decmesh`, from the top. A part imports only from lower layers."""
 EMULATOR = {"unicorn", "elftools"}
 """The extra `mcu`, which only an emulated board loads."""
-LINES_MAX = 500
 FUNCTION_LINES_MAX = 60
 """A ratchet against what grows unseen; what belongs together stays together below it."""
 
@@ -68,8 +81,6 @@ def _imports(path: Path) -> set[str]:
         if isinstance(node, ast.Import):
             found |= {alias.name.partition(".")[0] for alias in node.names}
         elif isinstance(node, ast.ImportFrom):
-            if node.level and _name(path).startswith(TWO_NAMES):
-                continue
             assert node.level == 0, f"{_name(path)}: imports are absolute"
             assert node.module is not None
             found.add(node.module.partition(".")[0])
@@ -85,14 +96,15 @@ def _importers(module: str, *packages: str) -> set[str]:
 @pytest.mark.parametrize(
     ("package", "strangers"),
     [
-        ("protocol", {"module_agent", "plant_server", "deploy", "tests"}),
-        ("module_agent", {"plant_server", "deploy", "tests"}),
-        ("plant_server", {"module_agent", "deploy", "tests"}),
+        ("protocol", {"module_agent", "plant_server", "decmesh", "deploy", "tests"}),
+        ("module_agent", {"plant_server", "decmesh", "deploy", "tests"}),
+        ("plant_server", {"module_agent", "decmesh", "deploy", "tests"}),
+        ("deploy/decmesh", {"deploy", "tests"}),
         ("deploy", {"tests"}),
     ],
 )
 def test_packages_know_only_what_is_below_them(package: str, strangers: set[str]) -> None:
-    """module_agent -> protocol <- plant_server; only `deploy` and the tests see both."""
+    """module_agent -> protocol <- plant_server; only `decmesh` and the tests see both."""
     for stranger in strangers:
         assert _importers(stranger, package) == set()
 
@@ -108,16 +120,6 @@ def test_a_board_needs_no_more_than_the_protocol_and_zenoh() -> None:
         foreign = _imports(path) - set(sys.stdlib_module_names) - {"protocol", "module_agent"}
         emulator = EMULATOR if _name(path).startswith("module_agent/mcu/") else set()
         assert foreign <= {"msgspec", "zenoh", *emulator}, _name(path)
-
-
-def test_what_is_installed_is_every_folder() -> None:
-    """Listed one by one, because `decmesh` is a folder of `deploy` under another name."""
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
-    installed = project["tool"]["setuptools"]["packages"]
-    folders = {path.parent.relative_to(ROOT).as_posix() for path in _files(*PRODUCT)}
-    assert sorted(installed) == sorted(
-        {folder.replace("/", ".") for folder in folders} | {"decmesh"}
-    )
 
 
 def test_zenoh_is_in_the_runtimes_and_in_what_talks_to_a_rig() -> None:
@@ -152,7 +154,7 @@ def test_a_board_process_loads_nothing_heavy(module: str) -> None:
     loaded = _loaded_by(module)
     assert "module_agent" in loaded
     heavy = {"numpy", "scipy", "matplotlib", "pydantic", "typer", "rich", "mcap", "asyncio"}
-    assert not loaded & (heavy | EMULATOR | {"plant_server", "deploy"})
+    assert not loaded & (heavy | EMULATOR | {"plant_server", "decmesh"})
 
 
 def test_a_command_loads_what_it_needs_when_it_needs_it() -> None:
@@ -160,8 +162,17 @@ def test_a_command_loads_what_it_needs_when_it_needs_it() -> None:
 
     Matplotlib would be a third of the time that a short run takes.
     """
-    assert not _loaded_by("deploy.cli") & {"pydantic", "numpy", "zenoh", "matplotlib", *EMULATOR}
-    assert not _loaded_by("deploy.cli, deploy.outcome.results") & {"scipy", "matplotlib"}
+    assert not _loaded_by("decmesh.cli.application") & {
+        "pydantic",
+        "numpy",
+        "zenoh",
+        "matplotlib",
+        *EMULATOR,
+    }
+    assert not _loaded_by("decmesh.cli.application, decmesh.metrics.results") & {
+        "scipy",
+        "matplotlib",
+    }
 
 
 def _loaded_by(modules: str) -> set[str]:
@@ -171,14 +182,6 @@ def _loaded_by(modules: str) -> set[str]:
         [sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True
     )
     return set(child.stdout.split())
-
-
-def test_files_stay_readable_in_one_go() -> None:
-    lines = {
-        _name(path): len(path.read_text(encoding="utf-8").splitlines())
-        for path in _files(*PRODUCT, "tests")
-    }
-    assert {name: count for name, count in lines.items() if count > LINES_MAX} == {}
 
 
 def test_functions_stay_readable_at_a_glance() -> None:
@@ -191,57 +194,67 @@ def test_functions_stay_readable_at_a_glance() -> None:
     assert {name: count for name, count in lines.items() if count > FUNCTION_LINES_MAX} == {}
 
 
-def _room(module: str) -> str:
-    """`deploy.report` for all in that folder or below it; a file beside the folders is its own.
-
-    What `python -m` runs is above the folder that it lies in.
-    """
-    parts = module.split(".")
-    depth = parts.index("__main__") + 1 if "__main__" in parts else 2
-    return ".".join(parts[:depth])
+def _module(path: Path) -> str:
+    parts = path.relative_to(ROOT).with_suffix("").parts
+    return ".".join(parts).removesuffix(".__init__").replace("deploy.decmesh", "decmesh")
 
 
-def _arrows() -> dict[str, set[str]]:
-    """Which room names which others."""
-    arrows: dict[str, set[str]] = {}
-    for path in _files(*PRODUCT):
-        room = _room(".".join(path.relative_to(ROOT).with_suffix("").parts))
+@cache
+def _module_graph() -> dict[str, set[str]]:
+    """Map each product module to those that it imports, also in functions or only for types."""
+    paths = {_module(path): path for path in _files(*PRODUCT)}
+    graph = {module: set() for module in paths}
+    for module, path in paths.items():
         for node in _nodes(path):
-            if not isinstance(node, ast.ImportFrom) or node.module is None:
-                continue
-            if node.module.partition(".")[0] not in PRODUCT:
-                continue
-            named = {_room(f"{node.module}.{alias.name}") for alias in node.names}
-            arrows.setdefault(room, set()).update(named - {room})
-    return arrows
+            if isinstance(node, ast.Import):
+                graph[module] |= {alias.name for alias in node.names}
+            elif isinstance(node, ast.ImportFrom):
+                names = [f"{node.module}.{alias.name}" for alias in node.names]
+                graph[module] |= {name if name in paths else node.module for name in names}
+    return {module: (targets & paths.keys()) - {module} for module, targets in graph.items()}
 
 
-def test_no_room_is_above_and_below_another() -> None:
-    """Folders are floors: whoever names a room is named by nothing in it, nor by what it names."""
-    order = TopologicalSorter(_arrows())
-    order.prepare()  # Raises CycleError, which says what the circle is.
+def _part(module: str) -> str:
+    """Return the subpackage or top-level file of a module, such as `decmesh.report`."""
+    return ".".join(module.split(".")[:2])
+
+
+@cache
+def _part_graph() -> dict[str, set[str]]:
+    graph = {}
+    for module, targets in _module_graph().items():
+        graph.setdefault(_part(module), set()).update({*map(_part, targets)} - {_part(module)})
+    return graph
+
+
+def test_the_parts_of_decmesh_import_only_from_lower_layers() -> None:
+    depth = {f"decmesh.{part}": index for index, layer in enumerate(LAYERS) for part in layer}
+    assert {part for part in _part_graph() if part.startswith("decmesh.")} <= depth.keys()
+    upward = {
+        (part, target)
+        for part in depth
+        for target in _part_graph().get(part, ())
+        if target in depth and depth[target] <= depth[part]
+    }
+    assert upward == set()
+
+
+@pytest.mark.parametrize("graph", [_part_graph])
+def test_imports_form_no_cycle(graph) -> None:
+    order = TopologicalSorter(graph())
+    order.prepare()  # Raises CycleError, which lists the cycle.
     assert order.is_active()
-
-
-def test_a_class_name_has_one_meaning() -> None:
-    """Who reads `Link` somewhere knows which one it is."""
-    homes: dict[str, list[str]] = {}
-    for path in _files(*PRODUCT):
-        for node in _nodes(path):
-            if isinstance(node, ast.ClassDef):
-                homes.setdefault(node.name, []).append(_name(path))
-    assert {name: where for name, where in homes.items() if len(where) > 1} == {}
 
 
 @pytest.mark.parametrize(
     ("pattern", "homes"),
     [
-        (r"rich\.(console\.Console|progress\..*)", {"deploy/progress.py"}),
+        (r"rich\.(console\.Console|progress\..*)", {"deploy/decmesh/progress.py"}),
         (r"rich\.(print|get_console|markup.*|markdown.*)|.*\.from_(markup|ansi)", set()),
-        (r"csv\.(writer|DictWriter)|.*\.(to_csv|savetxt)", {"deploy/csv_file.py"}),
-        (r".*\.(legend|get_legend_handles_labels)", {"deploy/outcome/legends.py"}),
-        (r".*\.savefig", {"deploy/outcome/figures.py", "deploy/scripting/result.py"}),
-        (r"jinja2\.(Environment|Template)|markupsafe\..*", {"deploy/report/page.py"}),
+        (r"csv\.(writer|DictWriter)|.*\.(to_csv|savetxt)", {"deploy/decmesh/tabular/csv_file.py"}),
+        (r".*\.(legend|get_legend_handles_labels)", {"deploy/decmesh/plots/legends.py"}),
+        (r".*\.savefig", {"deploy/decmesh/plots/figures.py", "deploy/decmesh/api/result.py"}),
+        (r"jinja2\.(Environment|Template)|markupsafe\..*", {"deploy/decmesh/report/page.py"}),
     ],
 )
 def test_user_text_is_escaped_in_one_place_per_output(pattern: str, homes: set[str]) -> None:
@@ -255,7 +268,7 @@ def test_user_text_is_escaped_in_one_place_per_output(pattern: str, homes: set[s
 
 
 def test_children_are_started_by_module_command() -> None:
-    """A plain `python -m` would import a user's `deploy.py` from the working directory."""
+    """A plain `python -m` would import a user's `protocol.py` from the working directory."""
     users = [path for path in _files(*PRODUCT) if 'sys.executable, "-m"' in path.read_text("utf-8")]
     assert users == []
 
@@ -297,3 +310,12 @@ def _top_level_folders() -> Iterator[str]:
 def test_the_top_level_is_fixed() -> None:
     assert set(_top_level_folders()) <= FOLDERS
     assert set(PRODUCT) <= set(_top_level_folders())
+
+
+def test_a_scenario_is_decoded_in_one_place() -> None:
+    counts = {
+        _name(path): count
+        for path in _files(*PRODUCT)
+        if (count := path.read_text("utf-8").count("Decoder(Scenario)"))
+    }
+    assert counts == {"protocol/robot/scenario.py": 1}

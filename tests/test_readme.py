@@ -7,7 +7,7 @@ from tests.docs.documents import CHAPTERS, ROOT, section, text_of
 
 README = ROOT / "README.md"
 LINES_MAX = 200
-PACKAGES = ("protocol", "module_agent", "plant_server", "deploy")
+PACKAGES = ("protocol", "module_agent", "plant_server", "deploy", "deploy/decmesh")
 
 
 def test_the_readme_is_short() -> None:
@@ -22,7 +22,9 @@ def test_the_readme_leads_to_every_chapter() -> None:
 def test_the_architecture_page_lists_every_folder() -> None:
     tree = section(CHAPTERS / "architecture.md", "Source layout")
     shown = re.findall(r"^ *([a-z_]+)/ ", tree, re.MULTILINE)
-    folders = [one for package in PACKAGES for one in (package, *subfolders(ROOT / package))]
+    folders = [
+        one for package in PACKAGES for one in (Path(package).name, *subfolders(ROOT / package))
+    ]
     assert set(folders) <= set(shown)
 
 

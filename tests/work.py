@@ -5,7 +5,7 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any
 
-from deploy.launch.twin import no_collector
+from decmesh.launch.twin import no_collector
 
 
 def lines_run(work: Callable[[], Any]) -> int:

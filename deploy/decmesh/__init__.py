@@ -16,17 +16,16 @@ An invalid scenario raises `ScenarioError`, an invalid event `EventError`, and a
 unreadable recording `FailedError`.
 
 The implementation is imported on first use, which keeps the command's start-up short. Other
-projects also use the package names `protocol` and `deploy`; if another module shadows one of
-decmesh's four packages, that first use raises `ImportError`.
+projects also use the package name `protocol`; if another module shadows one of decmesh's
+packages, that first use raises `ImportError`.
 """
 
 from typing import TYPE_CHECKING, Any
 
-# Relative imports: in a checkout this package is `deploy.decmesh`.
-from .packages import BOARD_NAMES, NAMES, complaint, strangers
+from decmesh.packages import BOARD_NAMES, NAMES, complaint, strangers
 
 if TYPE_CHECKING:
-    from deploy.scripting.names import (
+    from decmesh.api.names import (
         EventError,
         FailedError,
         Result,
@@ -36,8 +35,7 @@ if TYPE_CHECKING:
         load,
         run,
     )
-
-    from .controller import (
+    from decmesh.controller import (
         BoardConfig,
         Candidate,
         Controller,
@@ -78,12 +76,12 @@ def __getattr__(name: str) -> Any:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     # A deployed board has neither the other packages nor their dependencies.
     _require(BOARD_NAMES)
-    from . import controller  # noqa: PLC0415 - only after the check
+    from decmesh import controller  # noqa: PLC0415 - only after the check
 
     if name in controller.__all__:
         return getattr(controller, name)
     _require(NAMES)
-    from deploy.scripting import names  # noqa: PLC0415 - whose it is had to be known first
+    from decmesh.api import names  # noqa: PLC0415 - whose it is had to be known first
 
     found = globals()[name] = getattr(names, name)
     return found

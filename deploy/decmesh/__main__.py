@@ -1,16 +1,41 @@
-"""The command `decmesh`: looks whose packages it would run, and runs ours."""
+"""The entry point of `decmesh` and `python -m decmesh`."""
 
+import gc
+import os
+import sys
 from typing import NoReturn
 
-from .packages import insist_on_ours  # Relative: in a checkout this package has a longer name.
+from decmesh.packages import insist_on_ours
+
+YOUNG_OBJECTS_MAX = 50_000
+"""Allocations between two garbage collections. Libraries and recordings are long-lived objects."""
 
 
 def main() -> NoReturn:
-    """Run the command line."""
+    """Run the command line. A shadowed package or missing library is reported in one line."""
     insist_on_ours()
-    from deploy.__main__ import run  # noqa: PLC0415 - whose it is had to be known first
+    from protocol.process.edge import run_at_edge  # noqa: PLC0415 - only after the check
 
-    run()
+    # The matrices are small, and idle BLAS threads would take cores from the robot.
+    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+    gc.set_threshold(YOUNG_OBJECTS_MAX)
+    run_at_edge(_run, output_is_result=True)
+
+
+def _run() -> int:
+    from protocol.process.exit_codes import ExitCode  # noqa: PLC0415 - only after the check
+
+    try:
+        from decmesh.cli import application  # noqa: PLC0415 - a library may be missing
+
+        application.main()  # Commands import further libraries when they need them.
+    except ModuleNotFoundError as error:
+        message = (
+            f"the Python package {error.name} is not installed; reinstall decmesh, or use make run"
+            " in a clone"
+        )
+        print(message, file=sys.stderr)
+        return ExitCode.UNFIT
 
 
 if __name__ == "__main__":

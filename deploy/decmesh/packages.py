@@ -1,4 +1,4 @@
-"""Whether the packages that Python finds under our four names are those of decmesh.
+"""Whether the packages that Python finds under our names are those of decmesh.
 
 Rule: nothing of a stranger's package is executed to find out.
 """
@@ -8,12 +8,11 @@ from importlib.util import find_spec
 from pathlib import Path
 
 BOARD_NAMES = ("protocol", "module_agent")
-NAMES = (*BOARD_NAMES, "plant_server", "deploy")
+NAMES = (*BOARD_NAMES, "plant_server")
 LANDMARKS = {
     "protocol": "wire/board_file.py",
     "module_agent": "firmware/election.py",
     "plant_server": "session/lockstep.py",
-    "deploy": "decmesh/packages.py",
 }
 """A file by which each of our packages is recognised."""
 UNFIT = 9

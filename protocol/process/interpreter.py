@@ -3,7 +3,7 @@
 import sys
 from pathlib import Path
 
-PACKAGES = ("protocol", "module_agent", "plant_server", "deploy")
+PACKAGES = ("protocol", "module_agent", "plant_server", "decmesh")
 ROOT = Path(__file__).resolve().parents[2]
 
 

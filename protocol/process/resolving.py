@@ -1,6 +1,6 @@
 """Resolving: from what a process was started with to its scenario.
 
-A board has no libraries to check a TOML file; it has `deploy` do so, in a process of its own.
+A board has no libraries to check a TOML file; it has `decmesh` do so, in a process of its own.
 """
 
 import subprocess
@@ -21,7 +21,7 @@ def is_resolved(source: str) -> bool:
 
 
 def load(source: str, overrides: list[str]) -> Scenario:
-    """Read a resolved scenario (`.json`), or have `deploy` check and resolve any other.
+    """Read a resolved scenario (`.json`), or have `decmesh` check and resolve any other.
 
     A resolved one may have its folder of keys beside it. Raises `ScenarioError` with every
     complaint about the file, one a line.
@@ -35,7 +35,7 @@ def load(source: str, overrides: list[str]) -> Scenario:
                 f"{source}: not a valid resolved scenario for this version: {error}"
             ) from error
     settings = [word for override in overrides for word in ("--set", override)]
-    command = module_command("deploy", "check", source, "--resolved", *settings)
+    command = module_command("decmesh", "check", source, "--resolved", *settings)
     check = subprocess.run(
         command, capture_output=True, encoding="utf-8", env=child_environment(), check=False
     )
@@ -45,10 +45,10 @@ def load(source: str, overrides: list[str]) -> Scenario:
 
 
 def load_module(source: str, tick_ms: float) -> Module:
-    """Parse a module's line, or have `deploy` resolve a module file. Raises `ModuleError`."""
+    """Parse a module's line, or have `decmesh` resolve a module file. Raises `ModuleError`."""
     if source.startswith("{"):
         return decode_module(source)
-    command = module_command("deploy.scenario_file.module_file", source, repr(tick_ms))
+    command = module_command("decmesh.scenario.module_file", source, repr(tick_ms))
     check = subprocess.run(
         command, capture_output=True, encoding="utf-8", env=child_environment(), check=False
     )

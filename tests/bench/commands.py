@@ -15,7 +15,7 @@ from urllib.request import ProxyHandler, build_opener
 
 import psutil
 
-from deploy.columns import scratch_folder
+from decmesh.tabular.columns import scratch_folder
 from tests.bench.children import ChildFailedError
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 

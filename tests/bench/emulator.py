@@ -9,7 +9,7 @@ from collections.abc import Callable
 from functools import cache, partial
 from unittest.mock import patch
 
-from deploy.conformance.script import Script
+from decmesh.conformance.script import Script
 from module_agent.mcu.chip import Chip
 from module_agent.mcu.cores import CORE_FLAGS, CoreName, McuError
 from module_agent.mcu.image import FirmwareImage

@@ -9,9 +9,9 @@ from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 
-from deploy.launch.machine import place
-from deploy.launch.programs import board_command
-from deploy.scenario_file.load import load
+from decmesh.launch.machine import place
+from decmesh.launch.programs import board_command
+from decmesh.scenario.load import load
 from tests.bench.children import UnavailableError
 from tests.bench.job import Place
 from tests.bench.ours import rig

@@ -71,7 +71,7 @@ def run(kind: str, percent: int, duration_s: float) -> Figures:
     with TemporaryDirectory(prefix="decmesh-bench-") as folder:
         command = ["run", "lossy", "--realtime", "--namespaces", "--json", "--out", f"{folder}/run"]
         done = subprocess.run(
-            [sys.executable, "-m", "deploy", *command, *words],
+            [sys.executable, "-m", "decmesh", *command, *words],
             capture_output=True,
             text=True,
             check=False,

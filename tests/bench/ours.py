@@ -8,8 +8,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
-from deploy.launch.rigs import claim
-from deploy.scenario_file.load import load
+from decmesh.launch.rigs import claim
+from decmesh.scenario.load import load
 from module_agent.backend import BOARDS
 from protocol.robot.scenario import Scenario, canonical
 from tests.bench.children import Children

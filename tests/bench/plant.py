@@ -11,7 +11,7 @@ from functools import cache, partial
 from importlib.util import find_spec
 from typing import Protocol
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from plant_server.body.articulated import chain_of
 from plant_server.body.body import Body
 from plant_server.session.config import PlantConfig, plant_config

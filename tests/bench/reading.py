@@ -12,10 +12,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from deploy.cli import main
-from deploy.launch.processes import Processes
-from deploy.recording.files import MCAP
-from deploy.recording.reading import read_recording
+from decmesh.cli.application import main
+from decmesh.launch.processes import Processes
+from decmesh.recording.files import MCAP
+from decmesh.recording.reading import read_recording
 from tests.bench.registry import Contender, Figures, Group, Settings
 
 SCENARIO = "paper"
@@ -73,7 +73,7 @@ def _run(folder: Path, seconds: float, *, twin: bool) -> FinishedRun:
 
 def _report_s(run: FinishedRun) -> float:
     started_s = time.perf_counter()
-    command = [sys.executable, "-m", "deploy", "report", str(run.folder)]
+    command = [sys.executable, "-m", "decmesh", "report", str(run.folder)]
     subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
     return time.perf_counter() - started_s
 

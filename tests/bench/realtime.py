@@ -56,7 +56,7 @@ def played(hertz: int, out: Path, *settings: str) -> dict[str, Any]:
     for setting in (f"realtime.rate_hz={hertz}", *settings):
         words += ["--set", setting]
     done = subprocess.run(
-        [sys.executable, "-m", "deploy", *words], capture_output=True, text=True, check=False
+        [sys.executable, "-m", "decmesh", *words], capture_output=True, text=True, check=False
     )
     if not (out / "summary.json").exists():
         raise ChildFailedError(done.stderr.strip().splitlines()[-1])

@@ -4,8 +4,8 @@ from datetime import UTC, datetime
 from functools import partial
 from tempfile import TemporaryDirectory
 
-from deploy.launch.certificates import certificates, holders
-from deploy.scenario_file.load import load
+from decmesh.launch.certificates import certificates, holders
+from decmesh.scenario.load import load
 from protocol.process.certificates import pem_file
 from protocol.robot.scenario import Security
 from tests.bench.ours import lockstep

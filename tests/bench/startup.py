@@ -7,8 +7,8 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from deploy.launch.terminal_session import Terminal
-from deploy.scenario_file.load import load
+from decmesh.launch.terminal_session import Terminal
+from decmesh.scenario.load import load
 from protocol.robot.scenario import Scenario
 from protocol.wire.wiring import rig_of
 from tests.bench.children import ChildFailedError
@@ -80,7 +80,7 @@ def released(scenario: Scenario | None = None) -> Figures:
 def one_tick() -> Figures:
     """What a user waits for at least."""
     with TemporaryDirectory(prefix="decmesh-bench-") as folder:
-        command = [sys.executable, "-m", "deploy", "run", "paper", "--out", f"{folder}/run"]
+        command = [sys.executable, "-m", "decmesh", "run", "paper", "--out", f"{folder}/run"]
         began = time.perf_counter()
         subprocess.run([*command, "--set", "run.duration_s=0.001"], check=True, capture_output=True)
         return {"seconds": time.perf_counter() - began}

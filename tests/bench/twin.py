@@ -5,8 +5,8 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from deploy.launch.twin import BoardFactory, Twin
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import BoardFactory, Twin
+from decmesh.scenario.load import load
 from module_agent.assembly import assemble, quickest
 from plant_server.spool.spool import SpoolWriter
 from protocol.wire.frames import LinkFrame, Observation, TorqueFrame, decode, encode

@@ -14,8 +14,8 @@ from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from deploy.launch.processes import SPOOL
-from deploy.scenario_file.load import load
+from decmesh.launch.processes import SPOOL
+from decmesh.scenario.load import load
 from tests.bench.job import job_figures
 from tests.bench.ours import rig
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
@@ -50,7 +50,7 @@ def play(settings: Settings, *, watched: bool) -> Figures:
         for joint in scenario.joints:
             started.start_board(joint)
         if watched:
-            module = "deploy.commands.page_process"
+            module = "decmesh.cli.page_process"
             children.start("page", [sys.executable, "-m", module, str(folder)])
             log = str(folder / "page.log")
             children.start("browser", [sys.executable, "-m", "tests.bench.watched", log])

@@ -15,7 +15,7 @@ from typing import get_args, get_type_hints
 
 from mcap.reader import make_reader
 
-PACKAGES = ("protocol", "module_agent", "plant_server", "deploy")
+PACKAGES = ("protocol", "module_agent", "plant_server", "decmesh")
 MODULES = (
     "module_agent",
     "plant_server",
@@ -120,7 +120,7 @@ def experiments(folder):
     """Yield the JSON keys and columns of short runs of the built-in experiments."""
     for command in map(str.split, EXPERIMENTS):
         name = command[1]
-        printed = python("-m", "deploy", *command, "--out", name, "--json", cwd=folder)
+        printed = python("-m", "decmesh", *command, "--out", name, "--json", cwd=folder)
         yield from json_keys(json.loads(printed), name)
         yield from (f"{name}/{column}" for column in columns(folder / name))
 
@@ -129,10 +129,10 @@ def outputs(folder):
     """Run a short scenario; yield the JSON keys, columns and channels of its outputs."""
     (folder / "surface.toml").write_text(SCENARIO, encoding="utf-8")
     for command in map(str.split, JSON_COMMANDS):
-        printed = python("-m", "deploy", *command, "--json", cwd=folder)
+        printed = python("-m", "decmesh", *command, "--json", cwd=folder)
         yield from json_keys(json.loads(printed), command[0])
     yield from json_keys(json.loads((folder / "run/summary.json").read_bytes()), "summary.json")
-    resolved = python("-m", "deploy", "check", "surface.toml", "--resolved", cwd=folder)
+    resolved = python("-m", "decmesh", "check", "surface.toml", "--resolved", cwd=folder)
     yield from json_keys(json.loads(resolved), "scenario.json")
     yield from columns(folder / "tables")
     with (folder / "run" / "run.mcap").open("rb") as file:

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from deploy.scenario_file.load import load
-from deploy.upgrade.adapter.scenario import check_supported
-from deploy.upgrade.adapter.translation import (
+from decmesh.scenario.load import load
+from decmesh.upgrade.adapter.scenario import check_supported
+from decmesh.upgrade.adapter.translation import (
     BoardTranslation,
     downgrade_end,
     downgrade_observation,

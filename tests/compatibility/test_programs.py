@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 import typer
 
-from deploy.commands import live
-from deploy.launch import terminal_session
+from decmesh.cli import live
+from decmesh.launch import terminal_session
 from protocol.robot.sensors import Readings
 from protocol.wire.frames import Observation
 from tests.commands import decmesh

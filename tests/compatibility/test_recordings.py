@@ -9,14 +9,14 @@ from mcap.reader import make_reader
 from mcap.writer import Writer
 from msgspec.structs import replace
 
-from deploy.experiments.study.journal import JOURNAL, Journal
-from deploy.failure import FailedError
-from deploy.live.recorded_run import RecordedRun
-from deploy.recording.reading import read_recording
-from deploy.recording.replay.custom import shipped_files
-from deploy.scenario_file.load import load as load_scenario
-from deploy.scripting.run import load, run
-from deploy.upgrade.origin import RELEASED_CONTROLLERS
+from decmesh.api.run import load, run
+from decmesh.failure import FailedError
+from decmesh.live.recorded_run import RecordedRun
+from decmesh.recording.reading import read_recording
+from decmesh.recording.replay.custom import shipped_files
+from decmesh.scenario.load import load as load_scenario
+from decmesh.studies.study.journal import JOURNAL, Journal
+from decmesh.upgrade.origin import RELEASED_CONTROLLERS
 from protocol.robot.host_paths import without_host_paths
 from protocol.version import RELEASE
 from tests.commands import decmesh

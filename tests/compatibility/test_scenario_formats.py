@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from deploy.launch.certificates import holders
-from deploy.scenario_file.load import load
-from deploy.scripting.scenario import EditableScenario
+from decmesh.api.scenario import EditableScenario
+from decmesh.launch.certificates import holders
+from decmesh.scenario.load import load
 from protocol.robot.scenario import ScenarioError
 
 BODY = """

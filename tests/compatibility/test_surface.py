@@ -10,9 +10,9 @@ from tempfile import TemporaryDirectory
 import pytest
 import typer
 
-from deploy import decmesh
-from deploy.cli import app
-from deploy.scenario_file.tables import ScenarioTable
+import decmesh
+from decmesh.cli.application import app
+from decmesh.scenario.tables import ScenarioTable
 from protocol.process.exit_codes import ExitCode
 from tests.compatibility import surface
 

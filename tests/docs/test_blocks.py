@@ -23,9 +23,9 @@ from pathlib import Path
 
 import pytest
 
-from deploy.launch import rigs
+from decmesh.launch import rigs
 from protocol.wire.wiring import Rig
-from tests.deploy.emulation import needs_emulator
+from tests.decmesh.emulation import needs_emulator
 from tests.docs.documents import CHAPTERS, ROOT, Block, blocks
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
@@ -34,7 +34,7 @@ LIMIT_S = 300.0
 MARK = "@@ end of block"
 COPIED = ("Makefile", "pyproject.toml", "requirements.lock", "protocol", "module_agent",
           "plant_server", "deploy")  # fmt: skip
-TABLES = Path("deploy", "scenario_file", "tables.py")
+TABLES = Path("deploy", "decmesh", "scenario", "tables.py")
 DEFAULT = " = 17_700"
 """The base port of a scenario that names none, in its table."""
 PORTS = 4 * rigs.PORTS_APART
@@ -48,9 +48,9 @@ git() {
   mkdir -p decmesh/.venv/bin
   for part in {copied}; do cp -rp "{root}/$part" decmesh; done
   sed -i "s/{default}/ = {base_port}/" decmesh/{tables}
-  export PYTHONPATH="$PWD/decmesh"
+  export PYTHONPATH="$PWD/decmesh:$PWD/decmesh/deploy"
   printf '#!/bin/sh\\nexec "{python}" "$@"\\n' > decmesh/.venv/bin/python
-  printf '#!/bin/sh\\nexec "{python}" -m deploy "$@" $SHORTER\\n' > decmesh/.venv/bin/decmesh
+  printf '#!/bin/sh\\nexec "{python}" -m decmesh "$@" $SHORTER\\n' > decmesh/.venv/bin/decmesh
   echo 'export PATH="'"$PWD"'/decmesh/.venv/bin:$PATH"' > decmesh/.venv/bin/activate
   chmod +x decmesh/.venv/bin/*
   touch decmesh/.venv/run

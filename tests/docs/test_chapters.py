@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 import typer
 
-from deploy.cli import app
-from deploy.commands.study import OWN
-from deploy.launch.twin import run_twin
-from deploy.scenario_file.load import load
+from decmesh.cli.application import app
+from decmesh.cli.study import OWN
+from decmesh.launch.twin import run_twin
+from decmesh.scenario.load import load
 from tests.docs.documents import CHAPTERS, DOCUMENTS, FENCE, ROOT, blocks, text_of
 
 OTHER_DOCUMENTS = [ROOT / "CONTRIBUTING.md", ROOT / "CHANGELOG.md", ROOT / "tests/bench/README.md"]
@@ -94,7 +94,7 @@ def test_the_controllers_by_example_are_those_that_come_along(tmp_path: Path) ->
     found = blocks(CHAPTERS / "own-controllers.md")
     shown = [block.text for block in found if block.kind == "python"]
     for code, file in zip(shown[:2], ("hysteresis", "computed_torque"), strict=True):
-        source = text_of(ROOT / f"deploy/scenarios/{file}.py")
+        source = text_of(ROOT / f"deploy/decmesh/scenarios/{file}.py")
         _, _, after_docstring = source.split('"""', 2)
         # The files keep their import paths, because their bytes enter the scenario digest.
         imports = (

@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from deploy.experiments.readings.score import score
-from deploy.outcome.summary import Summary, summary
-from deploy.scenario_file.load import load
-from tests.deploy import recordings
+from decmesh.metrics.summary import Summary, summary
+from decmesh.scenario.load import load
+from decmesh.studies.readings.score import score
+from tests.decmesh import recordings
 from tests.docs.documents import CHAPTERS, section, text_of
 
 pytestmark = pytest.mark.slow

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from deploy.conformance.script import Cue, Input, Reaction, Reply, Step
+from decmesh.conformance.script import Cue, Input, Reaction, Reply, Step
 from protocol.wire.enrolment import decode_request
 
 SOURCES = Path(__file__).parents[2] / "module_agent" / "c"

@@ -2,10 +2,10 @@
 
 import pytest
 
-from deploy.anthropometry import bodies
-from deploy.anthropometry.scaling import scaled_scenario
-from deploy.scenario_file.load import load
-from deploy.scenario_file.reading import available
+from decmesh.bodies.anthropometry import bodies
+from decmesh.bodies.anthropometry.scaling import scaled_scenario
+from decmesh.scenario.load import load
+from decmesh.scenario.reading import available
 from module_agent.backend import choose_backend
 from module_agent.firmware.board_in_c import THERE
 from module_agent.firmware.config import board_config

@@ -9,17 +9,17 @@ from tempfile import TemporaryDirectory
 import pytest
 from msgspec.structs import replace
 
-from deploy.conformance.clauses import CLAUSES
-from deploy.conformance.examination import Examination
-from deploy.conformance.judge import Performance
-from deploy.conformance.recipes import ScriptedRobot
-from deploy.conformance.script import Script, overheard
-from deploy.scenario_file.load import load
+from decmesh.conformance.clauses import CLAUSES
+from decmesh.conformance.examination import Examination
+from decmesh.conformance.judge import Performance
+from decmesh.conformance.recipes import ScriptedRobot
+from decmesh.conformance.script import Script, overheard
+from decmesh.scenario.load import load
 from module_agent.firmware.config import board_file
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.scenario import LinkFaults
 from protocol.wire.board_file import encode_board_file
-from tests.deploy.spools import SHORT
+from tests.decmesh.spools import SHORT
 from tests.module_agent.c_board import SOURCES, compiled, needs_compiler, played, read_steps
 from tests.module_agent.c_features import DURATION, FEATURES
 

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from deploy.conformance.script import answered
-from deploy.scenario_file.load import load
+from decmesh.conformance.script import answered
+from decmesh.scenario.load import load
 from module_agent.firmware.config import board_file
 from module_agent.firmware.own_time.cycle import Cycle
 from protocol.robot.scenario import Scenario

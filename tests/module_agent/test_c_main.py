@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 
-from deploy.conformance.script import Cue, answered, overheard
-from deploy.scenario_file.load import load
+from decmesh.conformance.script import Cue, answered, overheard
+from decmesh.scenario.load import load
 from module_agent.firmware.config import board_file
 from protocol.robot.scenario import run_id
 from protocol.wire.board_file import encode_board_file

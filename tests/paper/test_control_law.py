@@ -15,10 +15,10 @@ import numpy as np
 import pytest
 from numpy.typing import NDArray
 
-from deploy.analysis.gains import load_stiffness_nm_rad
-from deploy.launch.twin import Twin, run_twin
-from deploy.recording.trajectory import trajectory
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import Twin, run_twin
+from decmesh.recording.trajectory import trajectory
+from decmesh.scenario.load import load
+from decmesh.stability.gains import load_stiffness_nm_rad
 from plant_server.body.articulated import ShortChain
 from plant_server.body.body import Body
 from protocol.robot.scenario import Scenario

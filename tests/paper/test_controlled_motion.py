@@ -5,8 +5,8 @@ import pytest
 from numpy.typing import NDArray
 from scipy.integrate import solve_ivp
 
-from deploy.launch.twin import Twin
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import Twin
+from decmesh.scenario.load import load
 from plant_server.body.body import Body
 
 

@@ -1,7 +1,7 @@
 """One board with estimators on a support that tilts, against the published DEC equations.
 
 The equations, of one inverted pendulum whose controller is continuous and knows no ticks, are
-integrated on their own (`tests.deploy.experiments.posture.theory`).
+integrated on their own (`tests.decmesh.studies.posture.theory`).
 """
 
 from functools import cache
@@ -11,16 +11,16 @@ from typing import NamedTuple
 import numpy as np
 import pytest
 
-from deploy.columns import Floats
-from deploy.experiments.posture.frequency_response import FrequencyResponse, frequency_response
-from deploy.launch.twin import run_twin
-from deploy.recording.support_motion import support_motion
-from deploy.recording.trajectory import trajectory
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import run_twin
+from decmesh.recording.support_motion import support_motion
+from decmesh.recording.trajectory import trajectory
+from decmesh.scenario.load import load
+from decmesh.studies.posture.frequency_response import FrequencyResponse, frequency_response
+from decmesh.tabular.columns import Floats
 from plant_server.session.record import COMPLETE
 from protocol.robot.hardware import EstimatorSheet
-from tests.deploy.experiments.posture import theory
-from tests.deploy.experiments.posture.theory import pendulum_sway_deg
+from tests.decmesh.studies.posture import theory
+from tests.decmesh.studies.posture.theory import pendulum_sway_deg
 
 pytestmark = pytest.mark.slow
 

@@ -13,8 +13,8 @@ from typing import NamedTuple
 
 import pytest
 
-from deploy.launch.twin import Twin
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import Twin
+from decmesh.scenario.load import load
 from module_agent.firmware.compensation import Compensation
 
 pytestmark = pytest.mark.slow

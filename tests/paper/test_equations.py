@@ -14,13 +14,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from numpy.typing import NDArray
 
-from deploy.launch.twin import run_twin
-from deploy.recording.trajectory import Trajectory
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import run_twin
+from decmesh.recording.trajectory import Trajectory
+from decmesh.scenario.load import load
 from module_agent.firmware.controller import Candidate
 from module_agent.firmware.election import Gossip
 from protocol.wire.frames import TorqueFrame, decode
-from tests.deploy import recordings
+from tests.decmesh import recordings
 from tests.module_agent.player import Player
 
 Floats = NDArray[np.float64]

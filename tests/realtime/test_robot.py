@@ -11,16 +11,16 @@ from typing import Any
 import numpy as np
 import pytest
 
-from deploy.outcome.indices import elections
-from deploy.outcome.realtime_summary import realtime_summary
-from deploy.outcome.realtime_table import verdict
-from deploy.recording.replay.realtime import RealtimeReplay
-from deploy.recording.trajectory import Trajectory, trajectory
-from deploy.scenario_file.load import load
+from decmesh.metrics.indices import elections
+from decmesh.metrics.realtime_summary import realtime_summary
+from decmesh.recording.replay.realtime import RealtimeReplay
+from decmesh.recording.trajectory import Trajectory, trajectory
+from decmesh.scenario.load import load
+from decmesh.text.realtime_table import verdict
 from plant_server.spool.spool import Spool
 from protocol.robot.events import Ready, tag_of
 from protocol.robot.states import State
-from tests.deploy.recordings import run
+from tests.decmesh.recordings import run
 from tests.realtime.robot import MS, Host, RealtimeRobot
 from tests.recorded import realtime_times, replay, turns
 

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from module_agent.firmware.board import Board
 from protocol.robot.scenario import Controls, Scenario
 from tests.sim.quorum_model import BoardModel, Content, Input

@@ -7,8 +7,8 @@ import hashlib
 from math import fabs
 from typing import NamedTuple
 
-from deploy.analysis.bus import bus_forecast
-from deploy.launch.twin import no_collector
+from decmesh.launch.twin import no_collector
+from decmesh.stability.bus import bus_forecast
 from module_agent.firmware.plausibility import WINDOW_TICKS
 from module_agent.firmware.sensing import BACK_TICKS, HOLD_TICKS_MAX
 from plant_server.session.record import TickRecord

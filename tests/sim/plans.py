@@ -11,9 +11,9 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from deploy.analysis.bus import bus_forecast, without_bus
-from deploy.analysis.election_network import rounds_needed
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
+from decmesh.stability.bus import bus_forecast, without_bus
+from decmesh.stability.election_network import rounds_needed
 from protocol.robot.bus import bus_settings
 from protocol.robot.events import DELAY_TICKS_MAX
 from protocol.robot.hardware import STEADY, ClockSheet, UnattendedJoint

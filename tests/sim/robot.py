@@ -6,7 +6,7 @@ Rule 2: `answered` is what a board is known to have said before it died; laws co
 
 from typing import NamedTuple
 
-from deploy.launch.twin import Twin
+from decmesh.launch.twin import Twin
 from module_agent.firmware.board import Board
 from module_agent.firmware.firmware import ReplacedError
 from plant_server.session.record import TickRecord

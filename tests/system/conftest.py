@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from deploy.launch import rigs
-from deploy.scenario_file.load import load
+from decmesh.launch import rigs
+from decmesh.scenario.load import load
 from tests.system.rig import Rig
 
 

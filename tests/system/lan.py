@@ -21,9 +21,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from deploy.launch.certificates import key_files
-from deploy.launch.terminal_session import LiveError, Terminal
-from deploy.scenario_file.load import load
+from decmesh.launch.certificates import key_files
+from decmesh.launch.terminal_session import LiveError, Terminal
+from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import canonical
 from protocol.wire.wiring import LEASE_LOCKSTEP_MS, rig_of

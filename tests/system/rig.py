@@ -14,11 +14,11 @@ from typing import Any
 
 import psutil
 
-from deploy.launch.terminal_session import LiveError, Terminal, find_rig
+from decmesh.launch.terminal_session import LiveError, Terminal, find_rig
 from plant_server.spool.spool import read_spool
 from protocol.robot.scenario import Scenario, canonical
 from tests.commands import decmesh
-from tests.deploy.recordings import run
+from tests.decmesh.recordings import run
 
 PATIENCE_S = 120.0
 """For what must happen, however slow the machine is."""
@@ -153,7 +153,7 @@ class Launched:
 
     def __init__(self, folder: Path, *options: str) -> None:
         self.folder = folder
-        command = [sys.executable, "-m", "deploy", "run", "paper", "--out", str(folder), *options]
+        command = [sys.executable, "-m", "decmesh", "run", "paper", "--out", str(folder), *options]
         settings = ["--set", "run.duration_s=600", "--set", "unattended.how=braked"]
         self.launcher = subprocess.Popen(
             [*command, *settings], stderr=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True

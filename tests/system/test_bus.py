@@ -7,23 +7,23 @@ from collections import Counter
 import numpy as np
 import pytest
 
-from deploy.experiments.study.measures import bus_measures, names_for
-from deploy.launch.twin import Twin
-from deploy.outcome.summary import summary as summary_of
-from deploy.recording.frame_fate import FrameFate
-from deploy.recording.trajectory import simulated
-from deploy.report.compose import compose
-from deploy.report.runs import look_at
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import Twin
+from decmesh.metrics.summary import summary as summary_of
+from decmesh.recording.frame_fate import FrameFate
+from decmesh.recording.trajectory import simulated
+from decmesh.report.compose import compose
+from decmesh.report.runs import look_at
+from decmesh.scenario.load import load
+from decmesh.studies.study.measures import bus_measures, names_for
 from module_agent.assembly import quickest
 from module_agent.firmware.board_in_c import THERE, BoardInC
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import ScenarioError
 from tests import commands
-from tests.deploy.emulation import needs_emulator
-from tests.deploy.recording.test_fates import follow
-from tests.deploy.recordings import read_back
-from tests.deploy.spools import SHORT, played
+from tests.decmesh.emulation import needs_emulator
+from tests.decmesh.recording.test_fates import follow
+from tests.decmesh.recordings import read_back
+from tests.decmesh.spools import SHORT, played
 
 BRIEF = "run.duration_s=0.3"
 STORM = [*SHORT["storm"], "run.link_frame=compact", "bus.kind=can", "bus.every_ticks=2"]

@@ -7,9 +7,9 @@ import subprocess
 
 import pytest
 
-from deploy.conformance.clauses import CLAUSES
-from deploy.conformance.judge import ClauseResult
-from deploy.launch.programs import board_command
+from decmesh.conformance.clauses import CLAUSES
+from decmesh.conformance.judge import ClauseResult
+from decmesh.launch.programs import board_command
 from protocol.process.exit_codes import ExitCode, refused
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh

@@ -8,11 +8,11 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from deploy.conformance import recipes
-from deploy.conformance.clauses import CLAUSES, Clause, run_clause
-from deploy.conformance.judge import ClauseResult, Verdict, judged
-from deploy.conformance.recipes import ScriptedRobot
-from deploy.conformance.stage import perform
+from decmesh.conformance import recipes
+from decmesh.conformance.clauses import CLAUSES, Clause, run_clause
+from decmesh.conformance.judge import ClauseResult, Verdict, judged
+from decmesh.conformance.recipes import ScriptedRobot
+from decmesh.conformance.stage import perform
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.system.test_foreign import OURS, SMALLEST

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from deploy.launch.twin import run_twin
-from deploy.recording.trajectory import trajectory
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import run_twin
+from decmesh.recording.trajectory import trajectory
+from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode, refused
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
@@ -51,7 +51,9 @@ def test_processes_equal_the_twin_to_the_bit_and_in_what_failed_where(tmp_path: 
     """An election of its own on all boards, and on the knee a servo that prints and fails."""
     body = "print('tick', seen.tick)\n        return 20.0 / (seen.tick - 222)"
     file = named(tmp_path, body, lines='election = "hysteresis:Hysteresis"')
-    (tmp_path / "hysteresis.py").write_bytes(Path("deploy/scenarios/hysteresis.py").read_bytes())
+    (tmp_path / "hysteresis.py").write_bytes(
+        Path("deploy/decmesh/scenarios/hysteresis.py").read_bytes()
+    )
     done = decmesh("run", file, "--set", SHORT, "--json", "--out", str(tmp_path / "run"))
     assert done.returncode == ExitCode.FAULTED, done.stderr
     summary = json.loads(done.stdout)
@@ -193,7 +195,7 @@ def test_a_twin_in_which_a_controller_hangs_can_be_stopped(
     """In the middle of a tick, of which nothing is left; of those before there is everything."""
     file = named(tmp_path, "while seen.tick == 300:\n            pass\n        return 0.0")
     run = tmp_path / "run"
-    command = [sys.executable, "-m", "deploy", "run", file, "--twin", "--out", str(run)]
+    command = [sys.executable, "-m", "decmesh", "run", file, "--twin", "--out", str(run)]
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as process:
         assert process.stderr is not None
         line = process.stderr.readline()

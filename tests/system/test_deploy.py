@@ -6,9 +6,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from deploy.hosts.parts import parts, placed
-from deploy.launch.rigs import claim
-from deploy.scenario_file.load import load
+from decmesh.hosts.parts import parts, placed
+from decmesh.launch.rigs import claim
+from decmesh.scenario.load import load
 from tests.commands import decmesh
 from tests.system.rig import PATIENCE_S, twin_digest
 

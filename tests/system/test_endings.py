@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from deploy.launch import rigs
+from decmesh.launch import rigs
 from plant_server.session.record import CUT_OFF, STOPPED
 from plant_server.spool.spool import read_spool
 from protocol.process.exit_codes import ExitCode
@@ -44,7 +44,7 @@ class Launched:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        command = [sys.executable, "-m", "deploy", "run", "paper", "--out", str(folder)]
+        command = [sys.executable, "-m", "decmesh", "run", "paper", "--out", str(folder)]
         self.launcher = subprocess.Popen(
             [*command, "--set", "run.duration_s=600"], stderr=subprocess.PIPE, text=True
         )
@@ -179,7 +179,7 @@ def test_a_plant_alone_is_found_while_it_waits_and_leaves_what_every_run_leaves(
     rig = make_rig("run.duration_s=0.3")
     out = rig.folder / "out"
     settings = "--set", "run.duration_s=0.3", "--by-hand", "--out", str(out)
-    launcher = rig.start("deploy", "run", "paper", *settings)
+    launcher = rig.start("decmesh", "run", "paper", *settings)
     eventually(lambda: "waiting for ankle, knee, hip" in said(launcher))
     assert f"module_agent ankle --scenario {out / 'scenario.json'}" in said(launcher)
     status = decmesh("status", "--rig", str(out))

@@ -5,16 +5,16 @@ import subprocess
 import sys
 from math import dist
 
-import decmesh
 import numpy as np
 import pytest
 
-from deploy.live.recorded_run import RecordedRun
-from deploy.recording.reading import read_recording
-from deploy.recording.replay import verification
-from deploy.recording.replay.custom import RecordedParts
-from deploy.recording.source import RecordSource
-from deploy.scenario_file.load import load
+import decmesh
+from decmesh.live.recorded_run import RecordedRun
+from decmesh.recording.reading import read_recording
+from decmesh.recording.replay import verification
+from decmesh.recording.replay.custom import RecordedParts
+from decmesh.recording.source import RecordSource
+from decmesh.scenario.load import load
 from plant_server.body import mujoco_model
 from protocol.robot.events import Tipping
 from protocol.robot.scenario import ScenarioError

@@ -2,12 +2,12 @@
 
 import json
 
-import decmesh
 import numpy as np
 import pytest
 
-from deploy.analysis.words import friction_notes
-from deploy.scenario_file.load import load
+import decmesh
+from decmesh.scenario.load import load
+from decmesh.stability.words import friction_notes
 from tests import commands
 
 STUCK_KNEE = {"run.duration_s": 0.3, "board.knee.passive.friction_nm": 500.0}

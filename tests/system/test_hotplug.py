@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from deploy.launch.terminal_session import Terminal
-from deploy.recording.trajectory import Trajectory
+from decmesh.launch.terminal_session import Terminal
+from decmesh.recording.trajectory import Trajectory
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import (
     Admission,

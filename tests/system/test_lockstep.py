@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from deploy.launch.twin import run_twin
-from deploy.recording.trajectory import trajectory
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import run_twin
+from decmesh.recording.trajectory import trajectory
+from decmesh.scenario.load import load
 from tests.commands import decmesh
 from tests.recorded import read_run
 from tests.system.rig import PATIENCE_S, Rig, eventually, said, twin_digest

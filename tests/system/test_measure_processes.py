@@ -13,12 +13,12 @@ from pathlib import Path
 import psutil
 import pytest
 
-from deploy.experiments.consensus.case import ConsensusCase
-from deploy.experiments.consensus.network import EpochBatch
-from deploy.experiments.consensus.network import play as play_in_twin
-from deploy.experiments.consensus.processes import boards_max, play
-from deploy.experiments.consensus.run import grid
-from deploy.launch.processes import RunFailedError
+from decmesh.launch.processes import RunFailedError
+from decmesh.studies.consensus.case import ConsensusCase
+from decmesh.studies.consensus.network import EpochBatch
+from decmesh.studies.consensus.network import play as play_in_twin
+from decmesh.studies.consensus.processes import boards_max, play
+from decmesh.studies.consensus.run import grid
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.system.rig import PATIENCE_S, alive, children_of, command_line, eventually
@@ -76,7 +76,7 @@ def _option(pid: int, name: str) -> str:
 
 def test_a_ctrl_c_keeps_what_is_done_and_leaves_no_process(tmp_path: Path) -> None:
     options = ("--boards", "3", "--graph", "line,ring", "--loss", "0", "--epochs", "100000")
-    command = [sys.executable, "-m", "deploy", "measure", "consensus", "--processes", "--json"]
+    command = [sys.executable, "-m", "decmesh", "measure", "consensus", "--processes", "--json"]
     launcher = subprocess.Popen(
         [*command, *options, "--out", str(tmp_path)],
         stdout=subprocess.PIPE,

@@ -44,7 +44,16 @@ def rig() -> str:
 
 @contextmanager
 def running(folder: Path, rig: str, *options: str) -> Iterator[subprocess.Popen[str]]:
-    command = [sys.executable, "-m", "deploy", "run", "paper", "--namespaces", "--out", str(folder)]
+    command = [
+        sys.executable,
+        "-m",
+        "decmesh",
+        "run",
+        "paper",
+        "--namespaces",
+        "--out",
+        str(folder),
+    ]
     launcher = subprocess.Popen(
         [*command, "--set", f"rig.name={rig}", "--json", *options],
         stdout=subprocess.PIPE,

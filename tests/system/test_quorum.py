@@ -2,15 +2,15 @@
 
 from dataclasses import replace
 
-import decmesh
 import numpy as np
 import pytest
 from msgspec import structs
 
-from deploy.analysis.agreement import agreement
-from deploy.launch.twin import Twin, run_twin
-from deploy.outcome.verdicts import RunEvidence, verdicts
-from deploy.scenario_file.load import load
+import decmesh
+from decmesh.launch.twin import Twin, run_twin
+from decmesh.metrics.verdicts import RunEvidence, verdicts
+from decmesh.scenario.load import load
+from decmesh.stability.agreement import agreement
 from module_agent.assembly import assemble, quickest
 from protocol.robot.quorum import VOTERS_MAX
 from protocol.robot.scenario import LinkFaults, ScenarioError

@@ -8,8 +8,8 @@ from itertools import pairwise
 
 import pytest
 
-from deploy.launch.twin import run_twin
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import run_twin
+from decmesh.scenario.load import load
 from plant_server.session.record import STOPPED, Outcome, TickRecord
 from plant_server.spool.spool import Spool, read_spool
 from protocol.process.exit_codes import ExitCode

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode, refused
 from protocol.robot.scenario import Scenario, canonical
 from protocol.wire.enrolment import EnrolmentVerdict

@@ -15,8 +15,8 @@ from random import Random
 
 import pytest
 
-from deploy.launch.terminal_session import LiveError, Terminal
-from deploy.recording.reading import read_recording
+from decmesh.launch.terminal_session import LiveError, Terminal
+from decmesh.recording.reading import read_recording
 from plant_server.session.endings import exit_code, losses
 from plant_server.session.record import COMPLETE, CUT_OFF, STOPPED
 from plant_server.spool.spool import read_spool
@@ -37,8 +37,8 @@ from protocol.robot.events import (
 from protocol.robot.stimuli import Prts, RaisedCosine
 from protocol.wire.wiring import rig_of
 from tests.commands import decmesh
-from tests.deploy.checker import check
-from tests.deploy.spools import SHORT
+from tests.decmesh.checker import check
+from tests.decmesh.spools import SHORT
 from tests.recorded import first_difference, read_spool_of
 from tests.system.rig import PATIENCE_S, Process, Rig, eventually, moves, recorded_ticks
 
@@ -222,7 +222,7 @@ def limited(file_bytes: int) -> Callable[[], None]:
 
 
 def run_with_room(folder: Path, file_bytes: int) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, "-m", "deploy", "run", "paper", "--set", "run.duration_s=2"]
+    command = [sys.executable, "-m", "decmesh", "run", "paper", "--set", "run.duration_s=2"]
     return subprocess.run(
         [*command, "--twin", "--json", "--out", str(folder)],
         capture_output=True,

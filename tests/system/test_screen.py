@@ -158,7 +158,7 @@ def test_a_closed_terminal_keeps_the_exit_code(narrow: Start, tmp_path: Path) ->
 
 @pytest.mark.parametrize("command", ["run paper", "paper"])
 def test_a_stopped_run_prints_one_json_value(tmp_path: Path, command: str) -> None:
-    words = f"-m deploy {command} {ENDLESS} --json --out run".split()
+    words = f"-m decmesh {command} {ENDLESS} --json --out run".split()
     folder = tmp_path / "run" / ("original" if command == "paper" else "")
     with subprocess.Popen([sys.executable, *words], cwd=tmp_path, stdout=subprocess.PIPE) as run:
         try:

@@ -5,8 +5,8 @@ import os
 
 import pytest
 
-from deploy.launch import rigs
-from deploy.scenario_file.load import load
+from decmesh.launch import rigs
+from decmesh.scenario.load import load
 from plant_server.spool.spool import read_spool
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import LinkChange

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.commands import decmesh
-from tests.deploy.emulation import needs_emulator
+from tests.decmesh.emulation import needs_emulator
 
 pytestmark = [needs_emulator, pytest.mark.slow, pytest.mark.processes]
 EARLY = (

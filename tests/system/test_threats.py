@@ -15,9 +15,9 @@ from typing import Any, NamedTuple
 import pytest
 import zenoh
 
-from deploy.launch import rigs
-from deploy.launch.certificates import certificates, holders
-from deploy.scenario_file.load import load
+from decmesh.launch import rigs
+from decmesh.launch.certificates import certificates, holders
+from decmesh.scenario.load import load
 from protocol.process.certificates import pem_file
 from protocol.process.credentials import forget_credentials, with_credentials
 from protocol.wire import keys

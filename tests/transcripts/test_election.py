@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from deploy.launch.twin import run_twin
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import run_twin
+from decmesh.scenario.load import load
 from protocol.robot.structure import in_line
 from protocol.wire.frames import TorqueFrame, decode
 

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from deploy.launch.twin import Twin
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import Twin
+from decmesh.scenario.load import load
 from module_agent.assembly import assemble, quickest
 from module_agent.backend import BOARDS
 from module_agent.firmware.board import Board
@@ -28,7 +28,7 @@ from protocol.wire.frames import (
     opened,
     seal,
 )
-from tests.deploy.spools import SHORT
+from tests.decmesh.spools import SHORT
 from tests.module_agent.c_features import DURATION, FEATURES
 from tests.sim.adversary import Adversary
 from tests.sim.plans import Plan, plan

@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from deploy.launch.twin import Twin, run_twin
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import Twin, run_twin
+from decmesh.scenario.load import load
 from module_agent.assembly import assemble, quickest
 from module_agent.firmware.board import Board
 from protocol.robot.scenario import ScenarioError

@@ -2,7 +2,7 @@
 
 import pytest
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from module_agent.firmware.config import board_config
 from module_agent.firmware.enrolling import (
     UNANSWERED_S,

@@ -1,7 +1,7 @@
 """The overrun rule on the host gives the bytes of the rule inside the firmware."""
 
-from deploy.launch.twin import Twin
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import Twin
+from decmesh.scenario.load import load
 from module_agent.firmware.overrun import OverrunRule
 
 LATE = (0, 5, 6, 7, 100, 101, 130)
@@ -27,7 +27,7 @@ def overruns_in_the_firmware():
 
 
 def test_the_host_rule_equals_the_firmware_rule(monkeypatch):
-    monkeypatch.setattr("deploy.launch.twin.run_id", lambda _digest: 2**31)
+    monkeypatch.setattr("decmesh.launch.twin.run_id", lambda _digest: 2**31)
     rule, expected = OverrunRule(), knee_output(overruns_in_the_firmware())
     late = knee_output(
         SETTINGS, lambda tick, computed: (rule.late if tick in LATE else rule.on_time)(computed)
@@ -37,7 +37,7 @@ def test_the_host_rule_equals_the_firmware_rule(monkeypatch):
 
 
 def test_late_ticks_are_recognised_in_recorded_torque_frames(monkeypatch):
-    monkeypatch.setattr("deploy.launch.twin.run_id", lambda _digest: 2**31)
+    monkeypatch.setattr("decmesh.launch.twin.run_id", lambda _digest: 2**31)
     rule, expected = OverrunRule(), knee_output(overruns_in_the_firmware())
     replayed = knee_output(
         SETTINGS, lambda tick, computed: rule.as_recorded(computed, expected[tick].torque)

@@ -6,8 +6,8 @@ from functools import cache
 
 import pytest
 
-from deploy.conformance.script import Cue, Reaction, overheard
-from deploy.scenario_file.load import load
+from decmesh.conformance.script import Cue, Reaction, overheard
+from decmesh.scenario.load import load
 from module_agent.assembly import assemble
 from module_agent.firmware.config import board_config
 from module_agent.mcu.board import EmulatedBoard

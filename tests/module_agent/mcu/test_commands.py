@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from deploy.conformance.firmware import is_firmware
+from decmesh.conformance.firmware import is_firmware
 from module_agent.mcu.build import cached_firmware
 from protocol.process.exit_codes import ExitCode
 
@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 
 
 def decmesh(*words):
-    command = [sys.executable, "-m", "deploy", *map(str, words)]
+    command = [sys.executable, "-m", "decmesh", *map(str, words)]
     return subprocess.run(command, capture_output=True, text=True, check=False)
 
 

@@ -1,7 +1,8 @@
 """Quorum elections on emulated boards."""
 
-import decmesh
 import pytest
+
+import decmesh
 
 pytestmark = pytest.mark.slow
 

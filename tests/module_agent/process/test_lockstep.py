@@ -7,7 +7,7 @@ from typing import Any, cast
 
 import pytest
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from module_agent.firmware.firmware import Actuation
 from module_agent.process.lockstep import BoardLockstepLoop
 from module_agent.process.network import MATCHING, BoardNetwork, LockstepInbox

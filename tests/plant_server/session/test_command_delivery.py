@@ -1,6 +1,6 @@
 """Observations use the stream from a command until the board has confirmed it."""
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from plant_server.session.command_delivery import CommandDelivery
 from plant_server.session.config import plant_config
 from plant_server.session.plant import Plant

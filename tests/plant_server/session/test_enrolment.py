@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from plant_server.session.enrolment import Enrolment
 from protocol.robot.scenario import run_id
 from protocol.robot.structure import in_line

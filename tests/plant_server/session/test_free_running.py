@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from plant_server.session.config import plant_config
 from plant_server.session.free_running import FreeRunning
 from plant_server.session.plant import Plant

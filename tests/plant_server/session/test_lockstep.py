@@ -85,7 +85,7 @@ def test_what_is_no_answer_is_counted_by_its_reason(which: int) -> None:
         {"enabled": 2},
         {
             "enabled": 2**63
-        },  # `deploy.recording.trajectory` cannot hold it: OverflowError after the run.
+        },  # `decmesh.recording.trajectory` cannot hold it: OverflowError after the run.
         {"state": 77},
         {"candidate": 3},
         {"candidate": -1},

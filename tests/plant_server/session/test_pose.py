@@ -3,9 +3,9 @@
 import numpy as np
 import pytest
 
-from deploy.recording.posture import com_m as recorded_com_m
-from deploy.recording.posture import joint_positions_m
-from deploy.scenario_file.load import load
+from decmesh.recording.posture import com_m as recorded_com_m
+from decmesh.recording.posture import joint_positions_m
+from decmesh.scenario.load import load
 from plant_server.body.support import Support
 from plant_server.session.config import plant_config
 from plant_server.session.plant import Plant

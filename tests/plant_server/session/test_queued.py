@@ -6,9 +6,9 @@ from zlib import decompress
 
 import pytest
 
-from deploy.launch.twin import Twin
-from deploy.scenario_file.load import load
-from deploy.scenario_file.module_file import read_module
+from decmesh.launch.twin import Twin
+from decmesh.scenario.load import load
+from decmesh.scenario.module_file import read_module
 from plant_server.session.control import Control
 from plant_server.session.watch import PlantWatch
 from protocol.robot.body_changes import Load

@@ -3,14 +3,14 @@
 import json
 from math import radians
 
-import decmesh
 import numpy as np
 import pytest
 
-from deploy.launch.twin import Twin
-from deploy.scenario_file.board_tables import SensorTable
-from deploy.scenario_file.load import load
-from deploy.scenario_file.module_file import read_module
+import decmesh
+from decmesh.launch.twin import Twin
+from decmesh.scenario.board_tables import SensorTable
+from decmesh.scenario.load import load
+from decmesh.scenario.module_file import read_module
 from module_agent.assembly import quickest
 from plant_server.session.module_offers import ModuleOffers
 from protocol.robot.body_changes import Refit

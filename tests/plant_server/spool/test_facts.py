@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from plant_server.spool import facts
 from protocol.process.fingerprint import fingerprint
 from protocol.process.machine import clock_id

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from plant_server.session.enrolment import Enrolment
 from plant_server.session.record import COMPLETE, Outcome, TickRecord, TickWallTimes
 from plant_server.spool.recorder import Recorder

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from plant_server.session.record import (
     COMPLETE,
     FELL,

@@ -8,8 +8,8 @@ To check a machine, compare the output with `hashes.json`:
 import hashlib
 import json
 
-from deploy.launch.twin import Twin
-from deploy.scenario_file.load import load
+from decmesh.launch.twin import Twin
+from decmesh.scenario.load import load
 from module_agent.assembly import quickest
 
 DISTURBED = """event=[

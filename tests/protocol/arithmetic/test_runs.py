@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from deploy.launch.twin import Twin
+from decmesh.launch.twin import Twin
 from module_agent.assembly import assemble, quickest
 from tests.protocol.arithmetic.runs import digest, scenario
 from tests.test_extensions import EXTENSIONS, ROOT

@@ -7,7 +7,13 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[3]
-PACKAGES = ("protocol", "module_agent", "plant_server", "deploy/scenario_file", "deploy/scenarios")
+PACKAGES = (
+    "protocol",
+    "module_agent",
+    "plant_server",
+    "deploy/decmesh/scenario",
+    "deploy/decmesh/scenarios",
+)
 REPRODUCIBLE = re.compile(
     "ceil|copysign|degrees|e|fabs|factorial|floor|fmod|frexp|gcd|inf|isclose|isfinite|isinf|isnan"
     "|isqrt|lcm|ldexp|nan|nextafter|pi|radians|sqrt|tau|trunc"
@@ -23,7 +29,7 @@ EXEMPT = {
     "plant_server/session/pose.py": "for display only",
     "plant_server/body/free_body.py": "MuJoCo excludes portable arithmetic",
     "plant_server/body/mujoco_model.py": "MuJoCo excludes portable arithmetic",
-    "deploy/scenario_file/conflicts.py": "validates input",
+    "deploy/decmesh/scenario/conflicts.py": "validates input",
 }
 INTEGER_SUMS = {
     "plant_server/bus/frame_times.py": 1,

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from deploy.launch.certificates import certificates, holders
+from decmesh.launch.certificates import certificates, holders
 from protocol.process.certificates import own_trouble, pem_file
 
 NOW = datetime.now(UTC)

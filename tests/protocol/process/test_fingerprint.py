@@ -8,7 +8,7 @@ from dataclasses import fields
 
 import pytest
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from plant_server.spool.facts import facts
 from protocol.arithmetic.functions import LIBM
 from protocol.process.fingerprint import (

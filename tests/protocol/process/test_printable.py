@@ -19,8 +19,8 @@ sys.stdout.writelines([{text!r}])
 {more}
 """
 RICH = """
-from deploy.commands.terminal import say
-from deploy.progress import PlainConsole
+from decmesh.cli.terminal import say
+from decmesh.progress import PlainConsole
 from rich.table import Table
 table = Table("a" + {text!r})
 table.add_row({text!r})

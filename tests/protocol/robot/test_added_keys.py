@@ -5,7 +5,7 @@ from typing import Annotated
 import msgspec
 import pytest
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from protocol.robot.added_keys import ADDED, to_tables
 from protocol.robot.scenario import canonical, decode
 

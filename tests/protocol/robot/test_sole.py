@@ -3,9 +3,9 @@
 import numpy as np
 import pytest
 
-from deploy.anthropometry.bodies import body
-from deploy.recording.posture import com_m
-from deploy.scenario_file.load import load
+from decmesh.bodies.anthropometry.bodies import body
+from decmesh.recording.posture import com_m
+from decmesh.scenario.load import load
 from protocol.robot.sole import plausible_sole, sole_for_height, upright_com_height_m
 
 

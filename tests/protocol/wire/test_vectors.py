@@ -127,7 +127,7 @@ def test_every_kind_has_a_vector() -> None:
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_every_kind_has_its_section_with_its_table(kind: type) -> None:
-    """That the table is of this kind as it is now, `deploy.generated` sees to."""
+    """That the table is of this kind as it is now, `deploy.codegen` sees to."""
     pages = README + MCU_PAGE
     _, _, section = pages.partition(f"### {kind.__name__} (kind {KINDS[kind]})")
     section, _, _ = section.partition("\n### ")

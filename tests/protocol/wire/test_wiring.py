@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from protocol.robot.structure import in_line
 from protocol.wire.wiring import (
     Rig,

@@ -8,7 +8,7 @@ is. `python -m tests.sim --planted` shows that the laws find every one of them.
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from deploy.launch.twin import Twin
+from decmesh.launch.twin import Twin
 from module_agent.firmware.board import Board
 from module_agent.firmware.frame_writer import Statement
 from plant_server.session.lockstep import Lockstep

@@ -1,6 +1,6 @@
 """A board names a link when it goes silent and when it recovers."""
 
-from deploy.scenario_file.load import load
+from decmesh.scenario.load import load
 from module_agent.firmware.config import board_config
 from module_agent.firmware.own_time.link_watch import LinkWatch
 

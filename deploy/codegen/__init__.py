@@ -1,0 +1,1 @@
+"""Generate documentation tables, test vectors and C tables: `python -m deploy.codegen`."""

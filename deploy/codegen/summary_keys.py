@@ -1,0 +1,61 @@
+"""The keys of `summary.json`, from the types that it is made of."""
+
+from decmesh.metrics.bus import BusLinkSummary, BusSummary
+from decmesh.metrics.chatter import Chatter
+from decmesh.metrics.com_path import ComPath
+from decmesh.metrics.consensus_summary import LatencySummary, LeaderSummary
+from decmesh.metrics.foot_margin import FootMargin
+from decmesh.metrics.heals import HealTiming
+from decmesh.metrics.indices import Elections, Energy, Indices
+from decmesh.metrics.plugs import PlugTiming
+from decmesh.metrics.realtime_summary import BoardKeys, RealtimeKeys
+from decmesh.metrics.sole_needed import SoleNeeded
+from decmesh.metrics.summary import SummaryKeys
+from decmesh.metrics.verdicts import RunVerdict, VerdictKind
+from decmesh.recording.mcu_load import McuLoad
+from deploy.codegen.markdown import attribute_docs, table
+from deploy.codegen.scenario_keys import unit
+
+PARTS: dict[str, type] = {
+    "": SummaryKeys,
+    "verdicts.0": RunVerdict,
+    "indices.TS": Indices,
+    "energy_j": Energy,
+    "com_path": ComPath,
+    "consensus": Elections,
+    "plugs.0": PlugTiming,
+    "heals.0": HealTiming,
+    "chatter.0": Chatter,
+    "foot": FootMargin,
+    "sole_needed": SoleNeeded,
+    "mcu.knee": McuLoad,
+    "bus": BusSummary,
+    "bus.links.0": BusLinkSummary,
+    "realtime": RealtimeKeys,
+    "realtime.boards.knee": BoardKeys,
+}
+"""Where in the file which type is; TS and knee stand for any variable and joint."""
+MERGED: dict[type, tuple[type, ...]] = {Elections: (LatencySummary, LeaderSummary)}
+"""Types whose object also has the keys of others."""
+
+
+def summary_keys() -> str:
+    """Give a heading and a table for each object of the file."""
+    return "\n\n".join(_section(path, kind) for path, kind in PARTS.items())
+
+
+def verdict_kinds() -> str:
+    """Return the table of the warnings that a run can have."""
+    docs = attribute_docs(VerdictKind)
+    return table(("kind", "meaning"), [(f"`{kind}`", docs[kind.name]) for kind in VerdictKind])
+
+
+def _section(path: str, kind: type) -> str:
+    docs = attribute_docs(kind)
+    assert docs.keys() == kind.__annotations__.keys(), f"a key of {kind} has no docstring"
+    for other in MERGED.get(kind, ()):
+        docs = docs | attribute_docs(other)
+    # What is None in the code is null in the file.
+    rows = [(f"`{key}`", unit(key), docs[key].replace("None", "null")) for key in docs]
+    heading = f"### `{path}`\n\n" if path else ""
+    return heading + table(("key", "unit", "meaning"), rows)

@@ -1,1 +1,0 @@
-"""The `decmesh` subcommands, one module per group, and their terminal output."""

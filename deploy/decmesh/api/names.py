@@ -1,0 +1,20 @@
+"""The public names of the `decmesh` package."""
+
+from decmesh.api.result import Result
+from decmesh.api.robot import Robot
+from decmesh.api.run import load, run
+from decmesh.api.scenario import EditableScenario as Scenario
+from decmesh.failure import FailedError
+from protocol.robot.events import EventError
+from protocol.robot.scenario import ScenarioError
+
+__all__ = [
+    "EventError",
+    "FailedError",
+    "Result",
+    "Robot",
+    "Scenario",
+    "ScenarioError",
+    "load",
+    "run",
+]

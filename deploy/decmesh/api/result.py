@@ -1,0 +1,213 @@
+"""`decmesh.Result`: the data of a run as arrays, indices and figures."""
+
+import base64
+from functools import cached_property
+from html import escape
+from io import BytesIO
+from os import PathLike
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from decmesh.atomic_file import atomic_file
+from decmesh.launch.processes import SCENARIO
+from decmesh.launch.run import SUMMARY
+from decmesh.metrics.election_latency import ElectionLatency, election_latency
+from decmesh.metrics.indices import Indices, all_indices
+from decmesh.metrics.results import FinishedRun, summed_up, write
+from decmesh.metrics.summary import Summary, write_summary
+from decmesh.metrics.time_to_leader import TimeToLeader, time_to_leader
+from decmesh.metrics.verdicts import RunVerdict
+from decmesh.progress import ticks_shown
+from decmesh.recording.arrays import Recording
+from decmesh.recording.epochs import Epochs
+from decmesh.recording.files import MCAP, recording_file
+from decmesh.recording.reading import collect
+from decmesh.recording.source import RecordSource
+from decmesh.recording.time_range import WHOLE_RUN, TimeRange
+from decmesh.recording.trajectory import Trajectory
+from plant_server.spool.spool import Spool, joined
+from protocol.robot.events import tag_of
+from protocol.robot.named_events import named
+from protocol.robot.scenario import Scenario, canonical
+
+if TYPE_CHECKING:
+    from matplotlib.figure import Figure
+
+NOTEBOOK_DOTS_PER_INCH = 120
+KEPT_BYTES_MAX = 64 << 20
+
+
+class HappenedEvent(NamedTuple):
+    """An event recorded during a run."""
+
+    tick: int
+    """Tick of the event; negative during warm-up."""
+    time_s: float
+    """Time since the body was released."""
+    what: str
+    """Event type, e.g. `push`, `link` or `admitted`; the column `what` in exported tables."""
+    about: dict[str, Any]
+    """The event's fields, with joints and segments given by name."""
+
+
+class Result:
+    """The result of a run of T ticks of a body with N joints.
+
+    Returned by `decmesh.run`, `decmesh.load` and `Robot.result`.
+
+        result.verdicts         warnings, e.g. a fall or growing sway; empty for a healthy run
+        result.ticks            arrays per tick: `angles_rad`, `torques_nm`, `enabled`, …
+        result.epochs           arrays per election: `w_rad`, `rounds_to_agreement`, `enabled`, …
+        result.latency          arrays per election: `agreement_ms`, `decision_ms`, `messages`, …
+        result.time_to_leader   arrays per epoch, including failed ones: `time_ms`, `lower_bound`
+        result.events           recorded events
+        result.indices          overshoot, rise time and settling time of each controlled variable
+        result.summary          the contents of `summary.json`
+
+    A notebook displays it as `figure()`. Accessing the data raises `ValueError` if the run has no
+    ticks after warm-up.
+    """
+
+    def __init__(self, origin: Spool | Path, time_range: TimeRange = WHOLE_RUN) -> None:
+        self._source, self._whole = RecordSource(origin), time_range == WHOLE_RUN
+        self._copy: bytes | None = None
+        if isinstance(origin, Spool):
+            return
+        with ticks_shown("reading", self.scenario) as on_tick:
+            self._recording = collect(self._source, time_range, on_tick)
+        # A small recording stays in memory, so that `save` works after the file is deleted.
+        if self._whole and recording_file(origin).stat().st_size <= KEPT_BYTES_MAX:
+            if self._source.mcap:
+                self._copy = self._source.mcap.read_bytes()
+            else:
+                self._source = RecordSource(joined(one.records for one in self._source.chunks()))
+
+    @property
+    def scenario(self) -> Scenario:
+        """The resolved scenario, with all defaults filled in."""
+        return self._source.scenario
+
+    @property
+    def ending(self) -> str:
+        """The termination reason, e.g. `complete`, `fell`, `diverged` or `stopped`."""
+        return self.ticks.ending
+
+    @property
+    def verdicts(self) -> list[RunVerdict]:
+        """All warnings, each with `kind`, `message` and `joint`; empty for a healthy run."""
+        return [RunVerdict(**entry) for entry in self.summary["verdicts"]]
+
+    @property
+    def ticks(self) -> Trajectory:
+        """Body motion and board telemetry per tick; `Trajectory` documents shapes and units."""
+        return self._finished.trajectory
+
+    @cached_property
+    def epochs(self) -> Epochs | None:
+        """Data per election, or None if elections are disabled."""
+        return self._finished.recording.epochs
+
+    @cached_property
+    def latency(self) -> ElectionLatency | None:
+        """Times, messages and bytes per election, or None if elections are disabled.
+
+        `summary["consensus"]` has their percentiles.
+        """
+        if self.epochs is None:
+            return None
+        return election_latency(self.ticks, self.epochs, self._finished.recording)
+
+    @cached_property
+    def time_to_leader(self) -> TimeToLeader | None:
+        """Time from each epoch's start to the first correct decision, or None without elections.
+
+        `summary["consensus"]["time_to_leader_ms"]` has the percentiles.
+        """
+        return None if self.epochs is None else time_to_leader(self.ticks, self.epochs)
+
+    @cached_property
+    def events(self) -> list[HappenedEvent]:
+        """The recorded events in chronological order."""
+        run = self.ticks
+        return [
+            HappenedEvent(tick, tick * run.tick_s, tag_of(event), named(event, run.scenario))
+            for tick, event in run.events
+            if max(tick, 0) >= run.start_tick
+        ]
+
+    @cached_property
+    def indices(self) -> dict[str, Indices]:
+        """The indices of the paper's Table II, keyed by controlled variable, e.g. "TS"."""
+        return all_indices(self.ticks)
+
+    @property
+    def summary(self) -> Summary:
+        """The contents of `summary.json`; the manual's page on recordings lists the keys."""
+        return self._finished.summary
+
+    def save(self, folder: str | PathLike[str]) -> Path:
+        """Write a run folder for `decmesh report`, `decmesh replay` and `decmesh.load`.
+
+        Args:
+            folder: A new or empty folder. Missing parents are created.
+
+        Returns:
+            The path of the folder.
+
+        Raises:
+            FileExistsError: The folder is not empty.
+            ValueError: The result was loaded with a time range.
+            OSError: The files cannot be written.
+
+        """
+        if not self._whole:
+            raise ValueError("a time range cannot be saved; load the run without start_s and end_s")
+        place = Path(folder)
+        place.mkdir(parents=True, exist_ok=True)
+        if any(place.iterdir()):
+            raise FileExistsError(f"{place} is not empty; choose a new or empty folder")
+        with atomic_file(place / SCENARIO) as file:
+            file.write(canonical(self.scenario))
+        if self._copy:
+            write_summary(place / SUMMARY, self.summary)
+            with atomic_file(place / MCAP) as file:
+                file.write(self._copy)
+            return place
+        for _ in write(self._finished, place, lambda _tick: None):
+            pass
+        return place
+
+    def figure(self) -> "Figure":
+        """Return a Matplotlib figure of segment angles, centre of mass and body poses."""
+        from matplotlib import style  # noqa: PLC0415 - a third of the time of a short run
+
+        from decmesh.plots.figures import STYLE, stacked  # noqa: PLC0415 - as above
+
+        with style.context(["default", STYLE]):
+            return stacked([("", self.ticks)], strip=self.scenario.election.enabled)
+
+    def __repr__(self) -> str:
+        run = self.ticks
+        after = f"{run.ending} after {run.ticks * run.tick_s:g} s"
+        kinds = ", ".join(dict.fromkeys(verdict.kind for verdict in self.verdicts))
+        warnings = f"; warnings: {kinds}" if kinds else ""
+        return f"<Result of {self.scenario.name}: {after}, {run.ticks:,} ticks{warnings}>"
+
+    def _repr_html_(self) -> str:
+        """What a notebook shows of it."""
+        content = BytesIO()
+        self.figure().savefig(content, format="png", dpi=NOTEBOOK_DOTS_PER_INCH)
+        picture = base64.b64encode(content.getvalue()).decode()
+        words = escape(repr(self).strip("<>"))
+        return f'<p>{words}</p><img alt="{words}" src="data:image/png;base64,{picture}">'
+
+    @cached_property
+    def _recording(self) -> Recording:
+        return collect(self._source)
+
+    @cached_property
+    def _finished(self) -> FinishedRun:
+        found = summed_up(self._source, self._recording)
+        if found is None:
+            raise ValueError("the run has no ticks after warm-up; with a Robot, call step() first")
+        return found

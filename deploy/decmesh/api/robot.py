@@ -1,0 +1,271 @@
+"""`decmesh.Robot`: an in-process simulation that the caller steps tick by tick."""
+
+import time
+from functools import partial
+from os import PathLike, fspath
+from typing import Any
+
+import numpy as np
+from pydantic import TypeAdapter, ValidationError
+
+from decmesh.api.object_parts import ObjectParts
+from decmesh.api.result import Result
+from decmesh.api.scenario import Changes, EditableScenario, resolve
+from decmesh.launch.emulation import check_emulation
+from decmesh.launch.twin import Twin, no_collector
+from decmesh.launch.twin_reports import TwinReports
+from decmesh.scenario.event_tables import AnyEvent, BodyNames, commands
+from decmesh.scenario.module_file import read_module
+from decmesh.scenario.ticks import MeaningError
+from decmesh.tabular.columns import Floats
+from module_agent.assembly import EXECUTED, quickest
+from plant_server.session.control import schedule
+from plant_server.session.record import STOPPED, TickRecord
+from plant_server.session.watch import PlantWatch
+from plant_server.spool.facts import facts
+from plant_server.spool.spool import Spool
+from protocol.robot.events import Command, EventError
+from protocol.robot.scenario import Scenario, ScenarioError
+from protocol.wire.frames import Report, decode_report
+
+_EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
+
+
+class Robot:
+    """A body with N joints and their boards, simulated in the calling process.
+
+        robot = decmesh.Robot("paper")
+        while robot.step():
+            if robot.tick == 500:
+                robot.push(40.0, duration_s=0.1)
+        robot.result().save("pushed")
+
+    The motion is bit-identical to that of `decmesh run --twin`. Events take effect in the next tick
+    and are recorded, so `decmesh replay` can verify the result. Boards receive one command per
+    tick; simultaneous commands are spread over consecutive ticks.
+    """
+
+    def __init__(
+        self,
+        scenario: str | PathLike[str] | EditableScenario,
+        *,
+        set: Changes | None = None,  # noqa: A002 - as on the command line
+        seed: int | None = None,
+    ) -> None:
+        """Build the robot and run the warm-up, so that the next tick is 0.
+
+        Args:
+            scenario: A built-in scenario's name, a file path or a `decmesh.Scenario`.
+            set: Overrides by key, as for `--set`, e.g. `{"run.duration_s": 2}`.
+            seed: Overrides `run.seed`.
+
+        Raises:
+            ScenarioError: The scenario is invalid (one line per error) or uses realtime mode.
+
+        """
+        resolved, classes = resolve(scenario, set, seed)
+        self.scenario: Scenario = resolved
+        if self.scenario.realtime is not None:
+            raise ScenarioError(
+                "run.mode: realtime needs processes; use decmesh.run(..., processes=True)"
+            )
+        check_emulation(self.scenario)
+        self._twin = Twin(
+            self.scenario, quickest, custom=ObjectParts(classes) if classes else EXECUTED
+        )
+        self._sent = TwinReports(self.scenario, self._twin.boards)
+        self._reports: list[tuple[int, Report]] = []
+        self._forwarded: list[tuple[int, bytes]] = []
+        self._plant = self._twin.lockstep.plant
+        self._watch = PlantWatch(self.scenario.joints)
+        self._records: list[TickRecord] = []
+        self._played_s = 0.0
+        self._facts = facts("twin", self.scenario)
+        while self._plant.tick < 0:
+            self._advance()
+
+    @property
+    def joints(self) -> list[str]:
+        """Joint names from the ground up, in the order used by all arrays."""
+        return self.scenario.joints
+
+    @property
+    def tick(self) -> int:
+        """The number of the next tick, starting at 0."""
+        return self._plant.tick
+
+    @property
+    def time_s(self) -> float:
+        """Simulated time since the body was released."""
+        return self.tick * self.scenario.run.tick_s
+
+    @property
+    def over(self) -> bool:
+        """Whether the run has reached its duration or the body has fallen."""
+        return self._plant.over
+
+    @property
+    def fallen(self) -> bool:
+        """Whether the body has fallen or the simulation has diverged."""
+        return self._plant.body.ended
+
+    @property
+    def angles_rad(self) -> Floats:
+        """Current joint angles, shape (N,)."""
+        return np.array(self._plant.body.angles_rad)
+
+    @property
+    def rates_rad_s(self) -> Floats:
+        """Current joint velocities, shape (N,)."""
+        return np.array(self._plant.body.rates_rad_s)
+
+    @property
+    def orientations_rad(self) -> Floats:
+        """Current segment angles from the vertical, positive forward, shape (N,)."""
+        return np.array(self._plant.body.orientations_rad())
+
+    @property
+    def torques_nm(self) -> Floats:
+        """Joint torques applied in the last tick, shape (N,)."""
+        return np.array(self._records[-1].torques_nm)
+
+    @property
+    def enabled(self) -> Any:
+        """Whether each board reported being enabled in the last tick; bool, shape (N,)."""
+        return np.array([frame is not None and frame.enabled > 0 for frame in self._plant.latest])
+
+    def step(self, ticks: int = 1) -> bool:
+        """Advance by `ticks` ticks, or to the end of the run if that comes first.
+
+        Returns:
+            True if the run can continue, False if it is over.
+
+        """
+        began_s = time.perf_counter()
+        with no_collector():
+            for _ in range(ticks):
+                if self.over:
+                    break
+                self._advance()
+        self._played_s += time.perf_counter() - began_s
+        return not self.over
+
+    def _advance(self) -> None:
+        self._records.append(self._twin.tick())
+        if self.scenario.emulated:
+            self._keep_loads(final=False)
+            self._forwarded += self._sent.forwarded()
+
+    def _keep_loads(self, *, final: bool) -> None:
+        self._reports += ((i, decode_report(frame)) for i, frame in self._sent.loads(final=final))
+
+    def push(self, force_n: float, *, segment: str | None = None, duration_s: float = 0.1) -> None:
+        """Apply a horizontal force at a segment's centre of mass, starting in the next tick.
+
+        Args:
+            force_n: The force; positive is forward.
+            segment: The segment's name. Default: the trunk.
+            duration_s: The duration; must be a whole number of ticks.
+
+        Raises:
+            EventError: The segment is unknown or a value is invalid.
+
+        """
+        trunk = self.scenario.link_names[self.scenario.structure.trunk]
+        self.do("push", segment=segment or trunk, force_n=force_n, duration_s=duration_s)
+
+    def plug(self, joint: str, module: str | PathLike[str] | dict[str, Any] | None = None) -> None:
+        """Plug a board into a joint, or attach a module to a socket, in the next tick.
+
+        Args:
+            joint: The joint's or the socket's name.
+            module: For an empty socket: a module file, a built-in module's name, or the file's
+                keys as a dictionary.
+
+        Raises:
+            EventError: The module is invalid or cannot work here, or the joint is occupied.
+
+        """
+        source = fspath(module) if isinstance(module, PathLike) else module
+        self.do("plug", joint=joint, module=source)
+
+    def unplug(self, joint: str, *, duration_s: float | None = None) -> None:
+        """Unplug a joint's board, or detach a socket's module, in the next tick.
+
+        Args:
+            joint: The joint's or the socket's name.
+            duration_s: Plug it in again after this time. Default: never.
+
+        Raises:
+            EventError: The joint is unknown or has nothing to unplug.
+
+        """
+        self.do("unplug", joint=joint, duration_s=duration_s)
+
+    def do(self, what: str, **event: Any) -> None:
+        """Schedule any event that a scenario's `[[event]]` table can describe.
+
+            robot.do("cut", link="ankle-knee", duration_s=0.5)
+            robot.do("unplug", joint="knee", duration_s=1.0)
+
+        Args:
+            what: The event type, as in the `do` key.
+            **event: The other keys. `at_s` counts from now and defaults to 0.
+
+        Raises:
+            EventError: The event is invalid, or cannot take effect after the events that precede
+                it. Nothing is scheduled then.
+
+        """
+        try:
+            asked = _EVENT.validate_python({"do": what, "at_s": 0.0, **event})
+            self._schedule(commands(asked, self.scenario.link_faults, self._names))
+        except ValidationError as error:
+            issues = [(*issue["loc"][1:], issue["msg"]) for issue in error.errors()]
+            raise EventError("; ".join(": ".join(map(str, issue)) for issue in issues)) from error
+        except MeaningError as error:
+            raise EventError(str(error)) from error
+
+    def _schedule(self, steps: list[tuple[int, Command]]) -> None:
+        """Schedule all commands of an event or none. A fault may outlast the run."""
+        start_ticks, remaining_ticks = steps[0][0], self.scenario.run.ticks - self.tick
+        with self._plant.agenda.transaction():
+            for after_ticks, command in steps:
+                if after_ticks == start_ticks or after_ticks < remaining_ticks:
+                    schedule(self._plant, self._watch, command, self.tick + after_ticks)
+
+    def result(self) -> Result:
+        """Return the result so far. Its data is available only after the first `step`."""
+        outcome = self._plant.outcome(self._played_s, None if self.over else STOPPED)
+        records = list(self._records)
+        self._keep_loads(final=True)
+        return Result(
+            Spool(
+                self.scenario,
+                self._facts,
+                records,
+                [None] * len(records),
+                list(self._reports),
+                outcome,
+                complete=True,
+                realtime=tuple(self._forwarded),
+            )
+        )
+
+    @property
+    def _names(self) -> BodyNames:
+        """What names in events stand for."""
+        scenario = self.scenario
+        return BodyNames(
+            arithmetic=self.scenario.run.arithmetic,
+            joints=scenario.joints,
+            near=scenario.near,
+            segments=scenario.link_names,
+            sensors=[board.sensor_names for board in scenario.boards],
+            links=self._plant.body.chain.links,
+            tick_ms=scenario.run.tick_s * 1e3,
+            ticks=scenario.run.ticks,
+            folders=[],
+            sockets=scenario.sockets,
+            read_module=partial(read_module, tick_ms=scenario.run.tick_s * 1e3),
+        )

@@ -1,0 +1,99 @@
+"""`decmesh.run` and `decmesh.load`: run a scenario, or read a recording."""
+
+import sys
+from os import PathLike
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from decmesh.api.result import Result
+from decmesh.api.robot import Robot
+from decmesh.api.scenario import Changes, EditableScenario, resolve
+from decmesh.launch.emulation import check_emulation
+from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
+from decmesh.launch.run import run as launch
+from decmesh.progress import ticks_shown
+from decmesh.recording.time_range import TimeRange
+from decmesh.scenario.class_objects import require_importable
+from plant_server.spool.spool import read_spool
+from protocol.process.exit_codes import ExitCode
+from protocol.robot.scenario import Scenario
+
+SHOWN_EVERY_TICKS = 100
+
+
+def run(
+    scenario: str | PathLike[str] | EditableScenario,
+    *,
+    set: Changes | None = None,  # noqa: A002 - as on the command line
+    seed: int | None = None,
+    processes: bool = False,
+) -> Result:
+    """Run a scenario to its end.
+
+        result = decmesh.run("paper", set={"election.period_s": 0.2}, seed=3)
+
+    Args:
+        scenario: A built-in scenario's name, a file path or a `decmesh.Scenario`.
+        set: Overrides by key, as for `--set`. A controller or election rule may be a class
+            object; with `processes` it must come from an importable module.
+        seed: Overrides `run.seed`.
+        processes: Run each board as a separate process over Zenoh instead of in-process.
+            In lockstep the motion is bit-identical. Required for realtime mode.
+
+    Returns:
+        The result, even if the body fell (see `Result.ending`). Use `Result.save` to store it.
+
+    Raises:
+        ScenarioError: The scenario is invalid; the message has one line per error.
+        FailedError: The processes failed to start or recorded nothing.
+
+    """
+    if processes:
+        resolved, classes = resolve(scenario, set, seed)
+        require_importable(classes, "used with processes=True")
+        return _in_processes(resolved)
+    robot = Robot(scenario, set=set, seed=seed)
+    with ticks_shown(robot.scenario.name, robot.scenario) as on_tick:
+        while robot.step(SHOWN_EVERY_TICKS):
+            on_tick(robot.tick)
+    return robot.result()
+
+
+def load(
+    folder: str | PathLike[str], *, start_s: float | None = None, end_s: float | None = None
+) -> Result:
+    """Read a recorded run, or a time range of it.
+
+    Args:
+        folder: A run folder, its `run.mcap` file or a spool.
+        start_s: The simulated time of the first tick to read. Default: the release of the body.
+        end_s: The simulated time at which to stop. Default: the end of the run.
+
+    Returns:
+        The result, in the same form as from `run`.
+
+    Raises:
+        FailedError: The recording is missing or unreadable, or the time range is empty.
+
+    """
+    return Result(Path(folder), TimeRange(start_s, end_s))
+
+
+def _in_processes(scenario: Scenario) -> Result:
+    """Start a process for each board; all have ended when this returns."""
+    check_emulation(scenario)
+    with (
+        TemporaryDirectory(prefix="decmesh-") as place,
+        ticks_shown(scenario.name, scenario) as on_tick,
+    ):
+        folder = Path(place)
+        watch = LaunchWatch(on_tick, lambda line: print(line, file=sys.stderr))
+        code = launch(scenario, folder, twin=False, watch=watch)
+        try:
+            return Result(read_spool(folder / SPOOL)._replace(scenario=scenario))
+        except (OSError, ValueError) as error:
+            failed = code if code > ExitCode.OK else ExitCode.PEER_LOST
+            raise RunFailedError(
+                failed,
+                "the run ended before anything was recorded; see standard error for the cause",
+            ) from error

@@ -1,0 +1,175 @@
+"""Scenarios that a program builds, changes, checks and saves: `decmesh.Scenario`."""
+
+import warnings
+from collections.abc import Mapping, Sequence
+from copy import copy, deepcopy
+from inspect import currentframe
+from itertools import takewhile
+from os import PathLike, fspath
+from pathlib import Path
+from traceback import walk_stack
+from typing import TYPE_CHECKING, Any, Self
+
+from decmesh.atomic_file import atomic_text
+from decmesh.scenario.class_objects import replace_classes, require_importable
+from decmesh.scenario.load import load, resolved
+from decmesh.scenario.reading import WrittenScenario, written
+from decmesh.scenario.settings import NoPlaceError, put, value_at
+from decmesh.scenario.stimulus_notes import stimulus_notes
+from decmesh.scenario.writing import scenario_text
+from protocol.process.resolving import is_resolved
+from protocol.robot.scenario import Scenario, ScenarioError
+
+if TYPE_CHECKING:
+    from decmesh.stability.stability import Stability
+
+Changes = Mapping[str, Any]
+"""Values by their keys, as `--set` has them: `{"board.hip.servo.kp_nm_rad": 150}`."""
+UNNAMED = Path("scenario")
+"""What complaints call one that comes from no file."""
+
+
+class EditableScenario:
+    """An editable scenario, exported as `decmesh.Scenario`.
+
+        scenario = decmesh.Scenario("paper", {"run.duration_s": 2})
+        scenario["board.hip.servo.kp_nm_rad"] *= 1.2
+        scenario.check()
+        scenario.save("stiffer.toml")
+
+    Keys are dotted paths, as for `--set`. The attribute `tables` holds the TOML data as a nested
+    dictionary and can also be edited directly. Values are validated by `resolved`, by `check` and
+    at the start of a run. A class object may stand wherever a `module:Class` reference can.
+    """
+
+    def __init__(
+        self, source: str | PathLike[str] | Mapping[str, Any], changes: Changes | None = None
+    ) -> None:
+        """Load a scenario for editing.
+
+        Args:
+            source: A built-in scenario's name, a TOML file or a mapping of TOML tables.
+            changes: Overrides by key, as for `--set`.
+
+        Raises:
+            ScenarioError: The source cannot be read, or a key's path does not exist.
+
+        """
+        if isinstance(source, Mapping):
+            self._file, self.tables, self._folders = None, _plain(source), [Path()]
+        else:
+            self._file, self.tables, self._folders = written(fspath(source))
+        for key, value in (changes or {}).items():
+            self[key] = value
+
+    def __getitem__(self, key: str) -> Any:
+        """Return a key's value. Raises `KeyError` if it is not set, even if it has a default."""
+        return value_at(self.tables, key)
+
+    def __setitem__(self, key: str, value: Any) -> None:
+        """Set a key's value. Raises `ScenarioError` if its path does not exist."""
+        try:
+            put(self.tables, key, _plain(value))
+        except NoPlaceError as error:
+            raise ScenarioError(f"unknown key {key!r}{error}") from error
+
+    def __repr__(self) -> str:
+        return f"<Scenario {(self._file or UNNAMED).stem}>"
+
+    def changed(self, changes: Changes) -> Self:
+        """Return a copy with `changes` (values by key) applied.
+
+        Raises:
+            ScenarioError: A key's path does not exist.
+
+        """
+        other = copy(self)
+        other.tables = deepcopy(self.tables)
+        for key, value in changes.items():
+            other[key] = value
+        return other
+
+    def resolved(self) -> Scenario:
+        """Return the validated scenario with all defaults filled in, in SI units and ticks.
+
+        Raises:
+            ScenarioError: The scenario is invalid; the message has one line per error.
+
+        """
+        tables = deepcopy(self.tables)
+        return resolved(WrittenScenario(self._file or UNNAMED, tables, self._folders))
+
+    def check(self) -> "Stability":
+        """Validate the scenario and analyse its closed loop, as `decmesh check` does.
+
+        Returns:
+            The verdicts without switching (`stable`) and with elections (`stable_with_elections`),
+            the margins of each joint, the elections' `agreement`, and verified `advice`.
+
+        Raises:
+            ScenarioError: The scenario is invalid. An unstable loop is not an error.
+
+        """
+        from decmesh.stability.advice import stability_with_advice  # noqa: PLC0415 - imports scipy
+
+        return stability_with_advice(_warned(self.resolved()), self._overridden)
+
+    def _overridden(self, overrides: Sequence[str]) -> Scenario:
+        source = WrittenScenario(self._file or UNNAMED, deepcopy(self.tables), self._folders)
+        return resolved(source, overrides, lambda _source: False)
+
+    def save(self, path: str | PathLike[str]) -> Path:
+        """Write the scenario as TOML to `path`, and return that path.
+
+        If it was loaded by name or from a file, the new file extends that source and contains only
+        the differences.
+
+        Raises:
+            ScenarioError: `path` is the source file, or a class object is not importable.
+            OSError: The file cannot be written.
+
+        """
+        file, below = Path(path), self._file
+        if below is not None and file.resolve() == below.resolve():
+            raise ScenarioError(
+                f"{file}: cannot overwrite the file that this scenario extends; choose another name"
+            )
+        tables = deepcopy(self.tables)
+        require_importable(replace_classes(tables), "saved in a scenario file")
+        with atomic_text(file.resolve()) as output:
+            output.write(scenario_text(tables, below, file.parent))
+        return file
+
+
+def resolve(
+    scenario: str | PathLike[str] | EditableScenario, changes: Changes | None, seed: int | None
+) -> tuple[Scenario, dict[str, type]]:
+    """Return the resolved scenario and its class objects by reference. Raises `ScenarioError`."""
+    changes = {**(changes or {}), **({} if seed is None else {"run.seed": seed})}
+    if isinstance(scenario, EditableScenario):
+        edited = scenario.changed(changes)
+    elif is_resolved(fspath(scenario)):
+        return _warned(load(fspath(scenario), list(changes))), {}
+    else:
+        edited = EditableScenario(scenario, changes)
+    return _warned(edited.resolved()), replace_classes(edited.tables)
+
+
+def _warned(scenario: Scenario) -> Scenario:
+    """Issue the notes on stimulus files as warnings at the user's call; return the scenario."""
+    for note in stimulus_notes(scenario):
+        files = (Path(frame.f_code.co_filename) for frame, _ in walk_stack(currentframe()))
+        own = takewhile(lambda file: file.parent == Path(__file__).parent, files)
+        warnings.warn(note, stacklevel=len(list(own)) + 1)
+    return scenario
+
+
+def _plain(value: Any) -> Any:
+    """A value as TOML has it, also of numpy's."""
+    if isinstance(value, Mapping):
+        return {str(key): _plain(one) for key, one in value.items()}
+    if isinstance(value, list | tuple):
+        return [_plain(one) for one in value]
+    if isinstance(value, PathLike):
+        return fspath(value)
+    return value.tolist() if hasattr(value, "tolist") and not isinstance(value, type) else value

@@ -1,0 +1,1 @@
+"""Sources of robot bodies: human segment tables, and URDF or MuJoCo files."""

@@ -1,0 +1,179 @@
+"""The links of a person of some mass and stature, and a scenario whose boards are given no gains.
+
+A joint that is left out is stiff: what is above moves with what is below.
+"""
+
+from collections.abc import Mapping, Sequence
+from itertools import pairwise
+from typing import Literal, NamedTuple, get_args
+
+from decmesh.bodies.anthropometry.segments import TABLES, Segment, Source, lumped
+from decmesh.scenario.writing import toml
+from protocol.robot.hardware import GRAVITY_M_S2, FootSheet
+from protocol.robot.sole import sole_for_height
+
+Joint = Literal["ankle", "knee", "hip", "neck"]
+JOINTS: tuple[Joint, ...] = get_args(Joint)
+LINKS: dict[Joint, str] = {"ankle": "shank", "knee": "thigh", "hip": "trunk", "neck": "head"}
+"""The link above a joint; with a joint left out it is longer, and has another name."""
+BENT: dict[Joint, float] = {"ankle": -4.0, "knee": -8.0, "hip": 33.0, "neck": 20.0}
+"""The bow of the paper's experiment: orientations of links at first, in degrees."""
+LEANING: dict[Joint, float] = {"ankle": 2.0, "knee": 3.0, "neck": 20.0}
+"""Initial orientations without a hip, where the bow's legs would put the mass behind the heel."""
+CONTROLS: dict[Joint, str] = {
+    "ankle": "body-sway",
+    "knee": "joint-angle",
+    "hip": "link-orientation",
+    "neck": "link-orientation",
+}
+DAMPING_S: dict[str, float] = {"knee": 0.06}
+"""K_d/K_p of joints that would oscillate with that of the others, as in the paper's table I."""
+TORQUE_LIMIT_NM = 1000.0
+"""Default of `servo.torque_limit_nm`. A body whose sole can bear more gets a higher limit."""
+
+
+class BodyError(ValueError):
+    """There is no such body; the message is what the user should read."""
+
+
+class BodyLink(NamedTuple):
+    """A link of a person, and the joint below it."""
+
+    joint: Joint
+    name: str
+    mass_kg: float
+    length_m: float
+    com_m: float
+    inertia_kg_m2: float
+
+
+def source_for(joints: Sequence[str]) -> Source:
+    """The table that has all segments between these joints."""
+    return "de-leva" if "neck" in joints else "winter"
+
+
+def body(mass_kg: float, stature_m: float, joints: Sequence[str], source: Source) -> list[BodyLink]:
+    """The links of a person, from the ground up. Raises `BodyError`."""
+    chosen = _joints(joints)
+    table = TABLES[source]
+    segments = [table.shank, table.thigh, table.trunk]
+    if table.head is not None:
+        segments.append(table.head)
+    if "neck" in chosen and table.head is None:
+        raise BodyError(
+            f"the table {source} has no separate head segment; use --table de-leva for a neck"
+        )
+    ends = [*(JOINTS.index(joint) for joint in chosen), len(segments)]
+    links = []
+    for joint, (first, last) in zip(chosen, pairwise(ends), strict=True):
+        segment = _joined(segments[first:last])
+        links.append(
+            BodyLink(
+                joint,
+                LINKS[joint] if last - first == 1 else "body" if first == 0 else f"{joint}_up",
+                mass_kg * segment.mass,
+                stature_m * segment.length,
+                stature_m * segment.com,
+                mass_kg * stature_m**2 * segment.inertia,
+            )
+        )
+    return links
+
+
+def _joints(names: Sequence[str]) -> list[Joint]:
+    chosen = [joint for joint in JOINTS if joint in names]
+    if list(names) != chosen or not chosen or chosen[0] != "ankle":
+        raise BodyError(
+            f"invalid joints {', '.join(names)!r}; expected a subset of {', '.join(JOINTS)}, in"
+            " this order and starting with ankle"
+        )
+    return chosen
+
+
+def _joined(segments: Sequence[Segment]) -> Segment:
+    """Segments that stand on one another."""
+    parts, height = [], 0.0
+    for segment in segments:
+        parts.append((segment, height))
+        height += segment.length
+    return lumped(parts, height) if len(parts) > 1 else segments[0]
+
+
+def com_height_m(links: Sequence[BodyLink]) -> float:
+    """Return the height of the centre of mass above the ankle with all segments upright."""
+    base_m = moment_kg_m = 0.0
+    for link in links:
+        moment_kg_m += link.mass_kg * (base_m + link.com_m)
+        base_m += link.length_m
+    return moment_kg_m / sum(link.mass_kg for link in links)
+
+
+def scenario(
+    links: Sequence[BodyLink],
+    *,
+    mass_kg: float,
+    stature_m: float,
+    source: Source,
+    damping_s: Mapping[str, float] = DAMPING_S,
+    gains: Mapping[str, Mapping[str, float]] | None = None,
+    delay_ms: int | None = None,
+) -> str:
+    """Return a scenario in which the body straightens up on its sole; it sets no K_p.
+
+    `damping_s` holds K_d/K_p by joint. `gains` holds servo keys by joint and takes precedence.
+    `delay_ms` replaces the default lumped delay of all boards.
+    """
+    head = f"""\
+format = 2
+description = "A body of {mass_kg:g} kg and {stature_m:g} m, by segment tables, straightens up."
+
+# Segments are from the table "{source}" (see decmesh new --help). K_p is not set: each board
+# uses m g h of the mass above its joint, as reported by its neighbours.
+
+[run]
+duration_s = 10.0
+arithmetic = "portable"
+
+[election]
+rounds = {max(1, len(links) - 1)}
+"""
+    sole = sole_for_height(com_height_m(links))
+    sole_nm = GRAVITY_M_S2 * mass_kg * sole.ahead_m
+    shared = {"ki_per_s": 0.2, "gravity_weight": 0.8}
+    if 2.0 * sole_nm > TORQUE_LIMIT_NM:
+        shared["torque_limit_nm"] = float(f"{2.0 * sole_nm:.3g}")
+    posture = BENT if any(link.joint == "hip" for link in links) else LEANING
+    boards = []
+    for link in links:
+        damping = {"kd_s": damping_s[link.joint]} if link.joint in damping_s else {}
+        servo = {**damping, **shared, **(gains or {}).get(link.joint, {})}
+        keys: dict[str, float | bool] = {"initial_deg": posture[link.joint]}
+        if delay_ms is not None:
+            keys["lumped_delay_ms"] = delay_ms
+        if link is links[-1]:
+            keys["imu"] = True
+        boards.append(_board(link, keys, servo, sole))
+    return head + "".join(boards)
+
+
+def _board(
+    link: BodyLink, keys: Mapping[str, float | bool], servo: Mapping[str, float], sole: FootSheet
+) -> str:
+    foot = ""
+    if link.joint == "ankle":
+        foot = (
+            "force_plate = true\n[board.foot]\n"
+            f"ahead_m = {sole.ahead_m}\nbehind_m = {sole.behind_m}\n"
+        )
+    return f"""
+[[board]]
+joint = "{link.joint}"
+controls = "{CONTROLS[link.joint]}"
+{toml(keys)}{foot}[board.servo]
+{toml(servo)}[board.link]
+name = "{link.name}"
+mass_kg = {link.mass_kg:.6g}
+length_m = {link.length_m:.6g}
+com_m = {link.com_m:.6g}
+inertia_kg_m2 = {link.inertia_kg_m2:.6g}
+"""

@@ -1,0 +1,189 @@
+"""Compile a robot with MuJoCo, without the assets that its dynamics do not depend on."""
+
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from math import isnan
+from pathlib import Path
+from typing import Any, NamedTuple
+from warnings import catch_warnings
+from xml.etree.ElementTree import Element, tostring
+
+import mujoco
+
+from decmesh.bodies.robot_import import urdf
+from decmesh.bodies.robot_import.error import RobotError
+from decmesh.bodies.robot_import.findings import Findings
+from decmesh.bodies.robot_import.inertia import take_inertia
+from decmesh.bodies.robot_import.source import document, referenced
+from decmesh.tabular.columns import Floats
+
+NOTHING_KG = 1e-6
+"""MuJoCo requires a mass for every moving body. At most this mass counts as none."""
+SIZES_MAX = {"bodies": 1000, "joints": 300}
+ATTACHED_DEPTH_MAX = 4
+_UNUSED = ("sensors", "keys", "tuples", "pairs", "equalities", "skins", "flexes")
+_ASSETS = ("materials", "textures", "hfields")
+_ON_JOINTS = (mujoco.mjtTrn.mjTRN_JOINT, mujoco.mjtTrn.mjTRN_JOINTINPARENT)
+_POSITION = re.compile(r",? line \d+|(?:XML )?Error: ")
+"""MuJoCo's line numbers refer to the simplified text."""
+
+
+class Compiled(NamedTuple):
+    """A MuJoCo model in the file's zero pose."""
+
+    model: Any
+    data: Any
+    inertias: dict[int, Floats]
+    """The tensors that the file specifies, by body, in the body's inertial frame."""
+    has_loops: bool
+    has_other_actuators: bool
+    """Some actuators act on tendons or sites instead of joints."""
+    unpowered: frozenset[str]
+    """Joints that a URDF marks as having no motor."""
+
+
+def compiled(text: str, folder: Path, notes: Findings, warnings: Findings) -> Compiled:
+    """Compile a file's text; `folder` holds the files it refers to. Raises `RobotError`."""
+    root = document(text, folder)
+    has_loops = root.tag == "robot" and urdf.simplify(root, notes, warnings)
+    unpowered = urdf.unpowered(root)
+    attached: dict[str, bytes] = {}
+    _prepare(root, folder, attached, warnings)
+    with _quiet_mujoco():
+        spec = mujoco.MjSpec.from_string(tostring(root, encoding="unicode"), include=attached)
+        for kind, limit in SIZES_MAX.items():
+            if (count := len(getattr(spec, kind))) > limit:
+                raise RobotError(f"{count} {kind} exceed the limit of {limit}; simplify the model")
+        has_loops |= _name_constraints(spec, notes, warnings)
+        others = [one for one in spec.actuators if one.trntype not in _ON_JOINTS]
+        for actuator in others:
+            spec.delete(actuator)
+        _strip(spec, folder, warnings)
+        tensors = [
+            (body, take_inertia(body, notes, warnings))
+            for body in spec.bodies[1:]
+            if _has_inertial(spec, body)
+        ]
+        model = spec.compile()
+        data = mujoco.MjData(model)
+        mujoco.mj_kinematics(model, data)
+        mujoco.mj_comPos(model, data)
+    if not model.njnt:
+        raise RobotError("the model has no movable joint")
+    if model.body_mass.max() <= NOTHING_KG:
+        causes = "; ".join(warnings.lines()) or "add <inertial> elements"
+        raise RobotError(f"no body has a mass; {causes}")
+    inertias = {  # settotalmass scales the inertia with the mass.
+        body.id: tensor * (model.body_mass[body.id] / body.mass)
+        for body, tensor in tensors
+        if body.mass > NOTHING_KG
+    }
+    return Compiled(model, data, inertias, has_loops, bool(others), unpowered)
+
+
+@contextmanager
+def _quiet_mujoco() -> Iterator[None]:
+    """Turn errors into `RobotError`. Without a handler, a warning creates MUJOCO_LOG.TXT."""
+    handler = mujoco.get_mju_user_warning()
+    mujoco.set_mju_user_warning(lambda _: None)
+    try:
+        with catch_warnings(action="ignore"):
+            yield
+    except (ValueError, mujoco.FatalError) as error:
+        raise RobotError(_POSITION.sub("", " ".join(str(error).split()))) from error
+    finally:
+        mujoco.set_mju_user_warning(handler)
+
+
+def _prepare(
+    root: Element, folder: Path, attached: dict[str, bytes], warnings: Findings, depth: int = 0
+) -> None:
+    """Remove deformable bodies, and add the text of attached models to `attached`."""
+    for parent in root.findall(".//flexcomp/.."):
+        for flex in parent.findall("flexcomp"):
+            warnings.add("deformable bodies omitted with their mass", [flex.get("name", "")])
+            parent.remove(flex)
+    for part in root.findall("asset/model[@file]"):
+        name = part.attrib["file"]
+        if depth >= ATTACHED_DEPTH_MAX:
+            raise RobotError(f"{name}: models are attached over {ATTACHED_DEPTH_MAX} levels deep")
+        path, text = referenced(name, (folder,))
+        inner = document(text, path.parent)
+        for mesh in inner.findall("asset/mesh[@file]"):
+            mesh.set("file", str(path.parent.resolve() / _mesh_folder(inner) / mesh.attrib["file"]))
+        _prepare(inner, path.parent, attached, warnings, depth + 1)
+        part.set("file", f"attached_{len(attached)}.xml")
+        attached[part.attrib["file"]] = tostring(inner, encoding="utf-8")
+
+
+def _mesh_folder(root: Element) -> str:
+    options = {key: value for one in root.findall("compiler") for key, value in one.items()}
+    return options.get("meshdir", options.get("assetdir", ""))
+
+
+def _name_constraints(spec: Any, notes: Findings, warnings: Findings) -> bool:
+    """Report the constraints and tendons. Returns whether a constraint closes a chain."""
+    loops = []
+    for tie in spec.equalities:
+        if tie.type in (mujoco.mjtEq.mjEQ_JOINT, mujoco.mjtEq.mjEQ_TENDON):
+            notes.add(urdf.COUPLED, [f"{tie.name1} follows {tie.name2 or 'a constant'}"])
+        elif tie.active and tie.name2 not in ("", "world") and tie.name1 != "world":
+            loops.append(f"{tie.name1} to {tie.name2}")
+        else:
+            notes.add("equality constraints ignored", [f"{tie.name1}-{tie.name2 or 'world'}"])
+    warnings.add(urdf.CLOSED_CHAINS, loops)
+    notes.add("tendons ignored", [tendon.name or "unnamed" for tendon in spec.tendons])
+    notes.add("gravity compensation ignored", [one.name for one in spec.bodies if one.gravcomp])
+    return bool(loops)
+
+
+def _has_inertial(spec: Any, body: Any) -> bool:
+    always = spec.compiler.inertiafromgeom == mujoco.mjtInertiaFromGeom.mjINERTIAFROMGEOM_TRUE
+    return bool(body.explicitinertial) and not (always and body.geoms)
+
+
+def _strip(spec: Any, folder: Path, warnings: Findings) -> None:
+    """Delete everything that needs another file, except the meshes that give a body its mass."""
+    needed = _keep_massive_meshes(spec, folder, warnings)
+    for shape in (*spec.geoms, *spec.sites):
+        shape.material = ""
+    for tendon in spec.tendons:
+        tendon.material = ""
+    for kind in (*_UNUSED, "tendons", *_ASSETS):
+        for one in list(getattr(spec, kind)):
+            spec.delete(one)
+    for mesh in list(spec.meshes):
+        if _mesh_name(mesh) not in needed:
+            spec.delete(mesh)
+    spec.compiler.fusestatic = False  # A body that is fixed to the world may be the trunk.
+    spec.compiler.boundmass = max(spec.compiler.boundmass, NOTHING_KG)
+    spec.compiler.boundinertia = max(spec.compiler.boundinertia, NOTHING_KG**2)
+
+
+def _keep_massive_meshes(spec: Any, folder: Path, warnings: Findings) -> set[str]:
+    """Delete the other mesh shapes. Returns the names of the meshes that are still used."""
+    meshes, needed = {_mesh_name(mesh): mesh for mesh in spec.meshes}, set()
+    never = spec.compiler.inertiafromgeom == mujoco.mjtInertiaFromGeom.mjINERTIAFROMGEOM_FALSE
+    first_group, last_group = spec.compiler.inertiagrouprange
+    for index, body in enumerate(spec.bodies):
+        from_shapes = index > 0 and not never and not _has_inertial(spec, body)
+        for geom in [one for one in body.geoms if one.meshname or one.hfieldname]:
+            weighs = geom.density if isnan(geom.mass) else geom.mass
+            mesh = meshes.get(geom.meshname)
+            if mesh and from_shapes and weighs and first_group <= geom.group <= last_group:
+                path = (folder / spec.meshdir / mesh.file).resolve()
+                if not mesh.file or path.is_file():
+                    mesh.file = mesh.file and str(path)
+                    needed.add(geom.meshname)
+                    continue
+                warnings.add(
+                    "mass omitted, because the mesh that defines it was not found",
+                    [f"{body.name} ({mesh.file})"],
+                )
+            spec.delete(geom)
+    return needed
+
+
+def _mesh_name(mesh: Any) -> str:
+    return str(mesh.name or Path(mesh.file).stem)

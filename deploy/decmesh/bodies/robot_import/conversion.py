@@ -1,0 +1,41 @@
+"""The steps from a robot's model to the text of its scenario."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from decmesh.bodies.robot_import import choice, remarks
+from decmesh.bodies.robot_import.comparison import Comparison, RestingBody, compared, stance_of
+from decmesh.bodies.robot_import.model import RobotModel
+from decmesh.bodies.robot_import.scenario import StandingRobot, scenario, simplifications, standing
+
+
+class Conversion(NamedTuple):
+    """An imported robot and the account of how it differs from its source."""
+
+    robot: StandingRobot
+    text: str
+    """The scenario file."""
+    remarks: list[str]
+    """The notes, followed by the warnings."""
+    warnings: list[str]
+    stance: RestingBody
+    comparison: Comparison
+
+
+def converted(
+    model: RobotModel,
+    source: str,
+    joints: Sequence[str] | None = None,
+    delay_ms: float | None = None,
+) -> Conversion:
+    """Convert a model from the file named `source`. Raises `RobotError`."""
+    chain, misfits = choice.guessed(model) if joints is None else (choice.named(model, joints), [])
+    robot = standing(chain, delay_ms)
+    notes = [*misfits, *remarks.remarks(model, chain), *simplifications(chain)]
+    notes += [] if robot.sole is None else [robot.sole.remark]
+    notes += robot.notes
+    stance = stance_of(scenario(robot, source, []))
+    comparison = compared(model, chain, stance)
+    warnings = [*remarks.warnings(model, chain), *comparison.warnings()]
+    notes += [f"Warning: {warning}" for warning in warnings]
+    return Conversion(robot, scenario(robot, source, notes), notes, warnings, stance, comparison)

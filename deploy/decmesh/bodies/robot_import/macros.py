@@ -1,0 +1,56 @@
+"""Expand a xacro file. xacro evaluates Python expressions, so this runs on request only."""
+
+import sys
+from collections.abc import Iterable
+from contextlib import redirect_stdout
+from functools import partial
+from os import environ, pathsep
+from pathlib import Path
+from unittest.mock import patch
+
+import xacro
+from xacro import substitution_args
+
+from decmesh.bodies.robot_import.error import RobotError
+
+
+def expanded(path: Path, arguments: Iterable[str] = ()) -> str:
+    """Return the expanded text; `arguments` are NAME=VALUE. Raises `RobotError`."""
+    mappings = {}
+    for argument in arguments:
+        name, equals, value = argument.partition("=")
+        if not equals:
+            raise RobotError(f"invalid --xacro-arg {argument!r}; expected NAME=VALUE")
+        mappings[name.removesuffix(":")] = value
+    # xacro's own $(find) needs a ROS installation, and it has no hook to replace the search.
+    find = patch.object(substitution_args, "_eval_find", partial(_package, path.resolve()))
+    try:
+        with find, redirect_stdout(sys.stderr):
+            return str(xacro.process_file(str(path), mappings=mappings).toxml())
+    except Exception as error:  # An expression in the file can raise anything.
+        problem = " ".join(str(error).split()) or type(error).__name__
+        hint = "; set it with --xacro-arg NAME=VALUE" if "substitution arg" in problem else ""
+        raise RobotError(f"xacro failed: {problem}{hint}") from error
+
+
+def _package(path: Path, name: str) -> str:
+    """Find a ROS package above or beside the file, or on the ROS search paths."""
+    folders = [
+        *(folder for folder in path.parents if folder.name == name or _declares(folder, name)),
+        *(folder / name for folder in path.parents),
+        *(Path(one, name) for one in _search_path("ROS_PACKAGE_PATH")),
+        *(Path(one, "share", name) for one in _search_path("AMENT_PREFIX_PATH")),
+    ]
+    for folder in folders:
+        if folder.is_dir():
+            return str(folder)
+    raise RobotError(f"package {name} not found; add its parent folder to ROS_PACKAGE_PATH")
+
+
+def _declares(folder: Path, name: str) -> bool:
+    manifest = folder / "package.xml"
+    return manifest.is_file() and f"<name>{name}</name>".encode() in manifest.read_bytes()
+
+
+def _search_path(variable: str) -> list[str]:
+    return [one for one in environ.get(variable, "").split(pathsep) if one]

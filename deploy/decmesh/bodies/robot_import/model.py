@@ -1,0 +1,173 @@
+"""Side view of a robot as its file describes it: bodies, and the joints between them.
+
+Positions are those of the file's zero pose, in the robot's own forward and up directions.
+"""
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Literal, NamedTuple
+
+import mujoco
+import numpy as np
+
+from decmesh.bodies.robot_import.axes import Axis, RobotAxes, find_frame
+from decmesh.bodies.robot_import.compiled import NOTHING_KG, Compiled, compiled
+from decmesh.bodies.robot_import.contacts import contact_points
+from decmesh.bodies.robot_import.error import RobotError as RobotError  # noqa: PLC0414 - raised by `read`
+from decmesh.bodies.robot_import.findings import Findings
+from decmesh.bodies.robot_import.legs import find_legs
+from decmesh.bodies.robot_import.motors import torque_limits_nm
+from decmesh.tabular.columns import Floats
+
+WORLD = 0
+"""The number of the world body."""
+GRAVITY_M_S2 = 9.81
+_KINDS: tuple[Literal["free", "ball", "slide", "hinge"], ...] = ("free", "ball", "slide", "hinge")
+
+
+class Place(NamedTuple):
+    """A point in the sagittal plane."""
+
+    forward_m: float
+    up_m: float
+
+
+class ModelBody(NamedTuple):
+    """A rigid body of a robot."""
+
+    name: str
+    parent: int
+    """The number of the body that it hangs on, which is smaller than its own."""
+    mass_kg: float
+    com: Place
+    inertia_kg_m2: float
+    """About the centre of mass, for a turn in the sagittal plane."""
+    contacts: tuple[Place, ...] = ()
+    """Points with which its collision shapes can touch level ground."""
+
+
+class ModelJoint(NamedTuple):
+    """How a body moves against the one that it hangs on; it may have several joints."""
+
+    name: str
+    body: int
+    kind: Literal["free", "ball", "slide", "hinge"]
+    leans: float
+    """Share of its axis that is at right angles to the sagittal plane: 1 leans the body forward, -1
+    backward, and 0 does neither."""
+    place: Place
+    left_m: float
+    """How far to the left of the robot's middle."""
+    range_rad: tuple[float, float] | None
+    """Of a hinge with stops."""
+    torque_limit_nm: float | None
+    """Of its motors together: 0 without a motor, None if the file specifies no limit."""
+    has_own: bool
+    """It has a spring, a damper or a rotor, and not its motors alone."""
+    stiffness_nm_rad: float = 0.0
+    damping_nm_s_rad: float = 0.0
+    friction_nm: float = 0.0
+    armature_kg_m2: float = 0.0
+    rest_rad: float = 0.0
+    """Angle at which the spring is at rest, from the zero pose."""
+
+
+class RobotModel(NamedTuple):
+    """All that a file says of a robot that matters here."""
+
+    bodies: tuple[ModelBody, ...]
+    """The first one is the world."""
+    joints: tuple[ModelJoint, ...]
+    left_out: tuple[str, ...]
+    """Notes on the parts that were omitted or changed, one line for each kind."""
+    warnings: tuple[str, ...] = ()
+    """The same for changes that are likely to affect results."""
+    legs: tuple[int, ...] = ()
+    """The first body of each leg of a biped."""
+    has_loops: bool = False
+    """The file has closed kinematic chains."""
+    orientation: str = ""
+    """A note on the forward and up directions."""
+
+
+def read(
+    text: str, forward: Axis | None = None, *, up: Axis | None = None, folder: Path = Path()
+) -> RobotModel:
+    """Read a robot from the text of a file in `folder`. Raises `RobotError`.
+
+    `forward` and `up` are detected unless given.
+    """
+    notes, warnings = Findings(), Findings()
+    robot = compiled(text, folder, notes, warnings)
+    legs = find_legs(robot.model, robot.data)
+    frame = find_frame(robot.model, robot.data, legs, forward, up)
+    if legs:
+        middle = (legs[0].start + legs[1].start) / 2.0
+    else:
+        middle = robot.data.subtree_com[robot.model.body_subtreemass[1:].argmax() + 1]
+    gravity_m_s2 = float(np.linalg.norm(robot.model.opt.gravity))
+    if abs(gravity_m_s2 / GRAVITY_M_S2 - 1.0) > 0.01:  # noqa: PLR2004 - one per cent
+        warnings.add("the file's gravity is replaced by Earth's", [f"{gravity_m_s2:g} m/s²"])
+    return RobotModel(
+        tuple(_bodies(robot, frame)),
+        tuple(_joints(robot, frame, middle)),
+        notes.lines(),
+        warnings.lines(),
+        tuple(leg.bodies[0] for leg in legs or ()),
+        robot.has_loops,
+        frame.remark,
+    )
+
+
+def _bodies(robot: Compiled, frame: RobotAxes) -> Iterator[ModelBody]:
+    model, data = robot.model, robot.data
+    for body in range(model.nbody):
+        mass_kg = float(model.body_mass[body])
+        axis = data.ximat[body].reshape(3, 3).T @ frame.left
+        tensor = robot.inertias.get(body, np.diag(model.body_inertia[body]))
+        points = contact_points(model, data, body, frame.ahead, frame.up)
+        yield ModelBody(
+            model.body(body).name or f"body {body}",
+            int(model.body_parentid[body]),
+            mass_kg if mass_kg > NOTHING_KG else 0.0,
+            _place(data.xipos[body], frame),
+            max(float(axis @ tensor @ axis), NOTHING_KG**2) if mass_kg > NOTHING_KG else 0.0,
+            tuple(_place(point, frame) for point in points),
+        )
+
+
+def _joints(robot: Compiled, frame: RobotAxes, middle: Floats) -> Iterator[ModelJoint]:
+    model, data = robot.model, robot.data
+    has_springs, has_dampers, has_friction = (
+        not model.opt.disableflags & getattr(mujoco.mjtDisableBit, f"mjDSBL_{name}").value
+        for name in ("SPRING", "DAMPER", "FRICTIONLOSS")
+    )
+    for joint, limit_nm in enumerate(torque_limits_nm(robot)):
+        kind, at_rad = _KINDS[model.jnt_type[joint]], model.qpos0[model.jnt_qposadr[joint]]
+        low, high = (model.jnt_range[joint] - at_rad).tolist()
+        dof = model.jnt_dofadr[joint]
+        motors = model.actuator_trnid[:, 0] == joint
+        gears = model.actuator_gear[motors, 0] ** 2
+        stiffness = float(model.jnt_stiffness[joint]) if has_springs else 0.0
+        damping = float(model.dof_damping[dof] + gears @ model.actuator_damping[motors])
+        armature = float(model.dof_armature[dof] + gears @ model.actuator_armature[motors])
+        yield ModelJoint(
+            model.joint(joint).name or f"joint {joint}",
+            int(model.jnt_bodyid[joint]),
+            kind,
+            float(data.xaxis[joint] @ frame.left) if kind == "hinge" else 0.0,
+            _place(data.xanchor[joint], frame),
+            float((data.xanchor[joint] - middle) @ frame.left),
+            (low, high) if kind == "hinge" and model.jnt_limited[joint] else None,
+            limit_nm,
+            has_own=bool(stiffness or damping or armature),
+            stiffness_nm_rad=stiffness,
+            damping_nm_s_rad=damping if has_dampers else 0.0,
+            friction_nm=float(model.dof_frictionloss[dof]) if has_friction else 0.0,
+            armature_kg_m2=armature,
+            rest_rad=float(model.qpos_spring[model.jnt_qposadr[joint]] - at_rad),
+        )
+
+
+def _place(point: Floats, frame: RobotAxes) -> Place:
+    return Place(float(point @ frame.ahead), float(point @ frame.up))

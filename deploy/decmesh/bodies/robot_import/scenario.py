@@ -1,0 +1,343 @@
+"""The scenario of an imported robot: its segments, posture, lumped delay and gains.
+
+K_p is not written. Each board uses m g h of the mass above its joint, as reported by its
+neighbours, and K_d is a multiple of that.
+"""
+
+import re
+import unicodedata
+from collections.abc import Iterable, Iterator
+from math import degrees, inf, radians
+from pathlib import Path
+from textwrap import fill
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from decmesh.bodies.robot_import.chain import ChainLink, SagittalChain
+from decmesh.bodies.robot_import.model import RobotError
+from decmesh.bodies.robot_import.posture import Posture, carried_moments_kg_m, standing_posture
+from decmesh.bodies.robot_import.servos import DELAYS_MS, ServoChoice, Servos, chosen_servos
+from decmesh.bodies.robot_import.sole import Sole, sole_of, with_flat_feet
+from decmesh.scenario.load import resolved
+from decmesh.scenario.reading import WrittenScenario
+from decmesh.scenario.ticks import whole_ticks
+from decmesh.scenario.writing import toml
+from decmesh.stability.damping import MARGIN
+from protocol.process.streams import one_line
+from protocol.robot.hardware import GRAVITY_M_S2
+from protocol.robot.scenario import Scenario, ScenarioError
+from protocol.wire.access import ROLES
+
+LEAN_DEG = 2.0
+"""The initial forward lean of the whole body, unless the lowest joint cannot recover from it."""
+LEAN_MIN_DEG = 0.1
+"""Without any lean, even a robot without motors would appear to stand."""
+RECOVERY_SHARE = 0.5
+"""Share of the lowest joint's torque, sole and travel that the initial lean may use."""
+GRAVITY_WEIGHT = 1.0
+"""With less, a joint that carries a static load sags further each time it is disabled."""
+INTEGRAL_PER_S = 0.2
+TICKS_MS = (1.0, 0.5, 0.25, 0.2, 0.1)
+JOINTS_MAX, DELAYED_TORQUES_MAX = 20, 500
+"""Limits on the size of the linear model, which has a state per joint and tick of delay."""
+STOP_MAX_DEG = 360.0
+"""A stop beyond a full turn is a common way to specify that there is none."""
+NOTED_DEG = 0.5
+"""Smaller differences from the file's posture get no note."""
+DIGITS, COLUMNS = 6, 100
+NAME_MAX = 16
+SIDES = frozenset({"left", "right", "l", "r"})
+"""Words that are dropped from names, because a segment represents both legs."""
+
+
+class StandingRobot(NamedTuple):
+    """A chain with valid scenario names, and the posture and servos with which it stands."""
+
+    chain: SagittalChain
+    joints: tuple[str, ...]
+    links: tuple[str, ...]
+    posture: Posture
+    delay_ms: float
+    damping_s: tuple[float, ...]
+    """K_d/K_p of each joint."""
+    sole: Sole | None = None
+    notes: tuple[str, ...] = ()
+    """The choice of the delay and, if the robot cannot stand, what to change."""
+
+
+def standing(chain: SagittalChain, delay_ms: float | None = None) -> StandingRobot:
+    """Choose names, posture, sole, damping and, unless it is given, the lumped delay.
+
+    If no stable gains are found, the best attempt is returned with advice in its notes.
+    Raises `RobotError` if the chain is too long or no tick suits the delay.
+    """
+    chain = with_flat_feet(chain)
+    joints = _names(min(joint.name for joint in link.joints) for link in chain.links)
+    links = _names(max(link.bodies, key=lambda one: one.mass_kg).name for link in chain.links)
+    count = len(joints)
+    if count > JOINTS_MAX:
+        raise RobotError(f"{count} joints exceed the limit of {JOINTS_MAX}; select with --joints")
+    usable_ms = [one for one in DELAYS_MS if _tick_ms(one, count)]
+    if delay_ms is not None and not _tick_ms(delay_ms, count):
+        raise RobotError(
+            f"--delay {delay_ms:g}ms does not suit {count} joints; use e.g. a whole number from"
+            f" {usable_ms[-1]:g}ms to {DELAYED_TORQUES_MAX // count}ms"
+        )
+    posture = standing_posture(chain)
+    robot = StandingRobot(chain, joints, links, posture, usable_ms[0], (0.0,) * count)
+    body = _resolved(robot)
+    robot = robot._replace(sole=sole_of(chain, body))
+
+    def build(servos: Servos) -> Scenario:
+        return _resolved(robot._replace(**servos._asdict()))
+
+    choice = chosen_servos(body, build, usable_ms if delay_ms is None else [delay_ms])
+    notes = [_delay_note(choice.servos.delay_ms, count, is_given=delay_ms is not None)]
+    if not choice.accepted:
+        other = choice if delay_ms is None else chosen_servos(body, build, usable_ms)
+        notes.append(_gains_advice(chain, choice, other))
+    notes += _overloads(robot)
+    if offset_deg := _angle_deg(degrees(_lean_against_spring_rad(robot))):
+        notes.append(
+            f"the reference of {joints[0]} leans {offset_deg:+g}° against its spring, which pulls"
+            " towards the nearer edge of the sole"
+        )
+    return robot._replace(**choice.servos._asdict(), notes=tuple(notes))
+
+
+def scenario(robot: StandingRobot, source: str, remarks: Iterable[str]) -> str:
+    """Return the scenario file of a robot that was read from the file named `source`."""
+    about = (
+        f"Created from {source} by decmesh import. K_p is not set: each board uses m g h of the"
+        " mass above its joint, as reported by its neighbours."
+    )
+    notes = [f"- {remark}" for remark in remarks]
+    head = [about, *(["Import notes:", *notes] if notes else [])]
+    lines = "".join(f"{_comment(one_line(line))}\n" for line in head)
+    description = f"The robot of {one_line(source)} stands up from a lean of {_lean_deg(robot):g}°."
+    return f"{lines}\n{toml({'format': 2, 'description': description, **_tables(robot)})}"
+
+
+def _comment(line: str) -> str:
+    return fill(
+        line,
+        COLUMNS,
+        initial_indent="# ",
+        subsequent_indent="#   ",
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
+
+
+def simplifications(chain: SagittalChain) -> Iterator[str]:
+    """Yield notes on how the standing posture differs from the posture in the file."""
+    posture = standing_posture(with_flat_feet(chain))
+    changes_deg = np.degrees(posture.joints_rad - posture.in_file_rad)
+    turned = [
+        f"{link.joints[0].name} {change_deg:+.1f}°"
+        for link, change_deg in zip(chain.links, changes_deg, strict=True)
+        if abs(change_deg) >= NOTED_DEG
+    ]
+    if turned:
+        yield f"joints turned forward (+) to balance clear of the end stops: {', '.join(turned)}"
+    if abs(sway_deg := degrees(posture.sway_rad)) >= NOTED_DEG:
+        yield (
+            f"the end stops keep the centre of mass {abs(sway_deg):.1f}°"
+            f" {'ahead of' if sway_deg > 0.0 else 'behind'} {chain.links[0].joints[0].name};"
+            " widen the joint limits in the file, or select other joints with --joints"
+        )
+
+
+def _tick_ms(delay_ms: float, joints: int) -> float | None:
+    """Return the longest tick that divides the delay and allows one tick per hop to the top."""
+    allowed = range(max(1, joints - 1), DELAYED_TORQUES_MAX // joints + 1)
+    return next((one for one in TICKS_MS if (whole_ticks(delay_ms, one) or 0) in allowed), None)
+
+
+def _delay_note(delay_ms: float, joints: int, *, is_given: bool) -> str:
+    note, tick_ms = f"lumped delay: {delay_ms:g} ms", _tick_ms(delay_ms, joints)
+    if tick_ms != TICKS_MS[0]:
+        note += f", with a tick of {tick_ms:g} ms"
+    return note if is_given else f"{note} (chosen for this body; set another with --delay)"
+
+
+def _gains_advice(chain: SagittalChain, choice: ServoChoice, other: ServoChoice) -> str:
+    """Describe a choice that was not accepted; `other` is the best one of all delays."""
+    problem = (
+        f"no K_d was found with a gain margin of {MARGIN:g}"
+        if choice.reserve <= 0.0
+        else "the best K_d found settles slowly or is unstable with elections"
+    )
+    if other.accepted:
+        return f"{problem}; --delay {other.servos.delay_ms:g}ms works"
+    lightest = min(chain.links, key=lambda one: one.inertia_kg_m2 + one.mass_kg * one.com_m**2)
+    others = ",".join(link.joints[0].name for link in chain.links if link is not lightest)
+    fewer = f", or lock its joint with --joints {others}" if others else ""
+    return f"{problem}; check the inertia of the segment above {lightest.joints[0].name}{fewer}"
+
+
+def _overloads(robot: StandingRobot) -> Iterator[str]:
+    """Name the joints whose motors cannot hold the standing posture."""
+    moments_kg_m = carried_moments_kg_m(robot.chain, robot.posture.segments_rad)
+    for link, (forward_kg_m, _) in zip(robot.chain.links, moments_kg_m, strict=True):
+        needed_nm, limit_nm = GRAVITY_M_S2 * abs(forward_kg_m), link.torque_limit_nm
+        if limit_nm is not None and needed_nm > limit_nm:
+            yield (
+                f"{link.joints[0].name} needs {needed_nm:.3g} N m to hold the posture, but its"
+                f" limit is {limit_nm:g} N m; raise torque_limit_nm, or lock it with --joints"
+            )
+
+
+def _lean_deg(robot: StandingRobot) -> float:
+    """Return an initial lean that the lowest joint's motor, sole and forward stop allow."""
+    chain, lowest = robot.chain, robot.chain.links[0]
+    limit_nm = lowest.torque_limit_nm or inf
+    if robot.sole is not None:
+        weight_n = GRAVITY_M_S2 * sum(link.mass_kg for link in chain.links)
+        limit_nm = min(limit_nm, weight_n * robot.sole.extent.ahead_m)
+    moment_kg_m = np.hypot(*carried_moments_kg_m(chain, robot.posture.segments_rad)[0])
+    most_rad = limit_nm / ((1.0 + GRAVITY_WEIGHT) * GRAVITY_M_S2 * moment_kg_m)
+    most_rad = max(most_rad, radians(LEAN_MIN_DEG) / RECOVERY_SHARE)
+    if lowest.stops_rad is not None:
+        most_rad = min(most_rad, lowest.stops_rad[1] - robot.posture.joints_rad[0])
+    return float(f"{min(LEAN_DEG, RECOVERY_SHARE * degrees(most_rad)):.2g}")
+
+
+def _lean_against_spring_rad(robot: StandingRobot) -> float:
+    """Return the reference offset that cancels a spring's pull towards the sole's nearer edge.
+
+    Until the integral has built up, the lowest joint yields by the spring's torque over K_p. The
+    offset moves the centre of mass at most to the middle of the sole.
+    """
+    if robot.sole is None:
+        return 0.0
+    chain, sole, spring = robot.chain, robot.sole.extent, robot.chain.links[0].passive
+    pull_nm = spring.stiffness_nm_rad * (robot.posture.joints_rad[0] - spring.rest_rad)
+    moment_kg_m = np.hypot(*carried_moments_kg_m(chain, robot.posture.segments_rad)[0])
+    mass_kg = sum(link.mass_kg for link in chain.links)
+    middle_rad = 0.5 * (sole.ahead_m - sole.behind_m) * mass_kg / moment_kg_m
+    return float(np.median([0.0, pull_nm / (GRAVITY_M_S2 * moment_kg_m), middle_rad]))
+
+
+def _resolved(robot: StandingRobot) -> Scenario:
+    try:
+        return resolved(WrittenScenario(Path("robot"), _tables(robot), [Path()]))
+    except ScenarioError as error:
+        problem = str(error).removeprefix("robot: ").partition(";")[0]
+        if ".passive." not in problem:
+            raise
+        raise RobotError(
+            f"{problem}; check the value and the segment's inertia, or lock the joint with --joints"
+        ) from error
+
+
+def _tables(robot: StandingRobot) -> dict[str, Any]:
+    """Return the scenario without its description."""
+    boards = [_board(robot, order) for order in range(len(robot.joints))]
+    tick_ms = _tick_ms(robot.delay_ms, len(boards))
+    tick = {} if tick_ms == TICKS_MS[0] else {"tick_ms": tick_ms}
+    return {
+        "run": {"duration_s": 10.0, **tick, "substeps": "auto", "arithmetic": "portable"},
+        "election": {"rounds": max(1, len(boards) - 1)},
+        "board": boards,
+    }
+
+
+def _board(robot: StandingRobot, order: int) -> dict[str, Any]:
+    link, is_top = robot.chain.links[order], order == len(robot.joints) - 1
+    limit_nm = link.torque_limit_nm
+    controls, reference_rad = _controlled(robot.posture, order)
+    if order == 0:
+        reference_rad += _lean_against_spring_rad(robot)
+    board: dict[str, Any] = {
+        "joint": robot.joints[order],
+        "controls": controls,
+        "reference_deg": _angle_deg(degrees(reference_rad)),
+        "initial_deg": _angle_deg(degrees(robot.posture.segments_rad[order]) + _lean_deg(robot)),
+        "lumped_delay_ms": robot.delay_ms,
+        **({"imu": True} if is_top else {}),
+        "servo": {
+            "kd_s": _rounded(robot.damping_s[order]),
+            "ki_per_s": INTEGRAL_PER_S,
+            "gravity_weight": GRAVITY_WEIGHT,
+            **({} if limit_nm is None else {"torque_limit_nm": _rounded(limit_nm)}),
+        },
+        "link": {
+            "name": robot.links[order],
+            "mass_kg": _rounded(link.mass_kg),
+            "length_m": _rounded(link.length_m),
+            "com_m": _rounded(link.com_m),
+            "com_forward_m": _rounded(link.com_forward_m),
+            "inertia_kg_m2": _rounded(link.inertia_kg_m2),
+        },
+    }
+    if order == 0 and robot.sole is not None:
+        sole = robot.sole.extent
+        board["foot"] = {"ahead_m": sole.ahead_m, "behind_m": sole.behind_m}
+    if stops := _stops_deg(link):
+        board["stops"] = stops
+    if passive := _passive(link):
+        board["passive"] = passive
+    return board
+
+
+def _passive(link: ChainLink) -> dict[str, float]:
+    """Return the non-zero keys of `[board.passive]`."""
+    stiffness_nm_rad, rest_rad, damping_nm_s_rad, friction_nm = link.passive
+    if stiffness_nm_rad and abs(degrees(rest_rad)) > STOP_MAX_DEG:
+        raise RobotError(
+            f"the spring of {link.joints[0].name} is at rest at {degrees(rest_rad):.0f}°, beyond"
+            " one revolution; check the unit of springref"
+        )
+    values = {
+        "stiffness_nm_rad": stiffness_nm_rad,
+        "rest_deg": round(degrees(rest_rad), 4) if stiffness_nm_rad else 0.0,
+        "damping_nm_s_rad": damping_nm_s_rad,
+        "friction_nm": friction_nm,
+    }
+    return {key: _rounded(value) for key, value in values.items() if value}
+
+
+def _controlled(posture: Posture, order: int) -> tuple[str, float]:
+    """Return a joint's controlled variable and its value in the posture."""
+    if order == 0:
+        return "body-sway", posture.sway_rad
+    if order == len(posture.joints_rad) - 1:
+        return "link-orientation", posture.segments_rad[order]
+    return "joint-angle", posture.joints_rad[order]
+
+
+def _stops_deg(link: ChainLink) -> dict[str, float]:
+    if link.stops_rad is None:
+        return {}
+    stops = zip(("low_deg", "high_deg"), map(degrees, link.stops_rad), strict=True)
+    return {key: _rounded(stop_deg) for key, stop_deg in stops if abs(stop_deg) <= STOP_MAX_DEG}
+
+
+def _angle_deg(angle_deg: float) -> float:
+    """Round to a hundredth of a degree. Adding 0.0 turns a negative zero into zero."""
+    return round(angle_deg, 2) + 0.0
+
+
+def _names(names: Iterable[str]) -> tuple[str, ...]:
+    """Return valid, distinct scenario names without the side of a leg."""
+    found: list[str] = []
+    for name in names:
+        letters = unicodedata.normalize("NFKD", name.casefold())
+        unaccented = "".join(letter for letter in letters if not unicodedata.combining(letter))
+        words = re.findall(r"[a-z0-9]+", unaccented)
+        middle = [word for word in words if word not in SIDES] or words
+        plain = "_".join(middle).lstrip("0123456789_") or "part"
+        tries = (f"{plain[: NAME_MAX - 3]}_{number}" for number in range(2, 1000))
+        taken = {*found, *ROLES}
+        short = plain[:NAME_MAX]
+        found.append(
+            short if short not in taken else next(one for one in tries if one not in taken)
+        )
+    return tuple(found)
+
+
+def _rounded(value: float) -> float:
+    """Round to `DIGITS` significant digits."""
+    return float(f"{value:.{DIGITS}g}")

@@ -1,0 +1,123 @@
+"""The sole of an imported robot: from its feet's collision shapes, or else from its size."""
+
+from collections.abc import Iterable
+from itertools import pairwise
+from math import atan2, cos, degrees, hypot, radians, sin
+from typing import NamedTuple
+
+from decmesh.bodies.robot_import.chain import SagittalChain
+from decmesh.bodies.robot_import.model import Place
+from protocol.robot.hardware import FootSheet
+from protocol.robot.scenario import Scenario
+from protocol.robot.sole import plausible_sole
+
+FLAT_M = 0.005
+"""Points up to this far above the lowest one belong to the sole."""
+EXTENT_MIN_M = 0.001
+"""A sole must reach at least this far to both sides of the ankle."""
+PITCH_MAX_RAD = radians(75.0)
+"""A steeper edge of a foot is not taken for its sole."""
+KNEE_AND_HIP = 2
+"""A leg with this many joints stands on its shin, which must not be laid flat."""
+
+
+class Sole(NamedTuple):
+    """A sole and its origin."""
+
+    extent: FootSheet
+    remark: str
+    """An import note that gives the extent and its origin."""
+
+
+def sole_of(chain: SagittalChain, scenario: Scenario) -> Sole:
+    """Return the model's sole if a robot can stand on it, else the plausible one."""
+    pitch_rad = foot_pitch_rad(chain)
+    measured = _measured(chain, pitch_rad)
+    if measured is not None and _supports(measured):
+        remark = f"sole from the collision shapes of the feet: {_extent(measured)}"
+        if pitch_rad:
+            remark += (
+                f"; the toes were {'raised' if pitch_rad > 0.0 else 'lowered'} by"
+                f" {abs(degrees(pitch_rad)):.1f}° to lay the feet flat"
+            )
+        return Sole(measured, remark)
+    plausible = plausible_sole(scenario.boards)
+    reason = (
+        "the feet have no primitive collision shapes"
+        if measured is None
+        else f"the model's sole ({_extent(measured)}) does not extend to both sides of the joint"
+    )
+    return Sole(plausible, f"sole assumed from the body's size: {_extent(plausible)}; {reason}")
+
+
+def foot_pitch_rad(chain: SagittalChain) -> float:
+    """Return how far the toes point down in the file's zero pose.
+
+    It is zero unless the foot cannot stand in that pose, but can on the longest edge of its
+    underside.
+    """
+    edges = [
+        (end.forward_m - start.forward_m, start.up_m - end.up_m)
+        for start, end in pairwise(_underside(_points(chain)))
+    ]
+    leg_joints = sum(len(link.joints) == len(chain.links[0].joints) for link in chain.links)
+    if not edges or leg_joints == KNEE_AND_HIP or _supports(_measured(chain, 0.0)):
+        return 0.0
+    ahead_m, down_m = max(edges, key=lambda edge: hypot(*edge))
+    pitch_rad = atan2(down_m, ahead_m)
+    is_plausible = abs(pitch_rad) <= PITCH_MAX_RAD
+    return pitch_rad if is_plausible and _supports(_measured(chain, pitch_rad)) else 0.0
+
+
+def with_flat_feet(chain: SagittalChain) -> SagittalChain:
+    """Return the chain with the lowest joint's stops and spring as they are on flat feet."""
+    (lowest, *others), pitch_rad = chain.links, foot_pitch_rad(chain)
+    stops_rad, passive = lowest.stops_rad, lowest.passive
+    turned = lowest._replace(
+        stops_rad=stops_rad and (stops_rad[0] - pitch_rad, stops_rad[1] - pitch_rad),
+        passive=passive._replace(rest_rad=passive.rest_rad - pitch_rad),
+    )
+    return chain._replace(links=(turned, *others))
+
+
+def _points(chain: SagittalChain) -> list[Place]:
+    """Return the feet's contact points, relative to the lowest joint."""
+    ankle = chain.links[0].joints[0].place
+    return [
+        Place(point.forward_m - ankle.forward_m, point.up_m - ankle.up_m)
+        for body in chain.feet
+        for point in body.contacts
+    ]
+
+
+def _underside(points: Iterable[Place]) -> list[Place]:
+    """Return the lower convex hull from heel to toes (Andrew's monotone chain)."""
+    hull: list[Place] = []
+    for x, y in sorted({(round(x, 6), round(y, 6)) for x, y in points}):
+        while len(hull) > 1:
+            (x0, y0), (x1, y1) = hull[-2:]
+            if (x1 - x0) * (y - y0) > (y1 - y0) * (x - x0):
+                break
+            hull.pop()
+        hull.append(Place(x, y))
+    return hull
+
+
+def _measured(chain: SagittalChain, pitch_rad: float) -> FootSheet | None:
+    """Return the extent of the lowest points after the toes are raised by `pitch_rad`."""
+    c, s = cos(pitch_rad), sin(pitch_rad)
+    points = [Place(x * c - y * s, x * s + y * c) for x, y in _points(chain)]
+    if not points:
+        return None
+    ground_m = min(point.up_m for point in points)
+    along_m = [point.forward_m for point in points if point.up_m <= ground_m + FLAT_M]
+    # Adding 0.0 turns a negative zero into zero.
+    return FootSheet(round(max(along_m), 4) + 0.0, round(-min(along_m), 4) + 0.0)
+
+
+def _supports(sole: FootSheet | None) -> bool:
+    return sole is not None and min(sole.ahead_m, sole.behind_m) >= EXTENT_MIN_M
+
+
+def _extent(sole: FootSheet) -> str:
+    return f"{sole.ahead_m:g} m ahead, {sole.behind_m:g} m behind"

@@ -1,0 +1,162 @@
+"""Reduce a URDF to the elements that determine its dynamics, so that MuJoCo reads it as ROS does.
+
+MuJoCo would fill a link without <inertial> with water, and would open every mesh.
+"""
+
+from collections import Counter
+from collections.abc import Iterator
+from math import isfinite
+from xml.etree.ElementTree import Element, SubElement
+
+from decmesh.bodies.robot_import.error import RobotError
+from decmesh.bodies.robot_import.findings import Findings
+
+CLOSED_CHAINS = "closed kinematic chains cannot be represented; their constraints are ignored"
+COUPLED = "joint couplings (mimic, equality) cannot be represented and are ignored"
+PARTS_MAX = 2000
+_PRIMITIVES = ("box", "sphere", "cylinder", "capsule")
+_MOMENTS = ("ixx", "iyy", "izz", "ixy", "ixz", "iyz")
+_NUMBERS = {
+    "origin": {"xyz": 3, "rpy": 3},
+    "axis": {"xyz": 3},
+    "mass": {"value": 1},
+    "inertia": dict.fromkeys(_MOMENTS, 1),
+    "limit": {"lower": 1, "upper": 1, "effort": 1},
+    "dynamics": {"damping": 1, "friction": 1},
+}
+"""The count of numbers in each attribute that matters."""
+
+
+def simplify(robot: Element, notes: Findings, warnings: Findings) -> bool:
+    """Edit the tree in place. Returns whether it had closed chains. Raises `RobotError`."""
+    loops = list(_loops(robot))
+    warnings.add(CLOSED_CHAINS, loops)
+    robot[:] = [part for part in robot if part.tag in ("link", "joint")]
+    if robot.find("link") is None:
+        raise RobotError("the URDF has no <link>")
+    _check_tree(robot)
+    _rename_massive_world(robot)
+    for part in robot:
+        _check_numbers(part)
+    for link in robot.findall("link"):
+        _simplify_link(link, notes, warnings)
+    for joint in robot.findall("joint"):
+        _simplify_joint(joint, notes)
+    SubElement(SubElement(robot, "mujoco"), "compiler", inertiafromgeom="false")
+    return bool(loops)
+
+
+def unpowered(robot: Element) -> frozenset[str]:
+    """Return the joints with effort 0. If all have it, it is only an exporter's placeholder."""
+    efforts = {
+        joint.get("name", ""): float(limit.attrib["effort"])
+        for joint in robot.findall("joint")
+        for limit in joint.findall("limit[@effort]")
+        if joint.get("type") != "fixed"
+    }
+    zero = frozenset(name for name, effort in efforts.items() if effort == 0.0)
+    return zero if len(zero) < len(efforts) else frozenset()
+
+
+def _loops(robot: Element) -> Iterator[str]:
+    """URDF is a tree; simulators close loops with elements of their own."""
+    tree_joints = {joint.get("name") for joint in robot.findall("joint")}
+    for part in robot:
+        if part.tag in ("loop_joint", "constraint", "loop", "drake:ball_constraint"):
+            yield part.get("name", part.tag)
+    for joint in robot.findall("gazebo/joint[parent]"):
+        if joint.get("name") not in tree_joints:
+            yield joint.get("name", "joint")
+
+
+def _check_tree(robot: Element) -> None:
+    """Name the culprit of the errors that MuJoCo reports without a name."""
+    if len(robot) > PARTS_MAX:
+        raise RobotError(f"{len(robot)} links and joints exceed the limit of {PARTS_MAX}")
+    for kind in ("link", "joint"):
+        for name, count in Counter(one.get("name") for one in robot.findall(kind)).items():
+            if count > 1:
+                raise RobotError(f"{count} {kind}s are named {name}; names must be unique")
+    links, children = {link.get("name") for link in robot.findall("link")}, set()
+    for joint in robot.findall("joint"):
+        for role in ("parent", "child"):
+            end = joint.find(role)
+            name = None if end is None else end.get("link")
+            if name not in links:
+                raise RobotError(f"joint {joint.get('name')}: {role} link {name} does not exist")
+        children.add(name)
+    if children == links or len(children) < len(robot.findall("joint")):
+        raise RobotError("the joints form a closed chain; remove one, since a URDF must be a tree")
+
+
+def _rename_massive_world(robot: Element) -> None:
+    """MuJoCo would drop the mass of a link named world."""
+    for link in robot.findall("link[@name='world'][inertial]"):
+        link.set("name", "world (link)")
+        for end in robot.findall("joint/*[@link='world']"):
+            end.set("link", "world (link)")
+
+
+def _simplify_link(link: Element, notes: Findings, warnings: Findings) -> None:
+    name, inertials = link.get("name", ""), link.findall("inertial")
+    if len(inertials) > 1:
+        raise RobotError(f"link {name} has {len(inertials)} <inertial> elements; keep one")
+    if not inertials and (link.find("collision") is not None or link.find("visual") is not None):
+        notes.add("links with a shape but no <inertial> have no mass", [name])
+    for inertial in inertials:
+        if inertial.find("mass[@value]") is None:
+            raise RobotError(f'link {name}: <inertial> has no mass; add <mass value="..."/>')
+        inertia = inertial.find("inertia")
+        if inertia is None:
+            warnings.add("links without <inertia> are point masses", [name])
+            inertia = SubElement(inertial, "inertia", dict.fromkeys(_MOMENTS, "0"))
+        for product in _MOMENTS[3:]:
+            inertia.attrib.setdefault(product, "0")
+    primitives = [
+        collision
+        for collision in link.findall("collision")
+        if any(collision.find(f"geometry/{kind}") is not None for kind in _PRIMITIVES)
+    ]
+    for collision in primitives:
+        collision.attrib.clear()  # MuJoCo requires unique names.
+        collision[:] = [part for part in collision if part.tag in ("origin", "geometry")]
+    link[:] = [*inertials, *primitives]
+
+
+def _simplify_joint(joint: Element, notes: Findings) -> None:
+    name, mimic = joint.get("name", ""), joint.find("mimic")
+    if mimic is not None:
+        joint.remove(mimic)
+        if joint.get("type") != "fixed":
+            notes.add(COUPLED, [f"{name} follows {mimic.get('joint')}"])
+    for limit in joint.findall("limit"):
+        if joint.get("type") == "continuous":
+            limit.attrib = {key: value for key, value in limit.items() if key == "effort"}
+        elif "lower" in limit.attrib or "upper" in limit.attrib:
+            limit.attrib = {"lower": "0", "upper": "0", **limit.attrib}  # URDF's defaults.
+            if float(limit.attrib["lower"]) > float(limit.attrib["upper"]):
+                notes.add("limits ignored, because lower exceeds upper", [name])
+                limit.attrib |= {"lower": "0", "upper": "0"}
+        if float(limit.get("effort", "0")) < 0.0:  # Gazebo's notation for no limit.
+            del limit.attrib["effort"]
+
+
+def _check_numbers(part: Element) -> None:
+    for element in part.iter():
+        for key, count in _NUMBERS.get(element.tag, {}).items():
+            text = element.get(key)
+            if text is None:
+                continue
+            try:
+                values = [float(word) for word in text.split()]
+            except ValueError:
+                values = []
+            if element.tag == "limit":  # An infinite limit is no limit.
+                values = [min(max(value, -1e16), 1e16) for value in values]
+            if len(values) != count or not all(map(isfinite, values)):
+                expected = "a number" if count == 1 else f"{count} numbers separated by spaces"
+                raise RobotError(
+                    f"{part.tag} {part.get('name')}: invalid <{element.tag} {key}={text!r}>;"
+                    f" expected {expected}, with a decimal point"
+                )
+            element.set(key, " ".join(map(repr, values)))

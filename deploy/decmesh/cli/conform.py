@@ -1,0 +1,152 @@
+"""`decmesh conform`: whether a program is a board by the specification."""
+
+import shlex
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from decmesh.cli.live import quantity
+from decmesh.cli.terminal import JsonOption, SetOption, tell
+from decmesh.failure import FailedError
+from decmesh.progress import progress
+from protocol.process.exit_codes import ExitCode
+
+if TYPE_CHECKING:
+    from decmesh.conformance.examination import Examination
+    from decmesh.conformance.judge import Performance
+    from decmesh.conformance.recipes import ScriptedRobot
+    from decmesh.conformance.script import Script
+
+
+RoleOption = Annotated[
+    str, typer.Option("--role", help="Conformance level: smallest, standing or whole (full).")
+]
+JunitOption = Annotated[
+    Path | None, typer.Option("--junit", help="Also write JUnit XML to this file.")
+]
+
+
+def conform(
+    command: Annotated[
+        str,
+        typer.Argument(help="Program and arguments, as in a board's `command` key, or an ELF."),
+    ],
+    joint: Annotated[str, typer.Option("--joint", help="Joint that the program drives.")],
+    scenario: Annotated[
+        str, typer.Option("--scenario", help="Scenario name or TOML file of the test robot.")
+    ] = "paper",
+    role: RoleOption = "whole",
+    tolerance: Annotated[
+        float,
+        typer.Option(
+            "--tolerance", min=0.0, help="Largest accepted difference from an expected value."
+        ),
+    ] = 0.0,
+    within: Annotated[
+        str | None, typer.Option("--within", help="Deadline for each torque frame, e.g. 2ms.")
+    ] = None,
+    ticks: Annotated[
+        int,
+        typer.Option("--ticks", min=0, help="Ticks to run per scenario; 0 skips the scenarios."),
+    ] = 1000,
+    junit: JunitOption = None,
+    settings: SetOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Test a board program against the wire specification.
+
+    A scripted plant and scripted neighbours exercise each clause. The program's
+    frames are compared with those of the built-in board. A firmware ELF runs in
+    the emulator, with portable arithmetic.
+
+    Example: decmesh conform "build/board {board}" --joint hip
+    """
+    from decmesh.conformance.clauses import Role
+    from decmesh.conformance.examination import asked_for, run_clauses
+    from decmesh.conformance.firmware import PORTABLE, is_firmware
+    from decmesh.launch.programs import NoProgramError
+    from decmesh.launch.rigs import NoPortsError
+
+    robot = _robot(scenario, [*(settings or []), *[PORTABLE] * is_firmware(command)], joint)
+    if role not in list(Role):
+        raise typer.BadParameter(
+            f"unknown role {role!r}; choose from {', '.join(Role)}", param_hint="--role"
+        )
+    within_s = None if within is None else quantity(within, "time")
+    clauses = asked_for(Role(role))
+    runs = run_clauses(robot, ticks) if role == Role.WHOLE and ticks else []
+    exam = _examination(robot, command, tolerance, timed=within is not None)
+    try:
+        with progress("conform", len(clauses) + len(runs), "left") as advance:
+            for _verdict in exam.examine(clauses, runs):
+                advance(1)
+    except (NoProgramError, NoPortsError) as error:
+        raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
+    exam.time(within_s)
+
+    _tell(exam, joint, junit, as_json=as_json)
+    raise typer.Exit(ExitCode.FAILED if exam.failed else ExitCode.OK)
+
+
+def _examination(
+    robot: "ScriptedRobot", command: str, tolerance: float, *, timed: bool
+) -> "Examination":
+    from decmesh.conformance.examination import Examination
+    from decmesh.conformance.firmware import FirmwareExamination, is_firmware
+
+    if not is_firmware(command):
+        return Examination(robot, partial(_perform, _words(command)), tolerance=tolerance)
+    if timed:
+        line = "an emulated chip has no response time; measure its load with [board.mcu]"
+        raise typer.BadParameter(line, param_hint="--within")
+    return FirmwareExamination(robot, Path(command), tolerance=tolerance)
+
+
+def _tell(exam: "Examination", joint: str, junit: Path | None, *, as_json: bool) -> None:
+    from decmesh.conformance import account
+
+    def write() -> list[Path]:
+        if junit is None:
+            return []
+        account.write_junit(exam.verdicts, junit, name=f"decmesh conform {joint}")
+        return [junit]
+
+    shown = account.verdict_table(exam.verdicts), account.summed_up(exam)
+    tell(account.facts(exam), shown, write, as_json=as_json)
+
+
+def _robot(scenario: str, settings: list[str], joint: str) -> "ScriptedRobot":
+    from decmesh.conformance.recipes import ScriptedRobot
+    from decmesh.scenario.load import load
+
+    whole = load(scenario, settings)
+    if joint not in whole.joints:
+        known = ", ".join(whole.joints)
+        raise typer.BadParameter(
+            f"unknown joint {joint!r}; choose from {known}", param_hint="--joint"
+        )
+    if whole.realtime is not None:
+        raise typer.BadParameter(
+            f"{scenario} is a realtime scenario; conformance tests need lockstep",
+            param_hint="--scenario",
+        )
+    return ScriptedRobot(scenario, settings, joint)
+
+
+def _words(command: str) -> list[str]:
+    from decmesh.scenario.programs import checked
+
+    try:
+        return checked(shlex.split(command))
+    except ValueError as error:
+        raise typer.BadParameter(f"{command!r}: {error}", param_hint="COMMAND") from error
+
+
+def _perform(command: list[str], script: "Script") -> "Performance":
+    from decmesh.conformance.stage import perform
+
+    with TemporaryDirectory(prefix="decmesh-conform-") as folder:
+        return perform(script, command, Path(folder))

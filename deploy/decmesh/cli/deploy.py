@@ -1,0 +1,86 @@
+"""The command `decmesh deploy`: a folder for each host of a robot."""
+
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from decmesh.cli.keys import VALID_DAYS
+from decmesh.cli.scenarios import ScenarioArgument
+from decmesh.cli.terminal import (
+    JsonOption,
+    SetOption,
+    out,
+    print_files,
+    print_json,
+    say,
+    writing,
+)
+from protocol.process.streams import one_line
+
+if TYPE_CHECKING:
+    from protocol.robot.scenario import Scenario
+
+
+def deploy(
+    scenario: ScenarioArgument,
+    folder: Annotated[Path, typer.Option("--to", help="Output folder; must not exist yet.")],
+    settings: SetOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Write one deployment folder per process, to copy to its host.
+
+    In each folder, ./start installs the dependencies and starts the process. A
+    systemd unit and a Containerfile are included; both run as a non-root user.
+    Custom controllers come with the modules and data files that they use.
+
+    If the scenario specifies no hosts, they are named after the processes
+    (plant, ankle, knee, …) and use TLS certificates, and compose.yaml runs all
+    processes in containers.
+
+    Example: decmesh deploy paper --to robot
+    """
+    from decmesh.hosts import compose, folders, parts
+    from decmesh.scenario.load import load
+    from protocol.process.resolving import is_resolved
+
+    loaded = load(scenario, settings or [])
+    placed = parts.placed(loaded)
+    keys = parts.keys_of(placed, now=datetime.now(UTC), valid_days=VALID_DAYS)
+    with writing(folder, "--to"):
+        divided = parts.parts(placed, keys)
+        files = folders.write(placed, divided, folder)
+    warnings = list(dict.fromkeys(line for part in divided for line in part.warnings))
+    obstacle = compose.compose_obstacle(placed)
+    if obstacle is not None:
+        fix = "for containers, deploy a scenario without addresses"
+        warnings.append(f"compose.yaml was not written: {obstacle}; {fix}")
+    for line in warnings:
+        say(one_line(line))
+    if not placed.run.math.portable:
+        say(_rounding_note(placed, resolved=is_resolved(scenario)))
+    if as_json:
+        print_json({"files": files, "warnings": warnings})
+        return
+    print_files(files)
+    if placed is not loaded:
+        line = (
+            f"rig.host {loaded.rig.host} is a loopback address, so each host is named after its"
+            " process and listens on all interfaces."
+        )
+        out.print(line, markup=False, highlight=False)
+    out.print("Copy each folder to its host, and run ./start in it.", highlight=False)
+
+
+def _rounding_note(scenario: "Scenario", *, resolved: bool) -> str:
+    """Warn about platform arithmetic, with the remedy that this scenario accepts."""
+    problem = "hosts with different C libraries or processors may round differently"
+    if scenario.run.free_foot:
+        return f"{problem}; the MuJoCo engine has no portable arithmetic, so use identical hosts"
+    fix = "--set run.arithmetic=portable"
+    if resolved:
+        fix = "deploying the original TOML scenario with portable arithmetic"
+    if scenario.realtime is not None:
+        return f"{problem}; {fix} lets any machine replay the recording"
+    return f"{problem}; {fix} gives bit-identical results on all of them"

@@ -1,0 +1,181 @@
+"""The command `decmesh import`: a scenario of a robot from its URDF or MuJoCo file."""
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from os.path import lexists
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any, Literal
+
+import typer
+from rich import box
+from rich.table import Table
+
+from decmesh.atomic_file import atomic_new
+from decmesh.bodies.robot_import.error import RobotError
+from decmesh.cli.live import quantity
+from decmesh.cli.terminal import JsonOption, out, print_json, print_table, writing
+from decmesh.extras import missing_extra
+from decmesh.failure import FailedError
+from protocol.process.exit_codes import ExitCode
+
+if TYPE_CHECKING:
+    from decmesh.bodies.robot_import.conversion import Conversion
+    from decmesh.bodies.robot_import.model import RobotModel
+    from decmesh.bodies.robot_import.scenario import StandingRobot
+
+COLUMNS = ("Joint", "source joints", "Segment", "mass", "length", "K_d/K_p", "torque limit")
+PICTURES = (".png", ".svg", ".pdf")
+Axis = Literal["x", "-x", "y", "-y", "z", "-z"]
+DelayOption = Annotated[
+    str | None, typer.Option(help="Lumped delay, e.g. 5ms. Default: chosen to suit the body.")
+]
+UpOption = Annotated[Axis | None, typer.Option(help="Axis that points up. Default: detected.")]
+XacroOption = Annotated[
+    bool, typer.Option("--xacro", help="Expand xacro. This evaluates the file's expressions.")
+]
+XacroArgOption = Annotated[
+    list[str] | None, typer.Option(metavar="NAME=VALUE", help="Set an argument for --xacro.")
+]
+OverlayOption = Annotated[
+    Path | None, typer.Option(help="Draw source and result into a new PNG, SVG or PDF file.")
+]
+
+
+def import_robot(
+    robot: Annotated[Path, typer.Argument(help="URDF, xacro or MuJoCo XML file.")],
+    joints: Annotated[
+        str | None,
+        typer.Option(help="Comma-separated joints, from the ground up. Default: detected."),
+    ] = None,
+    forward: Annotated[
+        Axis | None, typer.Option(help="Axis that the robot faces. Default: detected.")
+    ] = None,
+    file: Annotated[Path, typer.Option("--out", help="Scenario file to create.")] = Path(
+        "robot.toml"
+    ),
+    as_json: JsonOption = False,
+    *,
+    delay: DelayOption = None,
+    up: UpOption = None,
+    xacro: XacroOption = False,
+    xacro_arg: XacroArgOption = None,
+    overlay: OverlayOption = None,
+) -> None:
+    """Create a scenario from a URDF or MuJoCo file.
+
+    Imports the joints that rotate in the sagittal plane, merges both legs into
+    one and takes the sole from the feet's collision shapes. Compares mass and
+    centre of mass with the source, and names everything that is omitted or
+    changed. A simulation checks that the robot stands.
+
+    Example: decmesh import my_robot.urdf --out my_robot.toml
+    """
+    from decmesh.cli import tuning
+
+    try:
+        from decmesh.bodies.robot_import import conversion, model
+    except ImportError as error:
+        raise missing_extra("import", "decmesh import") from error
+    _check_options(file, overlay, has_stray_arguments=bool(xacro_arg) and not xacro)
+    delay_ms = None if delay is None else round(1e3 * quantity(delay, "time"), 9)
+    with _reading(robot):
+        source = _text(robot, (xacro_arg or []) if xacro else None)
+        read = model.read(source, forward, up=up, folder=robot.parent)
+        names = None if joints is None else [one.strip() for one in joints.split(",")]
+        tuning.require_new(file)
+        result = conversion.converted(read, robot.name, names, delay_ms)
+    verdict = tuning.verify(result.text, file)
+    if overlay is not None:
+        _draw(read, result, overlay)
+    tuning.write_new(file, result.text)
+    if as_json:
+        print_json({"scenario": file, "overlay": overlay, **_facts(result), **verdict._asdict()})
+    else:
+        _print(result, overlay)
+        tuning.print_written(file, verdict, was_tuned=False)
+
+
+def _check_options(file: Path, overlay: Path | None, *, has_stray_arguments: bool) -> None:
+    from decmesh.cli import tuning
+
+    if has_stray_arguments:
+        raise FailedError(ExitCode.BAD_INPUT, "--xacro-arg needs --xacro")
+    if overlay is not None:
+        is_taken = lexists(overlay) or overlay.absolute() == file.absolute()
+        if overlay.suffix.lower() not in PICTURES or is_taken:
+            line = f"invalid --overlay {overlay}; expected an unused .png, .svg or .pdf file name"
+            raise FailedError(ExitCode.BAD_INPUT, line)
+        tuning.require_new(overlay)
+
+
+@contextmanager
+def _reading(robot: Path) -> Iterator[None]:
+    """Report the errors of a robot file as bad input."""
+    try:
+        yield
+    except OSError as error:
+        raise FailedError(ExitCode.BAD_INPUT, f"cannot read {robot}: {error.strerror}") from error
+    except RobotError as error:
+        raise FailedError(ExitCode.BAD_INPUT, f"{robot}: {error}") from error
+
+
+def _text(robot: Path, xacro_arguments: Sequence[str] | None) -> str:
+    """Read a robot file, and expand it with xacro unless `xacro_arguments` is None."""
+    from decmesh.bodies.robot_import.source import file_text
+
+    text = file_text(robot)
+    if xacro_arguments is None:
+        return text
+    try:
+        from decmesh.bodies.robot_import.macros import expanded
+    except ImportError as error:
+        raise missing_extra("xacro", "--xacro") from error
+    return expanded(robot, xacro_arguments)
+
+
+def _draw(model: "RobotModel", result: "Conversion", path: Path) -> None:
+    from decmesh.bodies.robot_import.overlay import overlay
+
+    picture = overlay(model, result.robot.chain, result.stance, path.suffix.lower()[1:])
+    with writing(path), atomic_new(path) as unfinished:
+        unfinished.write_bytes(picture)
+
+
+def _facts(result: "Conversion") -> dict[str, Any]:
+    return {
+        "joints": result.robot.joints,
+        "remarks": result.remarks,
+        "warnings": result.warnings,
+        "comparison": result.comparison,
+        "links": result.robot.chain.links,
+    }
+
+
+def _print(result: "Conversion", overlay: Path | None) -> None:
+    print_table(_table(result.robot))
+    table = Table("", "source", "result", "difference", box=box.SIMPLE_HEAD)
+    for title, source, found, difference in result.comparison.rows():
+        table.add_row(title, source, found, f"{round(100 * difference, 1) + 0.0:+.1f} %")
+    print_table(table)
+    for line in [*result.remarks, *([f"Wrote {overlay}."] if overlay else [])]:
+        out.print(line, markup=False, highlight=False, soft_wrap=True)
+
+
+def _table(robot: "StandingRobot") -> Table:
+    """The chain, from the ground up."""
+    table = Table(box=box.SIMPLE_HEAD)
+    for title in COLUMNS:
+        table.add_column(title, no_wrap=True)
+    rows = zip(robot.joints, robot.links, robot.damping_s, robot.chain.links, strict=True)
+    for joint, name, damping_s, link in rows:
+        limit_nm = link.torque_limit_nm
+        table.add_row(
+            joint,
+            " and ".join(one.name for one in link.joints),
+            name,
+            f"{link.mass_kg:.3g} kg",
+            f"{link.length_m:.3g} m",
+            f"{damping_s:.3g} s",
+            "—" if limit_nm is None else f"{limit_nm:g} N m" if link.has_motor else "no motor",
+        )
+    return table

@@ -1,0 +1,63 @@
+"""The command `decmesh keys`: certificates for a robot whose processes are on several machines."""
+
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from decmesh.atomic_file import atomic_new
+from decmesh.cli.scenarios import ScenarioArgument
+from decmesh.cli.terminal import JsonOption, SetOption, out, print_files, print_json, writing
+from protocol.robot.scenario import Security
+
+VALID_DAYS = 365
+
+
+def keys(
+    scenario: ScenarioArgument,
+    folder: Annotated[
+        Path, typer.Option("--to", help="Folder to create; set rig.keys to this path.")
+    ] = Path("keys"),
+    valid_days: Annotated[
+        int, typer.Option("--days", min=1, max=36_500, help="Validity period in days.")
+    ] = VALID_DAYS,
+    settings: SetOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Create TLS certificates for `rig.security = "mtls"`.
+
+    Writes one file per process, operator.pem for control clients and
+    onlooker.pem for read-only clients. Each host needs ca.pem and the files of
+    its own processes. A remote client needs ca.pem, rig.json and either
+    operator.pem or onlooker.pem.
+
+    Example: decmesh keys far.toml --to keys
+    """
+    from decmesh.launch.certificates import key_files
+    from decmesh.scenario.load import load
+    from decmesh.scenario.writing import inline
+
+    loaded = load(scenario, settings or [])
+    made = key_files(loaded, now=datetime.now(UTC), valid_days=valid_days)
+    with writing(folder, "--to"):
+        folder.parent.mkdir(parents=True, exist_ok=True)
+        with atomic_new(folder) as unfinished:
+            unfinished.mkdir(mode=0o700)
+            for name, content in made.items():
+                (unfinished / name).touch(mode=0o600)
+                (unfinished / name).write_bytes(content)
+    files = [folder / name for name in made]
+    if as_json:
+        print_json({"files": files, "valid_days": valid_days})
+        return
+    print_files(files)
+    missing = []
+    if loaded.rig.security is not Security.MTLS:
+        missing.append('security = "mtls"')
+    if loaded.rig.keys is None or Path(loaded.rig.keys).resolve() != folder.resolve():
+        missing.append(f"keys = {inline(str(folder))}")
+    if missing:
+        out.print(
+            f"Add to [rig] in the scenario: {', '.join(missing)}", highlight=False, soft_wrap=True
+        )

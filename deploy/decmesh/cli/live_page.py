@@ -1,0 +1,76 @@
+"""The command `decmesh live`: a page on this machine to watch a robot, and to do things to it."""
+
+import time
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from decmesh.cli.live import RigOption
+from decmesh.cli.typed import TypedCommands
+from decmesh.failure import FailedError
+from protocol.process.exit_codes import ExitCode
+
+
+def live(
+    runs: Annotated[
+        list[Path] | None,
+        typer.Argument(metavar="RUN", help="Recordings to play back side by side."),
+    ] = None,
+    port: Annotated[int, typer.Option(help="Port to listen on; 0 selects a free port.")] = 0,
+    foxglove: Annotated[
+        bool, typer.Option("--foxglove", help="Serve a Foxglove WebSocket instead of the page.")
+    ] = False,
+    rig: RigOption = None,
+) -> None:
+    """Watch a robot in a browser; push it, cut links and unplug boards.
+
+    Given one or more recordings, plays them back side by side. The page is
+    reachable only from this machine. Press Ctrl-C to stop.
+
+    Example: decmesh live runs/storm-20260101-120000
+    """
+    from decmesh.live import serving
+    from decmesh.live.browser import open_browser
+
+    if foxglove:
+        if runs:
+            line = (
+                f"--foxglove needs a running robot; open {runs[0] / 'run.mcap'} directly in"
+                " Foxglove"
+            )
+            raise FailedError(ExitCode.BAD_INPUT, line)
+        serve_foxglove(rig, port)
+        return
+    if runs:
+        open_browser(serving.serve(port, serving.recorded_exhibit(runs)).address)
+    else:
+        from decmesh.launch import terminal_session
+        from decmesh.live.exhibits import NothingYet
+
+        found = terminal_session.find_rig(rig)
+        server = serving.serve(port, NothingYet("Connecting to the robot…"))
+        open_browser(server.address)
+        serving.follow(server, found, TypedCommands)
+    while True:
+        time.sleep(serving.POLL_S)
+
+
+def serve_foxglove(rig: str | None, port: int) -> None:
+    """Show a robot to Foxglove until its run is over. Raises `FailedError`."""
+    from decmesh.launch import terminal_session
+    from decmesh.live.foxglove_server import FoxgloveServer
+    from decmesh.live.running_robot import RunningRobot
+    from decmesh.live.serving import yield_to_robot
+
+    yield_to_robot()
+    found = terminal_session.find_rig(rig)
+    name = terminal_session.about_rig(found).get("scenario", "decmesh")
+    with (
+        terminal_session.Terminal(found) as terminal,
+        FoxgloveServer(name, port) as server,
+        RunningRobot(terminal) as robot,
+    ):
+        print(server.address, flush=True)
+        server.show(robot)
+    print("The run is over.")

@@ -1,0 +1,87 @@
+"""Commands that measure one thing on purpose: `decmesh measure consensus`, `te`, `posture`."""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from decmesh.cli.measure_consensus import consensus
+from decmesh.cli.measure_posture import posture
+from decmesh.cli.strict import StrictOption
+from decmesh.cli.studying import (
+    SchedulerOption,
+    close_study,
+    statuses_of,
+    studying,
+    warnings_of,
+)
+from decmesh.cli.terminal import JsonOption, OutOption, SetOption, tell
+
+app = typer.Typer(
+    no_args_is_help=True,
+    help="Measure consensus rounds and latency, the effect of the election period, or posture.",
+)
+
+
+app.command()(consensus)
+
+
+@app.command()
+def te(
+    values: Annotated[
+        str,
+        typer.Option(
+            metavar="S:S or S,S,…", help="Election periods T_e in seconds: a range or a list."
+        ),
+    ] = "0.02:1",
+    scheduler: SchedulerOption = None,
+    settings: SetOption = None,
+    out_folder: OutOption = None,
+    as_json: JsonOption = False,
+    strict: StrictOption = False,
+) -> None:
+    """Measure how the election period T_e affects the paper's Table II.
+
+    The paper does not state its T_e. This command runs the paper's experiment
+    in-process once per value, and once without elections for comparison.
+
+    Example: decmesh measure te --values 0.05,0.1,0.2
+    """
+    from decmesh.scenario.load import load
+    from decmesh.studies.election_period import run as measuring
+    from decmesh.studies.election_period.figure import te_figure
+    from decmesh.studies.election_period.table import te_table
+    from decmesh.studies.legacy_outputs import te_runs, write_te_csv
+    from decmesh.studies.study.files import write_rows
+
+    usual = load(measuring.SCENARIO, settings or [])
+    tick_s: float = usual.run.tick_s
+    try:
+        periods_s = measuring.periods_s(values, tick_s=tick_s)
+    except ValueError as error:
+        raise typer.BadParameter(str(error), param_hint="--values") from error
+    points = measuring.points(periods_s, settings or [])
+    with studying(
+        measuring.SCENARIO,
+        settings or [],
+        out_folder,
+        "measure-te",
+        runs=len(points),
+        summarise=True,
+        scheduler=scheduler,
+    ) as running:
+        running.run(points)
+    if running.rows:
+        usual_s: float = usual.election.period_ticks * tick_s
+
+        def write() -> list[Path]:
+            tables = [*write_rows(running), write_te_csv(running.rows, running.folder)]
+            return [*tables, *te_figure(running.rows, usual_s, running.folder / "te")]
+
+        facts = {"complete": running.complete, "runs": te_runs(running.rows)}
+        warnings = warnings_of(statuses_of(running))
+        tell(facts, [te_table(running.rows), *warnings], write, as_json=as_json)
+    close_study(running, strict=strict)
+
+
+app.command()(posture)

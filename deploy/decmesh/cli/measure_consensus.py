@@ -1,0 +1,362 @@
+"""`decmesh measure consensus`: elections by themselves, on any network, by wire or over the air."""
+
+from collections.abc import Sequence
+from contextlib import closing
+from functools import partial
+from itertools import product
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Literal
+
+import typer
+from rich.table import Table
+
+from decmesh.cli.studying import (
+    SchedulerOption,
+    SweepOutcome,
+    run_sweep,
+    stop_with_hint,
+)
+from decmesh.cli.terminal import JsonOption, OutOption, fraction, numbers, say, tell
+from decmesh.failure import FailedError
+from decmesh.launch import machine
+from decmesh.launch.folders import new_folder
+from decmesh.progress import err, progress
+from protocol.process.exit_codes import ExitCode
+from protocol.process.stopping import StoppedError
+
+if TYPE_CHECKING:
+    from decmesh.studies.consensus.arc_file import GraphInterpretation
+    from decmesh.studies.consensus.case import ConsensusCase
+    from decmesh.studies.consensus.network import BatchResult
+    from decmesh.studies.consensus.variants import Variant
+
+NAME = "measure-consensus"
+EPOCHS, PROTOCOL_EPOCHS = 1000, 100
+FAMILIES = "line,ring,tree,random"
+BoardsOption = Annotated[
+    str, typer.Option(metavar="N,N,…", help="Numbers of boards; ignored for a graph file.")
+]
+GraphOption = Annotated[
+    str,
+    typer.Option(
+        metavar="NAME,FILE,…",
+        help="Topologies: line, ring, tree, random, small-world, or an edge-list, CSV or GraphML"
+        " file.",
+    ),
+]
+EdgesOption = Annotated[
+    Literal["directed", "undirected"] | None,
+    typer.Option(help="Direction of the edges in graph files. Default: inferred and printed."),
+]
+ThirdColumnOption = Annotated[
+    Literal["rounds", "weight"] | None,
+    typer.Option(
+        help="Meaning of an unnamed third column in graph files; weights are ignored. Default:"
+        " inferred and printed."
+    ),
+]
+LossOption = Annotated[
+    str, typer.Option(metavar="P,P,…", help="Frame loss probabilities, 0 to 0.9 or 90%.")
+]
+RoundsOption = Annotated[
+    int | None,
+    typer.Option(
+        min=1,
+        max=100_000,
+        help="Rounds per election, R. Default: the least that works without loss.",
+    ),
+]
+ProcessesOption = Annotated[
+    bool,
+    typer.Option(
+        "--processes",
+        help="Run one process per board over Zenoh, and also measure wall-clock latency.",
+    ),
+]
+ChannelOption = Annotated[
+    Literal["wires", "superposition"],
+    typer.Option(
+        help="superposition compares a wired line with a radio channel on which all boards"
+        " transmit at once."
+    ),
+]
+RangeOption = Annotated[
+    str,
+    typer.Option("--range", metavar="N,all,…", help="Wireless: radio ranges, in joints."),
+]
+WeakestOption = Annotated[
+    float,
+    typer.Option(help="Wireless: smallest channel coefficient, as a fraction of the largest."),
+]
+NoiseOption = Annotated[
+    float,
+    typer.Option(help="Wireless: noise on each received sum, as a fraction of full strength."),
+]
+ProtocolOption = Annotated[
+    str | None,
+    typer.Option(
+        metavar="NAME,…",
+        help="Protocols to compare: max-consensus, event-triggered, quorum or module:Class."
+        " Append parameters as /KEY=VALUE.",
+    ),
+]
+BusOption = Annotated[
+    str | None,
+    typer.Option(
+        metavar="KIND,…",
+        help="Buses to compare: can, can-fd, rs485, uart or none. Append settings as /KEY=VALUE.",
+    ),
+]
+DelayOption = Annotated[
+    str, typer.Option(metavar="TIME,…", help="Link delays in whole ticks, e.g. 0,2ms.")
+]
+TickOption = Annotated[str, typer.Option(metavar="TIME", help="Duration of a tick.")]
+FrameOption = Annotated[
+    Literal["full", "compact"] | None,
+    typer.Option(
+        help="Link frame that gives a message its size. Default: full; with --bus, compact."
+    ),
+]
+ConsensusSeedOption = Annotated[
+    int, typer.Option(min=0, help="Seed for urgencies, frame loss and random graphs.")
+]
+EpochsOption = Annotated[
+    int | None, typer.Option(min=1, help="Elections per case. Default: 1000; with --protocol, 100.")
+]
+
+
+def consensus(
+    boards: BoardsOption = "3,5,10,20,50",
+    graph: GraphOption = FAMILIES,
+    edges: EdgesOption = None,
+    third_column: ThirdColumnOption = None,
+    loss: LossOption = "0,0.1,0.3",
+    epochs: EpochsOption = None,
+    rounds: RoundsOption = None,
+    seed: ConsensusSeedOption = 1,
+    protocol: ProtocolOption = None,
+    bus: BusOption = None,
+    delay: DelayOption = "0",
+    frame: FrameOption = None,
+    tick: TickOption = "1ms",
+    processes: ProcessesOption = False,
+    channel: ChannelOption = "wires",
+    range_: RangeOption = "1,all",
+    weakest: WeakestOption = 0.001,
+    noise: NoiseOption = 0.0,
+    scheduler: SchedulerOption = None,
+    out_folder: OutOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Measure consensus rounds, agreement and latency.
+
+    Runs elections with random urgencies and no body. An in-process run can have
+    thousands of boards; --processes is limited by cores and memory. To resume
+    an interrupted in-process measurement, repeat the command with the same
+    --out.
+
+    Example: decmesh measure consensus --boards 3,10,100 --loss 0,0.2
+    """
+    from decmesh.studies.consensus import arc_file, comparison, over_air
+    from decmesh.studies.consensus.run import grid
+
+    sizes = numbers(boards, int, "--boards", "3,5,10")
+    losses = numbers(loss, fraction, "--loss", "0,0.1 or 0,10%")
+    epochs = epochs or (EPOCHS if protocol is None else PROTOCOL_EPOCHS)
+    read: list[GraphInterpretation] = []
+    try:
+        variants = _variants(protocol, bus, delay, frame, tick)
+        if processes:
+            _check_ideal(variants, "--processes")
+        if channel == "wires":
+            files = arc_file.GraphFileOptions(edges, third_column, say, read.append)
+            networks = partial(grid, graphs=list(map(str.strip, graph.split(","))), files=files)
+        else:
+            _check_line(graph, processes=processes)
+            _check_ideal(variants, "--channel superposition")
+            air = over_air.air(weakest, noise)
+            networks = partial(over_air.air_grid, air, over_air.reaches(range_))
+        cases = networks(boards=sizes, losses=losses, rounds=rounds, epochs=epochs, seed=seed)
+        cases = comparison.with_variants(cases, variants, rounds, beyond_r=protocol is None)
+    except ValueError as error:
+        raise typer.BadParameter(str(error)) from error
+    if processes and scheduler:
+        raise typer.BadParameter("--processes cannot be combined with --scheduler")
+    _measure(cases, read, out_folder, scheduler, processes=processes, as_json=as_json)
+
+
+def _variants(
+    protocol: str | None, bus: str | None, delay: str, frame: str | None, tick: str
+) -> "list[Variant]":
+    """Return all combinations of the options. Raises ValueError."""
+    from decmesh.studies.consensus import variants
+
+    tick_ns = variants.parse_tick_ns(tick)
+    delays = variants.parse_delays(delay, tick_ns)
+    buses = variants.parse_buses(variants.NO_BUS if bus is None else bus, tick_ns)
+    compact = any(buses) if frame is None else frame == "compact"
+    protocols = (
+        [variants.ProtocolChoice()] if protocol is None else variants.parse_protocols(protocol)
+    )
+    return [
+        variants.Variant(choice, medium, ticks, compact, tick_ns)
+        for ticks, medium, choice in product(delays, buses, protocols)
+    ]
+
+
+def _check_ideal(variants: "Sequence[Variant]", option: str) -> None:
+    """Raise ValueError unless all variants are max-consensus on links without delay or bus."""
+    for one in variants:
+        if differs := one.options:
+            raise ValueError(f"{option} cannot be combined with {differs[0]}; omit one of them")
+
+
+def _check_line(graph: str, *, processes: bool) -> None:
+    """See that nothing is asked of the air that it does not do. Raises ValueError."""
+    if graph not in (FAMILIES, "line"):
+        raise ValueError(
+            f"--graph {graph}: --channel superposition supports only line; use --range to vary"
+            " connectivity"
+        )
+    if processes:
+        raise ValueError("--processes cannot be combined with --channel superposition")
+
+
+def _measure(
+    cases: "Sequence[ConsensusCase]",
+    graph_files: "Sequence[GraphInterpretation]",
+    out_folder: Path | None,
+    scheduler: str | None,
+    *,
+    processes: bool,
+    as_json: bool,
+) -> None:
+    """Play all cases, and tell what came out."""
+    _warn_of_few_rounds(cases)
+    if processes:
+        cases = _that_fit(cases)
+        folder = new_folder(out_folder, NAME)
+        played, complete = _in_processes(cases)
+    else:
+        played, folder, complete = _in_twin(cases, out_folder, scheduler)
+    if any(result.epochs for result in played):
+        _tell_consensus(cases, graph_files, played, folder, complete=complete, as_json=as_json)
+    if not complete:
+        done = sum(len(result.epochs) for result in played)
+        share = f"{done} of {sum(case.epochs for case in cases)} epochs"
+        if not processes:
+            stop_with_hint(share, folder)
+        say(f"{share} completed")
+        raise StoppedError
+    if failures := {one.case.variant.protocol: one.failure for one in played[::-1] if one.failure}:
+        for line in failures.values():
+            say(line)
+        raise typer.Exit(ExitCode.FAULTED)
+
+
+def _warn_of_few_rounds(cases: "Sequence[ConsensusCase]") -> None:
+    from decmesh.studies.consensus.comparison import needed_rounds
+
+    wired = [case for case in cases if case.air is None]
+    if narrow := [case for case in wired if case.rounds < needed_rounds(case)]:
+        say(
+            f"--rounds {narrow[0].rounds} is too few for the graph diameter, so an election may"
+            f" fail even without loss; use at least {max(map(needed_rounds, narrow))}"
+        )
+
+
+def _that_fit(cases: "Sequence[ConsensusCase]") -> "list[ConsensusCase]":
+    """Leave out, and say so, what this machine cannot run as processes."""
+    from decmesh.studies.consensus import processes as measure_processes
+
+    most = measure_processes.boards_max()
+    large = dict.fromkeys(str(case.boards) for case in cases if case.boards > most)
+    if large:
+        line = (
+            f"{', '.join(large)} boards are too many processes for this machine; the limit is"
+            f" {most} ({machine.cores()} cores, {machine.free_memory_mb() or '?'} MB free)"
+        )
+        if len(large) == len({case.boards for case in cases}):
+            raise FailedError(ExitCode.BAD_INPUT, f"{line}; use fewer boards or omit --processes")
+        err.print(f"{line}; skipping these cases", highlight=False, soft_wrap=True)
+    return [case for case in cases if case.boards <= most]
+
+
+def _in_twin(
+    cases: "Sequence[ConsensusCase]", out_folder: Path | None, scheduler: str | None
+) -> "SweepOutcome[BatchResult]":
+    from decmesh.studies.consensus import network
+    from decmesh.studies.consensus.journal import EPOCH_BATCHES
+
+    return run_sweep(
+        EPOCH_BATCHES,
+        network.pieces(cases),
+        out_folder,
+        NAME,
+        scheduler,
+        cost=lambda batch: batch.epochs * batch.case.boards,
+    )
+
+
+def _in_processes(cases: "Sequence[ConsensusCase]") -> "tuple[list[BatchResult], bool]":
+    from decmesh.studies.consensus import processes as measure_processes
+    from decmesh.studies.consensus.network import BatchResult
+
+    played = [BatchResult(case, []) for case in cases]
+    costs = {case: case.boards * case.period_ticks for case in cases}
+    with progress("consensus", sum(costs[case] * case.epochs for case in cases)) as advance:
+        try:
+            for case, epochs, _ in played:
+                with closing(measure_processes.play(case)) as playing:
+                    for epoch in playing:
+                        epochs.append(epoch)
+                        advance(costs[case])
+        except StoppedError:
+            return played, False
+    return played, True
+
+
+def _tell_consensus(
+    cases: "Sequence[ConsensusCase]",
+    graph_files: "Sequence[GraphInterpretation]",
+    played: "Sequence[BatchResult]",
+    folder: Path,
+    *,
+    complete: bool,
+    as_json: bool,
+) -> None:
+    from decmesh.studies.consensus import run as measure_consensus
+    from decmesh.studies.consensus import table as measure_table
+    from decmesh.studies.consensus import theory as measure_theory
+    from decmesh.studies.consensus.comparison_figure import comparison_figure
+    from decmesh.studies.consensus.figure import consensus_figure
+
+    rows = list(measure_consensus.rows(cases, played))
+    compares = any(case.variant.options for case in cases)
+    by_case = measure_consensus.by_case(cases, played)
+    beside = [
+        line
+        for case, epochs in by_case.items()
+        if measure_theory.applies(case) and not compares
+        for line in measure_theory.beside(case, epochs)
+    ]
+
+    def write() -> list[Path]:
+        measure_consensus.write_csv(rows, folder / measure_consensus.CSV)
+        figures = (comparison_figure if compares else consensus_figure)(rows, folder / "consensus")
+        return [folder / measure_consensus.CSV, *figures]
+
+    shown: list[Table | str] = [measure_table.rounds_table(rows), measure_table.LEGEND]
+    over_air = any(row.weakest for row in rows)
+    if over_air:
+        shown.append(measure_table.AIR_LEGEND)
+    shown.append(measure_table.latency_table(rows))
+    if compares:
+        shown = [measure_table.comparison_table(rows), measure_table.COMPARISON_LEGEND]
+    shown.append(measure_table.cost_legend(rows))
+    if any(row.wall_ms.p50 is not None for row in rows):
+        shown += [measure_table.wall_table(rows), measure_table.WALL_LEGEND]
+    if beside and not over_air:
+        shown += [measure_table.theory_table(beside), ""]
+    facts = {"complete": complete, "cases": rows, "line_of_three": beside}
+    tell({**facts, "graph_files": graph_files}, shown, write, as_json=as_json)

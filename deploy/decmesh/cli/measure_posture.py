@@ -1,0 +1,208 @@
+"""`decmesh measure posture`: how a body answers a support that moves."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from decmesh.cli.strict import StrictOption
+from decmesh.cli.studying import (
+    SchedulerOption,
+    close_runs,
+    run_sweep,
+    stop_with_hint,
+    warn_of_replaced,
+    warnings_of,
+)
+from decmesh.cli.terminal import JsonOption, OutOption, SetOption, numbers, tell
+from decmesh.failure import FailedError
+from protocol.process.exit_codes import ExitCode
+
+if TYPE_CHECKING:
+    from decmesh.studies.posture.humans import HumanLikeness
+    from decmesh.studies.posture.run import PostureCase, PostureResult
+    from decmesh.studies.run_status import RunStatus
+
+ScenariosArgument = Annotated[
+    list[str] | None,
+    typer.Argument(
+        metavar="SCENARIO…",
+        help="Scenario names or TOML files with a moving support. Default: tilt.",
+    ),
+]
+RaisedCosineOption = Annotated[
+    float | None,
+    typer.Option(
+        min=0.01,
+        max=1000,
+        metavar="S",
+        help="Use one movement of this duration.",
+    ),
+]
+
+
+def posture(
+    scenarios: ScenariosArgument = None,
+    amplitude: Annotated[
+        float | None,
+        typer.Option(help="Override the peak-to-peak amplitude (degrees or cm)."),
+    ] = None,
+    cycles: Annotated[
+        int,
+        typer.Option(min=2, max=1000, help="Stimulus periods; the first is discarded."),
+    ] = 3,
+    sines: Annotated[
+        str | None,
+        typer.Option(
+            metavar="HZ,HZ,…", help="Replace the stimulus with sines of these frequencies."
+        ),
+    ] = None,
+    raised_cosine: RaisedCosineOption = None,
+    seeds: Annotated[
+        int, typer.Option(min=1, help="Runs per body, with seeds counting up from run.seed.")
+    ] = 1,
+    humans: Annotated[
+        Path | None,
+        typer.Option(help="CSV or MATLAB file of human responses to score against."),
+    ] = None,
+    settings: SetOption = None,
+    scheduler: SchedulerOption = None,
+    out_folder: OutOption = None,
+    as_json: JsonOption = False,
+    strict: StrictOption = False,
+) -> None:
+    """Measure the response to a moving support and compare it with humans.
+
+    Computes the frequency response of body sway and trunk, in-process, for
+    three cases: all boards enabled, elections, and a passive body on springs.
+    With --raised-cosine, measures overshoot and settling after one movement.
+
+    Example: decmesh measure posture tilt --amplitude 4
+    """
+    scenarios, settings = scenarios or ["tilt"], settings or []
+    if raised_cosine is None:
+        frequencies_hz = numbers(sines, float, "--sines", "0.1,0.5") if sines else ()
+        cases = _periodic(scenarios, (cycles, amplitude, tuple(frequencies_hz)), seeds, settings)
+        warn_of_replaced(settings, cases)
+        likeness = _human_likeness(humans)
+        runs = _responses(cases, likeness, out_folder, scheduler=scheduler, as_json=as_json)
+    elif sines is None:
+        runs = _raised_cosine(
+            scenarios,
+            raised_cosine,
+            amplitude,
+            settings,
+            out_folder,
+            scheduler=scheduler,
+            as_json=as_json,
+        )
+    else:
+        raise typer.BadParameter("--sines cannot be combined with --raised-cosine")
+    close_runs(runs, strict=strict)
+
+
+def _periodic(
+    scenarios: Sequence[str],
+    asked: tuple[int, float | None, tuple[float, ...]],
+    seeds: int,
+    settings: Sequence[str],
+) -> "list[PostureCase]":
+    from decmesh.studies.posture.excitation import AskedMotion
+    from decmesh.studies.posture.run import grid
+
+    return grid(scenarios, AskedMotion(*asked), seeds=seeds, settings=settings)
+
+
+def _responses(
+    cases: "Sequence[PostureCase]",
+    likeness: "HumanLikeness",
+    out_folder: Path | None,
+    *,
+    scheduler: str | None,
+    as_json: bool,
+) -> "list[RunStatus]":
+    from decmesh.studies.posture.journal import FREQUENCY_RESPONSES
+
+    results, folder, complete = run_sweep(
+        FREQUENCY_RESPONSES, cases, out_folder, "measure-posture", scheduler
+    )
+    if results:
+        _tell(results, likeness, folder, complete=complete, as_json=as_json)
+    if not complete:
+        stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
+    return [result.status for result in results]
+
+
+def _raised_cosine(
+    scenarios: Sequence[str],
+    out_s: float,
+    amplitude: float | None,
+    settings: Sequence[str],
+    out_folder: Path | None,
+    *,
+    scheduler: str | None,
+    as_json: bool,
+) -> "list[RunStatus]":
+    from decmesh.studies.posture import raised_cosine as measuring
+    from decmesh.studies.posture.journal import STEP_RESPONSES
+    from decmesh.studies.posture.raised_cosine_figure import raised_cosine_figures
+    from decmesh.studies.posture.raised_cosine_table import LEGEND, raised_cosine_tables
+
+    cases = measuring.grid(scenarios, out_s=out_s, amplitude=amplitude, settings=settings)
+    warn_of_replaced(settings, cases)
+    results, folder, complete = run_sweep(
+        STEP_RESPONSES, cases, out_folder, "measure-posture", scheduler
+    )
+
+    def write() -> list[Path]:
+        measuring.write_csv(results, folder / measuring.CSV)
+        return [folder / measuring.CSV, *raised_cosine_figures(results, folder)]
+
+    if results:
+        runs = [measuring.facts(result) for result in results]
+        shown = [
+            *raised_cosine_tables(results),
+            LEGEND,
+            *warnings_of([one.status for one in results]),
+        ]
+        tell({"complete": complete, "runs": runs}, shown, write, as_json=as_json)
+    if not complete:
+        stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
+    return [result.status for result in results]
+
+
+def _tell(
+    results: "Sequence[PostureResult]",
+    likeness: "HumanLikeness",
+    folder: Path,
+    *,
+    complete: bool,
+    as_json: bool,
+) -> None:
+    from decmesh.studies.posture.figure import posture_figures
+    from decmesh.studies.posture.means import means
+    from decmesh.studies.posture.run import facts, write_csv
+    from decmesh.studies.posture.table import LEGEND, posture_tables
+
+    found = list(means(results, likeness))
+
+    def write() -> list[Path]:
+        return [*write_csv(results, likeness, folder), *posture_figures(found, folder)]
+
+    runs = [facts(result, likeness) for result in results]
+    shown = [*posture_tables(found), LEGEND, *warnings_of([one.status for one in results])]
+    tell({"complete": complete, "runs": runs}, shown, write, as_json=as_json)
+
+
+def _human_likeness(path: Path | None) -> "HumanLikeness":
+    from decmesh.studies.posture import humans, response_file
+
+    if path is None:
+        return humans.published_likeness()
+    try:
+        return humans.human_likeness(response_file.read_responses(path))
+    except (OSError, ValueError) as error:
+        why = error.strerror if isinstance(error, OSError) else error
+        line = f"--humans {path}: {why}"
+        raise FailedError(ExitCode.BAD_INPUT, line) from error

@@ -1,0 +1,95 @@
+"""The command `decmesh new`: a scenario of a body by segment tables."""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from decmesh.bodies.anthropometry.segments import Source
+from decmesh.cli.terminal import JsonOption, print_json
+from decmesh.failure import FailedError
+from protocol.process.exit_codes import ExitCode
+
+MASS_KG_MAX, STATURE_M_MAX = 1000.0, 10.0
+
+
+def new(
+    mass_kg: Annotated[
+        float, typer.Option("--mass", min=1.0, max=MASS_KG_MAX, help="Body mass in kg.")
+    ] = 80.0,
+    stature_m: Annotated[
+        float, typer.Option("--height", min=0.1, max=STATURE_M_MAX, help="Body height in m.")
+    ] = 1.80,
+    joints: Annotated[
+        str,
+        typer.Option(
+            help="Comma-separated subset of ankle, knee, hip, neck. Omitted joints are rigid."
+        ),
+    ] = "ankle,knee,hip",
+    table: Annotated[
+        Source | None,
+        typer.Option(
+            help="Anthropometric table. Default: winter, or de-leva if the body has a neck."
+        ),
+    ] = None,
+    tune: Annotated[
+        bool, typer.Option("--tune", help="Tune the servo gains, as decmesh tune does.")
+    ] = False,
+    file: Annotated[Path, typer.Option("--out", help="Scenario file to create.")] = Path(
+        "body.toml"
+    ),
+    as_json: JsonOption = False,
+) -> None:
+    """Create a scenario for a human body of a given mass and height.
+
+    The scenario sets no K_p: each board derives its gains from the mass above
+    its joint, as reported by its neighbours. The sole is scaled to the body,
+    and a simulation checks that the body stands on it.
+
+    Tables: winter is Winter (2009), table 4.1; de-leva is de Leva (1996), table
+    4, males.
+
+    Example: decmesh new --mass 80 --height 1.80 --joints ankle,knee,hip,neck
+    """
+    names = [name.strip() for name in joints.split(",")]
+    _create(file, mass_kg, stature_m, names, table, tune=tune, as_json=as_json)
+
+
+def _create(
+    file: Path,
+    mass_kg: float,
+    stature_m: float,
+    joints: list[str],
+    table: Source | None,
+    *,
+    tune: bool,
+    as_json: bool,
+) -> None:
+    from decmesh.bodies.anthropometry import bodies
+    from decmesh.bodies.anthropometry.scaling import scaled_scenario
+    from decmesh.cli import tuning
+
+    source = table or bodies.source_for(joints)
+    try:
+        links = bodies.body(mass_kg, stature_m, joints, source)
+    except bodies.BodyError as error:
+        raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
+    tuning.require_new(file)
+    text_with = scaled_scenario(links, mass_kg=mass_kg, stature_m=stature_m, source=source)
+    text = text_with()
+    result = tuning.tune_with_progress(tuning.generated(text, file)) if tune else None
+    if result is not None:
+        gains = {board["joint"]: board["servo"] for board in result.tree["board"]}
+        text = f"{tuning.tuning_comment(result)}\n{text_with(gains=gains)}"
+    verdict = tuning.verify(text, file) if result is None else result.standing
+    tuning.write_new(file, text)
+    if as_json:
+        facts = {"scenario": file, "table": source, "links": [link._asdict() for link in links]}
+        searched = None if result is None else tuning.tuning_facts(result)
+        print_json({**facts, "tuning": searched, **verdict._asdict()})
+    else:
+        if result is not None:
+            tuning.print_tuning(result)
+        tuning.print_written(file, verdict, was_tuned=tune)
+    if tune and not verdict.stands:
+        raise typer.Exit(ExitCode.FELL)

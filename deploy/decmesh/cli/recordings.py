@@ -1,0 +1,223 @@
+"""Commands on recordings: replay, recover, export."""
+
+from enum import StrEnum
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from decmesh.atomic_file import atomic_new
+from decmesh.cli.live import quantity
+from decmesh.cli.terminal import JsonOption, print_files, print_json, say, writing
+from decmesh.progress import ticks_shown
+from decmesh.recording.time_range import TimeRange
+from protocol.process.exit_codes import ExitCode
+from protocol.process.streams import one_line
+
+RecordingArgument = Annotated[
+    Path, typer.Argument(metavar="RECORDING", help="Run folder, its run.mcap, or a spool.")
+]
+OutOption = Annotated[
+    Path | None, typer.Option("--out", help="Output folder. Default: beside the recording.")
+]
+
+
+class Format(StrEnum):
+    """Table formats."""
+
+    CSV = "csv"
+    NPZ = "npz"
+    PARQUET = "parquet"
+
+
+ControllersOption = Annotated[
+    Path | None,
+    typer.Option(
+        "--controllers",
+        metavar="FOLDER",
+        help="Execute the custom controllers in this folder whose hashes match the recording.",
+    ),
+]
+StartOption = Annotated[
+    str | None, typer.Option(metavar="TIME", help="Skip the run before this time, e.g. 1.5s.")
+]
+EndOption = Annotated[
+    str | None, typer.Option(metavar="TIME", help="Skip the run from this time on, e.g. 90s.")
+]
+PythonBoardsOption = Annotated[
+    bool,
+    typer.Option(
+        "--python-boards", help="Replay with the Python boards, to cross-check those in C."
+    ),
+]
+VERIFIED = {
+    True: "written; it reproduces the motion bit for bit",
+    False: "written, but its motion differs from the recording",
+    None: "written; not simulated, so compare state_sha256 after running it",
+}
+
+
+def time_range(start: str | None, end: str | None) -> TimeRange:
+    """Parse the values of `--start` and `--end`."""
+    return TimeRange(*(None if text is None else quantity(text, "time") for text in (start, end)))
+
+
+def replay(
+    recording: RecordingArgument,
+    controllers: ControllersOption = None,
+    python_boards: PythonBoardsOption = False,
+    as_json: JsonOption = False,
+) -> None:
+    """Simulate a recorded run again and compare every value.
+
+    Commands and process failures come from the recording; everything else is
+    recomputed. Exit code 1: a value differs. Exit code 22: no value differs,
+    but some output could only be taken from the recording. Custom code is
+    executed only with --controllers.
+
+    Example: decmesh replay runs/storm-20260101-120000
+    """
+    # Numpy and the file libraries are slow to import.
+    from decmesh.recording.replay.custom import RecordedParts, permitted_files
+    from decmesh.recording.replay.verification import verify
+    from decmesh.recording.source import RecordSource
+
+    source = RecordSource(recording)
+    custom = RecordedParts(source.head, permitted_files(source.scenario, controllers))
+    with ticks_shown("replay", source.scenario) as on_tick:
+        result = verify(source, custom, on_tick, python_boards=python_boards)
+    if result.other_arithmetic:
+        fix = 'record with run.arithmetic = "portable" to replay anywhere'
+        if source.scenario.run.free_foot:
+            fix = "the MuJoCo engine has no portable arithmetic, so replay where it was recorded"
+        say(
+            f"the arithmetic fingerprint of {one_line(', '.join(result.other_arithmetic))} differs"
+            f" from this machine's; {fix}"
+        )
+    if as_json:
+        print_json(result.as_json())
+    else:
+        print(*result.lines(), sep="\n")
+    raise typer.Exit(result.exit_code)
+
+
+def recover(
+    recording: RecordingArgument, out_folder: OutOption = None, as_json: JsonOption = False
+) -> None:
+    """Create run.mcap and summary.json from a spool or a damaged recording.
+
+    The intact part is used, the input is kept, and no custom code is executed.
+
+    Example: decmesh recover runs/storm-20260101-120000
+    """
+    from decmesh.metrics.results import summed_up
+    from decmesh.metrics.summary import write_summary
+    from decmesh.recording.reading import collect
+    from decmesh.recording.recovery import places, summary_place
+    from decmesh.recording.replay.custom import RecordedParts
+    from decmesh.recording.source import RecordSource
+    from decmesh.recording.writing import write_recording
+
+    file, target = places(recording, out_folder)
+    source = RecordSource(file, whole=False)
+    with ticks_shown("reading", source.scenario) as on_tick:
+        found = collect(source, on_tick=on_tick)
+    with ticks_shown("recover", source.scenario) as on_tick, writing(target):
+        target.parent.mkdir(parents=True, exist_ok=True)
+        write_recording(source, found, target, on_tick)
+    finished, summary = summed_up(source, found), None
+    if finished is not None:
+        summary = summary_place(target)
+        with writing(summary):
+            write_summary(summary, finished.summary)
+    if as_json:
+        facts = {"file": target, "ticks": found.next_tick, "complete": found.complete}
+        print_json({**facts, "logical_sha256": found.logical_sha256, "summary": summary})
+        return
+    unfinished = "" if found.complete else "; the recording is incomplete"
+    print(f"{target}: {found.next_tick} ticks{unfinished}")
+    say(f"wrote {summary}" if summary else "no summary was written: the run ended during warm-up")
+    for controller in RecordedParts(source.head).standing_in:
+        print(f"{controller} was not executed; its recorded output was used")
+
+
+def export(
+    recording: RecordingArgument,
+    to: Annotated[Format, typer.Option("--to", help="File format.")],
+    start: StartOption = None,
+    end: EndOption = None,
+    out_folder: OutOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Export ticks, epochs and events as tables.
+
+    Column names end in their unit; deploy/docs/recordings.md describes them.
+
+    Example: decmesh export runs/storm-20260101-120000 --to csv
+    """
+    from decmesh.recording.export import tables
+    from decmesh.recording.files import recording_file
+    from decmesh.recording.reading import read_recording
+    from decmesh.recording.table_files import write_tables
+
+    found = read_recording(recording, time_range(start, end))
+    folder = out_folder or recording_file(recording).parent
+    with ticks_shown("export", found.trajectory.scenario) as on_tick, writing(folder):
+        files = write_tables(tables(found, on_tick), folder, to.value)
+    if as_json:
+        print_json({"files": files})
+    else:
+        print_files(files)
+
+
+def save(
+    recording: RecordingArgument,
+    out_file: Annotated[
+        Path | None,
+        typer.Option(
+            "--out",
+            metavar="FILE",
+            help="New scenario file. Default: saved.toml beside the recording.",
+        ),
+    ] = None,
+    verify: Annotated[
+        bool, typer.Option(help="Simulate the file and compare the motion with the recording.")
+    ] = True,
+    as_json: JsonOption = False,
+) -> None:
+    """Save a lockstep run, with all its commands, as a scenario file.
+
+    The file reproduces the motion bit for bit. Exit code 1: it was written,
+    but the motion differs; the reason is printed. No custom code is executed,
+    and no file is overwritten.
+
+    Example: decmesh save runs/storm-20260101-120000 --out again.toml
+    """
+    from decmesh.recording.as_scenario import same_motion, saved_scenario
+    from decmesh.recording.files import recording_file
+
+    target = out_file or recording_file(recording).with_name("saved.toml")
+    if target.suffix != ".toml":
+        raise typer.BadParameter(f"{target}: the name must end in .toml", param_hint="--out")
+    saved = saved_scenario(recording)
+    with writing(target), atomic_new(target) as unfinished:
+        unfinished.write_text(saved.text, encoding="utf-8")
+    identical = None
+    if verify and saved.simulable is not None:
+        with ticks_shown("verify", saved.simulable) as on_tick:
+            identical = same_motion(saved, on_tick)
+    deviations = [] if identical else saved.deviations
+    if identical is False and not deviations:
+        deviations = ["the recording differs from a simulation here; decmesh replay shows where"]
+    if as_json:
+        facts = {"file": target, "state_sha256": saved.state_sha256, "identical": identical}
+        print_json({**facts, "deviations": deviations, "needs": saved.needs})
+    else:
+        for line in (*deviations, *saved.needs):
+            say(line)
+        print(f"{target}: {VERIFIED[identical]}")
+    if identical is False or deviations:
+        raise typer.Exit(ExitCode.FAILED)
+
+
+ALL = (replay, recover, export, save)

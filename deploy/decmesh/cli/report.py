@@ -1,0 +1,114 @@
+"""The `decmesh report` command: write an HTML report of one or more runs."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from tempfile import gettempdir
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from decmesh.cli.live import quantity
+from decmesh.cli.recordings import EndOption, StartOption, time_range
+from decmesh.cli.terminal import JsonOption, print_dim, print_files, print_json, writing
+from decmesh.launch.folders import new_folder
+from decmesh.progress import progress, spinner
+from decmesh.recording.time_range import TimeRange
+
+if TYPE_CHECKING:
+    from decmesh.recording.arrays import Recording
+
+
+def report(
+    runs: Annotated[
+        list[Path],
+        typer.Argument(metavar="DIR", help="Run folders or run.mcap files."),
+    ],
+    epoch: Annotated[
+        int | None,
+        typer.Option(help="Epoch to draw frame by frame. Default: the first with a lost frame."),
+    ] = None,
+    out_folder: Annotated[
+        Path | None,
+        typer.Option(
+            "--out",
+            help="Output folder. Default: the run folder, or a new folder for several runs.",
+        ),
+    ] = None,
+    animation: Annotated[
+        bool, typer.Option("--animation", help="Also write an animation: motion.mp4 or motion.gif.")
+    ] = False,
+    still: Annotated[
+        list[str] | None,
+        typer.Option(metavar="TIME", help="Also draw the robot at this time as SVG, e.g. 1.5s."),
+    ] = None,
+    start: StartOption = None,
+    end: EndOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Write an HTML report of a run, or compare several runs.
+
+    Writes a self-contained report.html and saves each figure as SVG and PNG.
+
+    Example: decmesh report runs/storm-20260101-120000 --epoch 12
+    """
+    from decmesh.report.compose import compose, write
+    from decmesh.report.runs import read_runs
+    from decmesh.tabular.columns import scratch_folder
+
+    times_s = [quantity(time, "time") for time in still or []]
+    if len(runs) > 1 and (animation or times_s):
+        raise typer.BadParameter(
+            f"--animation and --still take one run, but {len(runs)} were given", param_hint="DIR"
+        )
+    selected = time_range(start, end)
+    _check_stills(times_s, selected)
+    with writing(Path(scratch_folder() or gettempdir()), "TMPDIR"):
+        found = read_runs(runs, selected)
+        with spinner("analysing ..."):
+            page, pictures = compose(found, epoch)
+        pictures.draw()  # Forks, so the spinner's thread must have ended.
+    folder = _folder(runs, out_folder)
+    with writing(folder):
+        written, *drawn = write(page, pictures, folder)
+        moving = _moving(found[0].recording, folder, times_s, animation=animation)
+    if as_json:
+        print_json({"report": written, "figures": drawn, "animation": moving})
+        return
+    print_files([written, *moving])
+    print_dim(f"{len(drawn)} figure files in {drawn[0].parent}")
+
+
+def _check_stills(times_s: Sequence[float], selected: TimeRange) -> None:
+    start_s, end_s = selected
+    for time_s in times_s:
+        if (start_s is not None and time_s < start_s) or (end_s is not None and time_s > end_s):
+            raise typer.BadParameter(
+                f"{time_s:g} s is outside the time range; choose a time between --start and --end",
+                param_hint="--still",
+            )
+
+
+def _moving(
+    recording: "Recording", folder: Path, times_s: Sequence[float], *, animation: bool
+) -> list[Path]:
+    """Write the film and the stills that are asked for."""
+    if not animation and not times_s:
+        return []
+    from decmesh.live.animation import frames, write_film, write_stills
+
+    files = write_stills(recording, times_s, folder) if times_s else []
+    if animation:
+        with progress(
+            "rendering the animation", len(frames(recording.trajectory)), "left"
+        ) as advance:
+            files.append(write_film(recording, folder, advance))
+    return files
+
+
+def _folder(runs: list[Path], out_folder: Path | None) -> Path:
+    """Where a report goes: to its run, or to a folder of its own."""
+    if out_folder is not None:
+        return out_folder
+    if len(runs) > 1:
+        return new_folder(None, "report")
+    return runs[0] if runs[0].is_dir() else runs[0].parent

@@ -1,0 +1,482 @@
+"""Commands that run robots: `decmesh paper`, `decmesh run`."""
+
+import sys
+from argparse import ArgumentTypeError
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, NamedTuple
+
+import typer
+
+from decmesh.cli.run_page import run_page
+from decmesh.cli.scenarios import ScenarioArgument
+from decmesh.cli.strict import StrictOption, strict_code
+from decmesh.cli.terminal import (
+    JsonOption,
+    OutOption,
+    SetOption,
+    out,
+    print_files,
+    print_json,
+    say,
+)
+from decmesh.failure import FailedError
+from decmesh.launch.cable_loss import CableLoss, parse_cable_losses
+from decmesh.launch.disk_space import expected_size, size_notes, space_warnings
+from decmesh.launch.emulation import check_emulation
+from decmesh.launch.folders import give_up_claims, new_folder
+from decmesh.launch.namespaces import Hosts
+from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
+from decmesh.progress import abandon_display, ticks_shown
+from decmesh.scenario.stimulus_notes import stimulus_notes
+from plant_server.session.endings import RUN_ENDS
+from protocol.process.durations import duration_s
+from protocol.process.exit_codes import ExitCode
+from protocol.process.stopping import StoppedError, end_at_signal, stop_on_signals, undisturbed
+from protocol.process.streams import OutputError
+from protocol.robot.scenario import Scenario
+from protocol.wire.terminals import PACE_MAX, PACE_MIN
+
+if TYPE_CHECKING:
+    from decmesh.metrics.results import FinishedRun
+
+ENDED = {row.code for row in RUN_ENDS}
+"""Exit codes of plants that have come to the end of a run."""
+CONTROLLERS = ("original", "distributed")
+"""The runs of the paper's experiment, in order."""
+RECOVER = (
+    "run decmesh recover {} to build run.mcap from the recorded data (--out selects another folder)"
+)
+
+
+ZenohConfigOption = Annotated[
+    Path | None,
+    typer.Option(
+        "--zenoh-config",
+        metavar="FILE",
+        help="JSON5 file with extra Zenoh settings for the plant, e.g. a router to connect to.",
+    ),
+]
+
+
+def _checked_time(text: str | None) -> str | None:
+    try:
+        if text is not None:
+            duration_s(text)
+    except ArgumentTypeError as error:
+        raise typer.BadParameter(str(error)) from error
+    return text
+
+
+SeedOption = Annotated[int | None, typer.Option(help="Random seed; overrides run.seed.")]
+TwinOption = Annotated[
+    bool, typer.Option("--twin", help="Run in a single process; the trajectory is bit-identical.")
+]
+PatienceOption = Annotated[
+    str | None,
+    typer.Option(
+        metavar="TIME",
+        callback=_checked_time,
+        help=(
+            "Evict a board that does not respond within this timeout, e.g. 200ms. Default: wait "
+            "indefinitely."
+        ),
+    ),
+]
+RealtimeOption = Annotated[
+    bool,
+    typer.Option("--realtime", help="Run on the wall clock without lockstep; not deterministic."),
+]
+PaceOption = Annotated[
+    float | None,
+    typer.Option(
+        min=PACE_MIN,
+        max=PACE_MAX,
+        metavar="FACTOR",
+        help="Speed limit in simulated seconds per wall-clock second, e.g. 1 or 0.25.",
+    ),
+]
+ByHandOption = Annotated[
+    bool, typer.Option("--by-hand", help="Start only the plant; start each board yourself.")
+]
+LiveOption = Annotated[
+    bool,
+    typer.Option("--live", help="Show the run in a browser; --pace defaults to 1."),
+]
+NamespacesOption = Annotated[
+    bool,
+    typer.Option(
+        "--namespaces",
+        help=(
+            "Run each process in its own network namespace, connected by virtual cables (needs "
+            "Linux and root)."
+        ),
+    ),
+]
+CableLossOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--cable-loss",
+        metavar="[CABLE=]LOSS",
+        help=(
+            "With --namespaces: drop real IP packets, e.g. 5%, ankle-knee=20%, plant-hip=0.01 or "
+            "boards=5% (all cables between boards). Repeatable; needs nftables."
+        ),
+    ),
+]
+
+
+def paper(
+    scenario: Annotated[
+        str,
+        typer.Option(metavar="NAME", help="Interpretation of the paper to run: paper or paper-b."),
+    ] = "paper",
+    twin: TwinOption = False,
+    settings: SetOption = None,
+    out_folder: OutOption = None,
+    as_json: JsonOption = False,
+    strict: StrictOption = False,
+) -> None:
+    """Run the paper's experiment and compare the results with its Table II.
+
+    Runs the original controller (all joints move at once) and the distributed
+    controller (the boards elect one joint to move), and writes the figures.
+
+    Example: decmesh paper
+    """
+    from decmesh.scenario.load import load
+
+    scenarios = [
+        load(scenario, [*(settings or []), f"election.enabled={elects}"])
+        for elects in ("false", "true")
+    ]
+    check_emulation(scenarios[0])
+    folder = new_folder(out_folder, scenarios[0].name)
+    parts = [new_folder(folder / name, name) for name in CONTROLLERS]
+    runs: list[_Ran] = []
+    try:
+        for played, part in zip(scenarios, parts, strict=True):
+            runs.append(_run(played, part, twin=twin, label=part.name))
+            if runs[-1].stop is not None:
+                raise runs[-1].stop
+    except StoppedError:
+        _print_stopped(runs, partial(_print_unfinished_paper, runs, as_json=as_json))
+        raise
+    original, distributed = runs
+    from decmesh.plots import figures
+
+    first, second = original.concluded, distributed.concluded
+    files = figures.of_experiment(first.trajectory, second.trajectory, folder)
+    summaries = {"original": first.summary, "distributed": second.summary}
+    if as_json:
+        _print_losses(first, second)
+        print_json({**summaries, "files": files})
+    else:
+        from decmesh.text.run_output import paper_output
+
+        out.print(paper_output(first.summary, second.summary))
+        print_files(files)
+    warned = any(summary["verdicts"] for summary in summaries.values())
+    code = max(original.code, distributed.code)
+    raise typer.Exit(strict_code(code, strict=strict, warned=warned))
+
+
+def run(
+    scenario: ScenarioArgument,
+    twin: TwinOption = False,
+    seed: SeedOption = None,
+    settings: SetOption = None,
+    out_folder: OutOption = None,
+    as_json: JsonOption = False,
+    strict: StrictOption = False,
+    patience: PatienceOption = None,
+    realtime: RealtimeOption = False,
+    pace: PaceOption = None,
+    by_hand: ByHandOption = False,
+    live: LiveOption = False,
+    namespaces: NamespacesOption = False,
+    zenoh_config: ZenohConfigOption = None,
+    cable_loss: CableLossOption = None,
+) -> None:
+    """Run a scenario, as separate processes over Zenoh or in a single process.
+
+    Starts the plant and one board per joint, in lockstep by default. Prints how
+    the run ended, warnings, and consensus rounds and latency. Writes the
+    recording to run.mcap and all performance indices to summary.json.
+
+    Example: decmesh run paper --set run.duration_s=2 --out short
+    """
+    from decmesh.scenario.load import load
+
+    overrides = [*(settings or []), *([] if seed is None else [f"run.seed={seed}"])]
+    overrides += ["run.mode=realtime"] if realtime else []
+    resolved = load(scenario, overrides)
+    _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
+    _check_launch(
+        twin=twin, by_hand=by_hand, namespaces=namespaces, clients=bool(zenoh_config or live)
+    )
+    losses = _checked_losses(resolved, cable_loss or [], namespaces=namespaces)
+    check_emulation(resolved)
+    name = resolved.name
+    options = [] if patience is None else ["--patience", patience]
+    options += [] if zenoh_config is None else _checked_zenoh(resolved, zenoh_config)
+    folder = new_folder(out_folder, name)
+    options += _pace_options(pace, wait_for_page=live and resolved.realtime is None)
+    launch = partial(
+        _run,
+        resolved,
+        twin=twin,
+        by_hand=by_hand,
+        namespaces=namespaces,
+        cable_losses=losses,
+        label=name,
+        plant_options=options,
+    )
+    if live:
+        ran = _run_with_page(launch, folder, as_json=as_json)
+    else:
+        ran = launch(folder)
+        _print_result(ran, as_json=as_json)
+    warned = bool(ran.concluded.summary["verdicts"])
+    raise typer.Exit(strict_code(ran.code, strict=strict, warned=warned))
+
+
+def _pace_options(pace: float | None, *, wait_for_page: bool) -> list[str]:
+    if wait_for_page:
+        return ["--hold", "--pace", str(pace or 1.0)]
+    return [] if pace is None else ["--pace", str(pace)]
+
+
+class _StopCommandError(StoppedError):
+    """The run was ended by `decmesh stop`; the launcher itself received no signal."""
+
+
+def _run_with_page(launch: "Callable[[Path], _Ran]", first: Path, *, as_json: bool) -> "_Ran":
+    """Run as often as the page requests; return the last run. Raises `StoppedError`."""
+    folder: Path | None = first
+    with run_page(first) as page:
+        while folder is not None:
+            try:
+                ran = launch(folder)
+                _print_result(ran, as_json=as_json)
+            except _StopCommandError:
+                if (folder := page.next_run()) is None:
+                    raise
+            else:
+                folder = page.next_run()
+    return ran
+
+
+def _print_result(ran: "_Ran", *, as_json: bool) -> None:
+    """Print the result and the files. Raises `StoppedError` afterwards if the run was stopped."""
+    if ran.stop is not None:
+        _print_stopped([ran], partial(_print_summary, ran, as_json=as_json))
+        raise ran.stop
+    _print_summary(ran, as_json=as_json)
+    if not as_json:
+        print_files(ran.files)
+
+
+def _print_stopped(runs: "Sequence[_Ran]", print_results: Callable[[], None]) -> None:
+    """Print the results up to a stop, then the files that contain them."""
+    with suppress(OutputError):  # A closed terminal also stops a run; the exit code stays 130.
+        print_results()
+        sys.stdout.flush()
+    for ran in runs:
+        for path in ran.files:
+            say(str(path) if ran.stop is None else f"{path}: partial run saved")
+
+
+def _print_unfinished_paper(runs: "Sequence[_Ran]", *, as_json: bool) -> None:
+    """Print the runs so far. Table II and the figures need both runs in full."""
+    summaries = {name: ran.concluded.summary for name, ran in zip(CONTROLLERS, runs, strict=False)}
+    if as_json and runs:
+        _print_losses(*(ran.concluded for ran in runs))
+        print_json({**dict.fromkeys(CONTROLLERS), **summaries, "files": []})
+        return
+    for name, summary in summaries.items():
+        from decmesh.text.run_output import run_output
+
+        out.print(run_output(summary, name.capitalize()))
+        out.line()
+
+
+def _print_summary(ran: "_Ran", *, as_json: bool) -> None:
+    if as_json:
+        _print_losses(ran.concluded)
+        print_json(ran.concluded.summary)
+        return
+    from decmesh.text.run_output import run_output
+
+    out.print(run_output(ran.concluded.summary))
+
+
+def _print_losses(*runs: "FinishedRun") -> None:
+    """Explain the exit code on standard error while standard output is reserved for JSON."""
+    for finished in runs:
+        for line in finished.trajectory.lost.lines(finished.trajectory.tick_s):
+            say(line)
+
+
+def _checked_zenoh(scenario: Scenario, file: Path) -> list[str]:
+    """Look at a configuration before anybody starts; the plant's options for it."""
+    from plant_server.process.zenoh_config import with_users_own
+    from protocol.wire.wiring import plant_session, rig_of
+
+    with_users_own(plant_session(rig_of(scenario)), file)
+    return ["--zenoh-config", str(file.absolute())]
+
+
+def _checked_losses(
+    scenario: Scenario, settings: list[str], *, namespaces: bool
+) -> list[CableLoss]:
+    if settings and not namespaces:
+        raise typer.BadParameter(
+            "--cable-loss needs the virtual cables of --namespaces; add that option, or use a "
+            "[[link]] table for modelled loss"
+        )
+    return parse_cable_losses(Hosts(scenario), settings) if settings else []
+
+
+class _Ran(NamedTuple):
+    """A run that is over, and what was made of it."""
+
+    code: int
+    concluded: "FinishedRun"
+    files: list[Path]
+    stop: StoppedError | None = None
+    """The stop that ended the run, to be raised once the result is printed."""
+
+
+def _check_launch(*, twin: bool, by_hand: bool, namespaces: bool, clients: bool) -> None:
+    if by_hand and namespaces:
+        raise typer.BadParameter(
+            "--by-hand cannot be combined with --namespaces, which starts all boards"
+        )
+    if twin and (by_hand or namespaces or clients):
+        raise typer.BadParameter(
+            "--twin runs in one process and cannot be combined with --by-hand, --namespaces, "
+            "--zenoh-config or --live"
+        )
+
+
+def _check_clock(*, in_realtime: bool, twin: bool, pace: float | None) -> None:
+    if twin and (in_realtime or pace is not None):
+        raise typer.BadParameter(
+            "--twin has no wall clock and cannot be combined with realtime mode or --pace"
+        )
+    if in_realtime and pace is not None:
+        raise typer.BadParameter(
+            "--pace cannot be used in realtime mode, which follows the wall clock"
+        )
+
+
+def _run(
+    scenario: Scenario,
+    folder: Path,
+    *,
+    twin: bool,
+    by_hand: bool = False,
+    namespaces: bool = False,
+    cable_losses: Sequence[CableLoss] = (),
+    label: str,
+    plant_options: Sequence[str] = (),
+) -> _Ran:
+    """Run with a progress bar, and make `summary.json` and `run.mcap` of what was recorded.
+
+    Also of a run that is stopped. Raises `StoppedError` if that leaves nothing to summarise.
+    """
+    from decmesh.launch.run import run as run_scenario
+    from decmesh.metrics.lost_events import unfinished_fault_notes
+
+    size = expected_size(scenario, twin=twin)
+    notes = (*stimulus_notes(scenario), *unfinished_fault_notes(scenario))
+    for line in (*size_notes(size), *space_warnings(size, folder), *notes):
+        say(line)
+    stop_on_signals()
+    stopped: type[StoppedError] = _StopCommandError
+    with ticks_shown(label, scenario) as on_tick:
+        watch = LaunchWatch(on_tick, say, _load_results)
+        try:
+            code = run_scenario(
+                scenario,
+                folder,
+                twin=twin,
+                by_hand=by_hand,
+                namespaces=namespaces,
+                cable_losses=cable_losses,
+                watch=watch,
+                plant_options=plant_options,
+            )
+        except StoppedError:
+            code, stopped = ExitCode.STOPPED, StoppedError
+    concluded, files = _conclude(folder)
+    if code == ExitCode.STOPPED:
+        if concluded is None:
+            raise StoppedError
+        return _Ran(code, concluded, files, stopped() if files else StoppedError())
+    died = code < 0
+    code = ExitCode.PEER_LOST if died else code
+    ended = not died and code in ENDED
+    if concluded is None:
+        line = "the run ended before any data was recorded"
+        raise RunFailedError(ExitCode.NO_OUTPUT if ended else code, line)
+    if ended and not (files and concluded.recording.complete):
+        code = ExitCode.NO_OUTPUT
+    if died and not concluded.recording.complete:
+        who, ticks = "in-process run" if twin else "plant", concluded.trajectory.ticks
+        say(f"the {who} died; {ticks:,} ticks were recorded")
+    return _Ran(code, concluded, files)
+
+
+def _load_results() -> None:
+    """Load what sums a run up while its processes start, and not when somebody waits for it."""
+    with undisturbed:  # Half a library would be of no use for what a stopped run leaves.
+        import decmesh.metrics.results
+        import decmesh.text.run_output  # noqa: F401 - loaded ahead of their use
+
+
+def _conclude(folder: Path) -> "tuple[FinishedRun | None, list[Path]]":
+    """Sum up a run, and write its files. That one cannot be written is worth a line, and no more.
+
+    None: there is nothing to sum up.
+    """
+    end_at_signal(partial(_last_words, folder))
+    concluded: FinishedRun | None = None
+    files: list[Path] = []
+    try:
+        from decmesh.launch.twin import no_collector
+        from decmesh.metrics import results
+        from decmesh.recording.reading import collect
+
+        with no_collector():
+            source = results.recorded(folder)
+            if source is None:
+                return None, []
+            with results.replayed_ahead(source) as replayed:
+                with ticks_shown("summary", source.scenario) as on_tick:
+                    concluded = results.summed_up(source, collect(source, on_tick=on_tick))
+                if concluded is not None:
+                    with ticks_shown("run.mcap", source.scenario) as on_tick:
+                        files.extend(results.write(concluded, folder, on_tick, replayed))
+    except OSError as error:
+        say(f"cannot write to {folder}: {error.strerror}; {RECOVER.format(folder)}")
+    except FailedError as error:
+        say(f"cannot write run.mcap: {error}; the raw data remains in {folder / SPOOL}")
+    return concluded, files
+
+
+def _last_words(folder: Path) -> None:
+    """Say what is left of a run whose results are not waited for."""
+    abandon_display()
+    if (folder / SPOOL).exists():
+        print(RECOVER.format(folder), file=sys.stderr)
+        for unfinished in folder.glob("*.unfinished"):
+            unfinished.unlink(missing_ok=True)
+    give_up_claims()
+    print("stopped", file=sys.stderr)
+
+
+ALL = (paper, run)

@@ -1,0 +1,206 @@
+"""Commands on scenarios: which there are, and what is wrong with one."""
+
+import textwrap
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from decmesh.cli.terminal import JsonOption, SetOption, out, print_json, print_table, say
+from decmesh.launch.disk_space import expected_size, size_notes, space_warnings
+from decmesh.launch.emulation import check_emulation
+from decmesh.launch.folders import RUNS
+from decmesh.launch.rigs import boards_elsewhere
+from decmesh.scenario.stimulus_notes import stimulus_notes
+from protocol.process.addresses import address_trouble, name_trouble
+from protocol.process.exit_codes import ExitCode
+from protocol.process.resolving import is_resolved
+from protocol.process.streams import printable_json
+from protocol.robot.occupancy import fixed_robot
+from protocol.robot.scenario import Scenario, ScenarioError, canonical
+from protocol.wire.wiring import rig_of
+
+if TYPE_CHECKING:
+    from decmesh.stability.stability import Stability
+    from module_agent.backend import BackendChoice
+    from module_agent.firmware.config import Source
+
+SCENARIO_COLUMNS = 80
+
+
+def _names(begun: str) -> list[str]:
+    """For the completion of shells, which completes files by itself."""
+    from decmesh.scenario.reading import available
+
+    return [name for name in available(emulated=True) if name.startswith(begun)]
+
+
+ScenarioArgument = Annotated[
+    str,
+    typer.Argument(
+        help="Scenario name (see `decmesh scenarios`) or TOML file.", autocompletion=_names
+    ),
+]
+
+
+def scenarios(as_json: JsonOption = False) -> None:
+    """List the built-in scenarios.
+
+    Example: decmesh scenarios
+    """
+    from decmesh.scenario.load import load
+    from decmesh.scenario.reading import available
+    from decmesh.scenario.summaries import summary_of
+
+    shown = {name: summary_of(load(name)) for name in available(emulated=True)}
+    if as_json:
+        print_json(shown)
+        return
+    width = max(map(len, shown))
+    for name, description in shown.items():
+        line = f"{name:{width}} {description}"
+        print(
+            textwrap.fill(
+                line, SCENARIO_COLUMNS, subsequent_indent=" " * (width + 1), break_on_hyphens=False
+            )
+        )
+
+
+def check(
+    scenario: ScenarioArgument,
+    settings: SetOption = None,
+    resolved: Annotated[
+        bool,
+        typer.Option("--resolved", help="Print the scenario as JSON with all defaults filled in."),
+    ] = False,
+    no_import: Annotated[
+        bool,
+        typer.Option("--no-import", help="Do not execute or validate custom controller files."),
+    ] = False,
+    as_json: JsonOption = False,
+) -> None:
+    """Validate a scenario and analyse its closed-loop stability.
+
+    Reports every error with its key, then the gain and delay margins of each
+    joint and the stability with elections. Link delays that make elections
+    fail, an overloaded bus and host addresses that are not local to this
+    machine are warnings.
+
+    Custom controllers are imported, which executes their files. Use --no-import
+    for a scenario that you do not trust.
+
+    Example: decmesh check my_robot.toml
+    """
+    from decmesh.scenario.load import load
+
+    imported: list[str] = []
+
+    def may_import(source: "Source") -> bool:
+        if not no_import and source.path not in imported:
+            imported.append(source.path)
+            if not (resolved or as_json):
+                say(f"importing {source.path}, which executes it; use --no-import to skip this")
+        return not no_import
+
+    try:
+        found = load(scenario, settings or [], may_import)
+        if not (resolved or no_import):
+            check_emulation(found)
+    except ScenarioError as error:
+        if not as_json:
+            raise
+        wrong = {"mistakes": str(error).splitlines(), "imported": imported}
+        print_json({"scenario": scenario, "fine": False, **wrong})
+        raise typer.Exit(ExitCode.BAD_INPUT) from error
+    if resolved:
+        print(printable_json(canonical(found).decode()))
+        return
+    from decmesh.stability.advice import stability_with_advice
+
+    loop = stability_with_advice(
+        found, lambda more: load(scenario, [*(settings or []), *more], lambda _source: False)
+    )
+    _print_report(scenario, found, loop, imported, as_json=as_json)
+
+
+def _print_report(
+    name: str, found: Scenario, loop: "Stability", imported: list[str], *, as_json: bool
+) -> None:
+    """Print the warnings, board backends and stability of a valid scenario."""
+    from decmesh.metrics.lost_events import event_warnings
+    from decmesh.stability import bus, words
+
+    trouble = address_trouble(rig_of(found).address(0).listens_on)
+    warnings = [] if trouble is None else [f"rig.host is not usable on this machine: {trouble}"]
+    for joint, host in boards_elsewhere(found):
+        trouble = name_trouble(host) or "not an address of this machine; use decmesh run --by-hand"
+        warnings.append(f"{joint} has host {host}: {trouble}")
+    backends, size = _backends(found), expected_size(found)
+    warnings += [*space_warnings(size, RUNS), *stimulus_notes(found), *event_warnings(found)]
+    robot, forecast = fixed_robot(bus.without_bus(found)), bus.bus_forecast(found)
+    warnings += bus.bus_warnings(found, forecast) if forecast else ()
+    warnings += words.election_warnings(robot, loop)
+    warnings += words.friction_notes(robot)
+    if emulated := [board.joint for board in found.boards if board.mcu is not None]:
+        warnings.append(
+            f"the firmware and clock rate of {', '.join(emulated)} are not analysed: the verdicts"
+            " assume the built-in control law without overruns; run the scenario to test them"
+        )
+    if is_resolved(name) and any("--set " in line for line in warnings):
+        warnings.append("a resolved scenario accepts no --set; apply the settings to its TOML file")
+    if as_json:
+        about: dict[str, Any] = {"boards": found.joints, "digest": found.digest.hex()}
+        about |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}
+        about |= {"backends": backends, "recording": size, "bus": forecast}
+        print_json({"scenario": name, "fine": True, **about})
+        return
+    status = "valid, with warnings" if warnings else "valid"
+    overload = ["bus overloaded"] if forecast and forecast.overloaded else []
+    if failures := overload + words.failures(found, loop):
+        status = ", ".join(failures)
+    elif loop.stable_with_elections is None:
+        status += ", stability unknown"
+    joints = ", ".join(found.joints)
+    rounds = loop.agreement.rounds_needed if loop.agreement else None
+    headline = f"{name}: {status}; boards {joints}; digest {found.digest.hex()[:12]}"
+    for line in (
+        headline,
+        *warnings,
+        *([bus.forecast_line(forecast, rounds)] if forecast else ()),
+        *words.agreement_lines(loop),
+        *size_notes(size),
+        *_backend_lines(backends),
+    ):
+        out.print(line, markup=False, highlight=False, soft_wrap=True)
+    if loop.joints:
+        print_table(words.margins_table(robot, loop))
+    verdicts = words.verdict(robot, loop), words.elections_verdict(robot, loop)
+    for line in (*verdicts, *words.module_lines(loop), *words.advice_lines(loop)):
+        out.print(line, markup=False, highlight=False, soft_wrap=True)
+
+
+def _backends(scenario: Scenario) -> "dict[str, BackendChoice]":
+    from module_agent.backend import BackendChoice, choose_backend
+    from module_agent.firmware.config import board_config
+
+    joints = scenario.joints[: len(scenario.built_in)]  # A socket's backend depends on its module.
+    built_in = {joint: choose_backend(board_config(scenario, joint)) for joint in joints}
+    external = BackendChoice("external", "the scenario specifies a command")
+    for board in scenario.boards:
+        if (mcu := board.mcu) is not None:
+            firmware = scenario.rig.firmware.get(board.joint, "built-in firmware")
+            reason = f"{firmware} on an emulated {mcu.core} at {mcu.clock_mhz:g} MHz"
+            built_in[board.joint] = BackendChoice("C", reason)
+    return built_in | dict.fromkeys(scenario.rig.commands, external)
+
+
+def _backend_lines(backends: "dict[str, BackendChoice]") -> list[str]:
+    groups: dict[BackendChoice, list[str]] = {}
+    for joint, choice in backends.items():
+        groups.setdefault(choice, []).append(joint)
+    return [
+        f"backend of {', '.join(joints)}: {backend} ({reason})"
+        for (backend, reason), joints in groups.items()
+    ]
+
+
+ALL = (scenarios, check)

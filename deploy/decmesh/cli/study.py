@@ -1,0 +1,223 @@
+"""Commands that run many twins: `decmesh study loss`, `readings`, `posture`."""
+
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+from typer.core import TyperGroup
+
+from decmesh.cli import live as live_cli
+from decmesh.cli import study_scenario
+from decmesh.cli.strict import StrictOption
+from decmesh.cli.studying import (
+    SchedulerOption,
+    check_run_count,
+    close_runs,
+    close_study,
+    run_sweep,
+    statuses_of,
+    stop_with_hint,
+    studying,
+    warn_of_replaced,
+    warnings_of,
+)
+from decmesh.cli.terminal import JsonOption, OutOption, SetOption, fraction, numbers, tell
+from decmesh.failure import FailedError
+from protocol.process.exit_codes import ExitCode
+
+OWN = "SCENARIO"
+"""What the command for studies of one's own is called in lists; nobody need type it."""
+
+
+class StudyCommands(TyperGroup):
+    """What is no study by name is the scenario of one's own."""
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Read the words after `decmesh study`."""
+        own = args and args[0] not in {*self.commands, "--help"}
+        return super().parse_args(ctx, [OWN, *args] if own else args)
+
+
+app = typer.Typer(
+    cls=StudyCommands,
+    no_args_is_help=True,
+    help="Run a parameter sweep, or a built-in study.",
+)
+app.command(OWN)(study_scenario.study)
+
+
+@app.command()
+def loss(
+    seeds: Annotated[int, typer.Option(min=1, help="Runs per combination of loss and rounds.")] = 5,
+    duration: Annotated[str, typer.Option(help="Duration of each run, e.g. 10s.")] = "10s",
+    scheduler: SchedulerOption = None,
+    out_folder: OutOption = None,
+    as_json: JsonOption = False,
+    strict: StrictOption = False,
+) -> None:
+    """Measure agreement and balance at 0 to 50 % frame loss.
+
+    Each loss rate is run in-process with 2 to 8 consensus rounds and several
+    seeds.
+
+    Example: decmesh study loss --seeds 2
+    """
+    from decmesh.studies import loss as losses
+    from decmesh.studies.legacy_outputs import loss_means, write_loss_csv
+    from decmesh.studies.loss_figure import loss_figure
+    from decmesh.studies.loss_table import fall_tables, loss_table
+    from decmesh.studies.study.files import write_rows
+
+    points, settings = losses.points(), [f"run.duration_s={live_cli.quantity(duration, 'time')}"]
+    with studying(
+        losses.SCENARIO,
+        settings,
+        out_folder,
+        "study-loss",
+        runs=len(points),
+        seeds=seeds,
+        further=True,
+        scheduler=scheduler,
+    ) as running:
+        running.run(points)
+    if running.rows:
+        groups = losses.summed_up(running.rows)
+
+        def write() -> list[Path]:
+            files = [*write_rows(running), write_loss_csv(running.rows, running.folder)]
+            return [*files, *loss_figure(groups, running.folder / "loss")]
+
+        means = list(loss_means(running.rows))
+        facts = {"complete": running.complete, "groups": groups, "means": means}
+        tables = [loss_table(groups), *fall_tables(groups)]
+        tell(facts, [*tables, *warnings_of(statuses_of(running))], write, as_json=as_json)
+    close_study(running, strict=strict)
+
+
+@app.command()
+def readings(
+    only: Annotated[
+        str, typer.Option(metavar="NAME,…", help="Fit only the named interpretations.")
+    ] = "",
+    thorough: Annotated[
+        bool,
+        typer.Option(
+            "--thorough", help="Also fit combinations, and search longer (takes minutes)."
+        ),
+    ] = False,
+    seed: Annotated[int, typer.Option(min=0, help="Seed for the search.")] = 1,
+    scheduler: SchedulerOption = None,
+    out_folder: OutOption = None,
+    as_json: JsonOption = False,
+    strict: StrictOption = False,
+) -> None:
+    """Fit the parameters that the paper omits, per interpretation of its text.
+
+    Fits the initial posture, T_e, gravity weight and K_i to the paper's Table
+    II, centre-of-mass path and energies. Reports the fitted values and the
+    published results that they reproduce.
+
+    Example: decmesh study readings --only equation,empty
+    """
+    from decmesh.studies.readings import run as studies
+    from decmesh.studies.readings import table as tables
+    from decmesh.studies.readings.figure import readings_figure
+
+    effort = studies.THOROUGH if thorough else studies.QUICK
+    names = [name for name in only.replace(" ", "").split(",") if name]
+    names = names or studies.reading_names(combined=thorough)
+    try:
+        cases = studies.cases(names, effort, seed)
+    except ValueError as error:
+        raise typer.BadParameter(str(error), param_hint="--only") from error
+    results, folder, complete = run_sweep(
+        studies.FITS, cases, out_folder, "study-readings", scheduler
+    )
+    runs = [status for result in results for status in studies.statuses(result)]
+    if results:
+
+        def write() -> list[Path]:
+            studies.write_csv(results, folder / studies.CSV)
+            return [folder / studies.CSV, *readings_figure(results, folder / "readings")]
+
+        best = studies.best(results)
+        fits = [studies.facts(result) for result in results]
+        facts = {"complete": complete, "best": best.name, "settings": best.settings, "fits": fits}
+        words = [tables.LEGEND, tables.in_words(best), *warnings_of(runs), ""]
+        tell(facts, [tables.readings_table(results), *words], write, as_json=as_json)
+    if not complete:
+        stop_with_hint(f"{len(results)} of {len(cases)} interpretations", folder)
+    close_runs(runs, strict=strict)
+
+
+@app.command()
+def posture(
+    scenario: Annotated[
+        str, typer.Argument(help="Scenario name or TOML file with a PRTS support motion.")
+    ] = "translation",
+    periods: Annotated[
+        str, typer.Option("--te", metavar="S,S,…", help="Election periods T_e in seconds.")
+    ] = "0.02,0.05,0.1,0.2,0.5,1",
+    loss: Annotated[
+        str, typer.Option(metavar="P,P,…", help="Frame loss probabilities, 0 to 0.9 or 90%.")
+    ] = "0,0.1,0.3",
+    seeds: Annotated[int, typer.Option(min=1, help="Runs per T_e and non-zero loss.")] = 3,
+    cycles: Annotated[
+        int, typer.Option(min=2, help="Stimulus periods; the first is discarded.")
+    ] = 3,
+    settings: SetOption = None,
+    scheduler: SchedulerOption = None,
+    out_folder: OutOption = None,
+    as_json: JsonOption = False,
+    strict: StrictOption = False,
+) -> None:
+    """Compare control with and without elections on a moving support.
+
+    Runs every combination of T_e and loss. Reports sway, coherence and the
+    distance of the frequency response from that of the original controller.
+
+    Example: decmesh study posture translation --te 0.05,0.1,0.5 --seeds 2
+    """
+    from decmesh.studies.posture import elections, journal
+    from decmesh.studies.posture.elections_figure import elections_figure
+    from decmesh.studies.posture.elections_table import LEGEND, elections_table
+
+    periods_s, settings = numbers(periods, float, "--te", "0.05,0.1"), settings or []
+    losses = numbers(loss, fraction, "--loss", "0,0.1 or 0,10%")
+    check_run_count(1 + len(periods_s) * sum(seeds if one else 1 for one in losses))
+    cases = elections.grid(
+        scenario=scenario,
+        settings=settings,
+        periods_s=periods_s,
+        losses=losses,
+        seeds=seeds,
+        cycles=cycles,
+    )
+    warn_of_replaced(settings, cases)
+    experiment = journal.FREQUENCY_RESPONSES
+    results, folder, complete = run_sweep(experiment, cases, out_folder, "study-posture", scheduler)
+    rows, runs = elections.summed_up(results), [result.status for result in results]
+
+    def write() -> list[Path]:
+        elections.write_csv(rows, folder / elections.CSV)
+        return [folder / elections.CSV, *elections_figure(rows, folder / "elections")]
+
+    if rows:
+        facts = {"complete": complete, "elections": rows}
+        tell(facts, [elections_table(rows), LEGEND, *warnings_of(runs)], write, as_json=as_json)
+    if not complete:
+        stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
+    if not rows:
+        raise _no_baseline(scenario, results[0].failure)
+    close_runs(runs, strict=strict)
+
+
+def _no_baseline(scenario: str, failure: str | None) -> FailedError:
+    if failure is not None:
+        line = f"{scenario}: the run without elections failed, so there is no baseline: {failure}"
+        return FailedError(ExitCode.FAULTED, line)
+    return FailedError(
+        ExitCode.FELL,
+        f"{scenario}: the body falls with the original controller, so there is no baseline;"
+        " reduce the stimulus or change the gains",
+    )

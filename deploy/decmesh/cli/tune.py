@@ -1,0 +1,90 @@
+"""The command `decmesh tune`: better servo gains for an existing scenario."""
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from decmesh.cli.terminal import JsonOption, SetOption, print_json
+from decmesh.failure import FailedError
+from protocol.process.exit_codes import ExitCode
+from protocol.process.resolving import is_resolved
+from protocol.robot.scenario import ScenarioError
+from protocol.robot.scenario_conflicts import lockstep_overrides
+
+if TYPE_CHECKING:
+    from decmesh.scenario.reading import WrittenScenario
+    from decmesh.studies.tuning_gains import Kind
+
+
+def tune(
+    scenario: Annotated[str, typer.Argument(help="Built-in scenario name, or a TOML file.")],
+    gains: Annotated[
+        str, typer.Option(help="Comma-separated gains to tune: damping, gain, gravity.")
+    ] = "damping,gain,gravity",
+    settings: SetOption = None,
+    file: Annotated[
+        Path | None,
+        typer.Option("--out", help="Scenario file to create. Default: NAME-tuned.toml."),
+    ] = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Search for servo gains with which a robot stands and settles quickly.
+
+    Tunes each board's K_d (damping), g_servo (gain) and gravity_weight
+    (gravity). The best result is written to a new file that extends the
+    scenario; no existing file is changed. The exit code is 3 if the robot does
+    not stand even with the best gains.
+
+    Example: decmesh tune robot.toml --gains damping --out damped.toml
+    """
+    from decmesh.cli import tuning
+    from decmesh.scenario.writing import scenario_text
+
+    kinds = _kinds(gains)
+    source = _tunable(scenario, settings or [])
+    file = file or Path(f"{source.path.stem}-tuned.toml")
+    tuning.require_new(file)
+    result = tuning.tune_with_progress(source, kinds)
+    text = scenario_text(result.tree, source.path, file.parent)
+    tuning.write_new(file, f"{tuning.tuning_comment(result)}\n{text}")
+    if as_json:
+        facts = {"scenario": file, "tuning": tuning.tuning_facts(result)}
+        print_json(facts | result.standing._asdict())
+    else:
+        tuning.print_tuning(result)
+        tuning.print_written(file, result.standing, was_tuned=True)
+    if not result.standing.stands:
+        raise typer.Exit(ExitCode.FELL)
+
+
+def _kinds(text: str) -> "list[Kind]":
+    from decmesh.studies.tuning_gains import KINDS
+
+    names = {name.strip() for name in text.split(",")}
+    if not names <= set(KINDS):
+        line = f"{text!r}: expected a comma-separated subset of {', '.join(KINDS)}"
+        raise typer.BadParameter(line, param_hint="--gains")
+    return [kind for kind in KINDS if kind in names]
+
+
+def _tunable(name: str, settings: list[str]) -> "WrittenScenario":
+    """Read a scenario, apply `--set` and validate it. Raises `ScenarioError` or `FailedError`."""
+    from decmesh.scenario.load import resolved
+    from decmesh.scenario.reading import written
+
+    if is_resolved(name):
+        raise ScenarioError(f"{name}: a resolved scenario cannot be tuned; use its TOML file")
+    try:
+        source = written(name)
+        scenario = resolved(source, settings)  # This writes the settings into `source.tree`.
+    except RecursionError as error:
+        raise ScenarioError(f"{name}: tables or arrays are nested too deeply") from error
+    if scenario.sockets:
+        line = f"{name}: socket: tuning does not support sockets; remove them and their events"
+        raise FailedError(ExitCode.BAD_INPUT, line)
+    if scenario.realtime is not None:
+        options = " --set ".join(lockstep_overrides(scenario.rig.transport))
+        line = f"{name}: tuning does not support realtime mode; add --set {options}"
+        raise FailedError(ExitCode.BAD_INPUT, line)
+    return source

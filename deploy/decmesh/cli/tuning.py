@@ -1,0 +1,137 @@
+"""Progress, result lines and file output shared by `decmesh new`, `import` and `tune`."""
+
+import errno
+import os
+import shlex
+import sys
+import tomllib
+from collections.abc import Collection
+from contextlib import chdir, redirect_stdout
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from textwrap import wrap
+from typing import Any
+
+from rich import box
+from rich.table import Table
+
+from decmesh.atomic_file import atomic_new
+from decmesh.cli.terminal import out, print_table, say, writing
+from decmesh.progress import err, progress
+from decmesh.scenario.load import resolved
+from decmesh.scenario.reading import WrittenScenario
+from decmesh.studies.standing import StandingVerdict, standing
+from decmesh.studies.tuning import Progress, Tuned, tuned
+from decmesh.studies.tuning_cost import FELL, UNSTABLE
+from decmesh.studies.tuning_gains import KINDS, Kind
+from protocol.process.streams import one_line
+
+PROGRESS_LINES = 5
+"""Without a terminal, progress is printed as this many lines at most."""
+COMMENT_COLUMNS = 98
+
+
+def require_new(file: Path) -> None:
+    """Fail before a long computation if `file` exists or cannot be created."""
+    with writing(file):
+        if os.path.lexists(file):
+            raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), str(file))
+        with TemporaryDirectory(prefix="decmesh-", dir=file.parent):
+            pass
+
+
+def write_new(file: Path, text: str) -> None:
+    """Create a file atomically. Raises `FailedError` instead of replacing one."""
+    with writing(file), atomic_new(file) as unfinished:
+        unfinished.write_text(text, encoding="utf-8")
+
+
+def generated(text: str, file: Path) -> WrittenScenario:
+    """Parse a generated scenario that is to be saved as `file`."""
+    return WrittenScenario(file, tomllib.loads(text), [])
+
+
+def verify(text: str, file: Path) -> StandingVerdict:
+    """Check that a generated scenario stands for its whole duration."""
+    scenario = resolved(generated(text, file))
+    return standing(scenario, scenario.run.ticks * scenario.run.tick_s)
+
+
+def tune_with_progress(source: WrittenScenario, kinds: Collection[Kind] = KINDS) -> Tuned:
+    """Tune a scenario and show the progress on standard error."""
+    shown = 0.0
+
+    def show(now: Progress) -> None:
+        nonlocal shown
+        advance(now.share - shown)
+        due = int(now.share * PROGRESS_LINES) > int(shown * PROGRESS_LINES)
+        if due and not err.is_terminal:
+            say(f"tuning {now.share:.0%}: {now.candidates} candidates, best {_cost(now.best_cost)}")
+        shown = now.share
+
+    # Custom controllers run in this process, and may print or change the working folder.
+    with (
+        progress("tuning", 1.0, "left at most; Ctrl-C writes nothing") as advance,
+        redirect_stdout(sys.stderr),
+        chdir(Path.cwd()),
+    ):
+        return tuned(source, kinds, on_progress=show)
+
+
+def tuning_facts(result: Tuned) -> dict[str, Any]:
+    """Return a tuning result for `--json`."""
+    return {
+        "candidates": result.candidates,
+        "initial_cost": result.initial_cost,
+        "cost": result.cost,
+        "changes": [
+            {"key": f"board.{gain.joint}.servo.{gain.key}", "old": gain.start, "new": value}
+            for gain, value in result.changes
+        ],
+    }
+
+
+def tuning_comment(result: Tuned) -> str:
+    """Return the TOML comment that records the verdict in a tuned file."""
+    text = one_line(" ".join(["Gains tuned by decmesh.", *_verdict_lines(result.standing)]))
+    return "".join(f"# {line}\n" for line in wrap(text, COMMENT_COLUMNS))
+
+
+def print_tuning(result: Tuned) -> None:
+    """Print the changed gains and the costs."""
+    tried = f"{result.candidates} candidates"
+    if not result.changes:
+        _print(f"The gains are unchanged ({_cost(result.cost)}): none of {tried} did better.")
+        return
+    table = Table("Joint", "Key", "before", "after", box=box.SIMPLE_HEAD)
+    for gain, value in result.changes:
+        table.add_row(gain.joint, gain.key, f"{gain.start:g}", f"{value:g}")
+    print_table(table)
+    _print(f"Before: {_cost(result.initial_cost)}. Best of {tried}: {_cost(result.cost)}.")
+
+
+def print_written(file: Path, verdict: StandingVerdict, *, was_tuned: bool) -> None:
+    """Print the verdict on a new scenario file, and the command to run next."""
+    for line in _verdict_lines(verdict):
+        _print(line)
+    command = "run" if verdict.stands else "check" if was_tuned else "tune"
+    _print(f"Wrote {file}. Next: decmesh {command} {shlex.quote(str(file))}")
+
+
+def _verdict_lines(verdict: StandingVerdict) -> list[str]:
+    notes = [f"Note: {note}." for note in verdict.notes]
+    if not verdict.stands:
+        problems = [f"- {problem}" for problem in verdict.problems]
+        return ["The robot does not stand safely with these gains:", *problems, *notes]
+    decay = ", and small deviations decay" if verdict.stable_with_elections else ""
+    return [f"The robot stands in a simulation of {verdict.simulated_s:g} s{decay}.", *notes]
+
+
+def _cost(cost: float) -> str:
+    return (
+        "unstable" if cost >= UNSTABLE else "falls or fails" if cost >= FELL else f"cost {cost:.3g}"
+    )
+
+
+def _print(line: str) -> None:
+    out.print(line, markup=False, highlight=False, soft_wrap=True)

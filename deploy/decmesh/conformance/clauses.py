@@ -1,0 +1,297 @@
+"""The clauses of the wire specification that a board's frames can show, each with a script.
+
+Rule 1: a clause looks at what it is about and at nothing else. So a mistake is found in its own
+        clause, and not in every one.
+Rule 2: clauses that can share a script do. A program is started once for each script.
+"""
+
+from collections.abc import Collection, Sequence
+from enum import StrEnum
+from typing import Any, NamedTuple
+
+from decmesh.conformance import recipes
+from decmesh.conformance.recipes import Recipe
+from decmesh.conformance.script import Cue, Reaction, Reply
+from protocol.robot.states import COUNTERS
+from protocol.wire.compact import is_compact
+from protocol.wire.enrolment import EnrolmentRequest, EnrolmentVerdict, decode_request
+from protocol.wire.frames import LinkFrame, StallReport, TorqueFrame, decode
+from protocol.wire.link_frame import BODY_VALUES
+
+
+class Role(StrEnum):
+    """What kind of board a program wants to be; each has to do all that those before it do."""
+
+    SMALLEST = "smallest"
+    STANDING = "standing"
+    WHOLE = "whole"
+
+
+Said = dict[str, Any]
+"""Values by name."""
+ALWAYS = range(-(2**31), 2**31)
+RELEASED = range(2**31)
+LIVING = (Cue.ENROL, Cue.HEAR, Cue.OBSERVE)
+TICKING = (Cue.HEAR, Cue.OBSERVE)
+BODY = LinkFrame._fields[LinkFrame._fields.index("sample_tick") : BODY_VALUES.stop]
+OWN_AFFAIRS = ("boot", "former_run")
+"""Of a request: each board has its own."""
+
+
+class Clause(NamedTuple):
+    """One rule, a script that shows it, and what of the answers it is about."""
+
+    name: str
+    section: int
+    """Of the specification."""
+    rule: str
+    recipe: Recipe
+    role: Role = Role.WHOLE
+    """The smallest kind of board that has to keep it."""
+    cues: Collection[Cue] = TICKING
+    """To what the answers are."""
+    request: tuple[str, ...] = ()
+    """Fields of the request to be let in."""
+    torque: tuple[str, ...] = ()
+    """Fields of the torque frame."""
+    links: tuple[str, ...] = ()
+    """Fields of the link frames."""
+    uses: tuple[str, ...] = ()
+    """Fields of the receipts."""
+    counters: tuple[str, ...] = ()
+    """Only the last value told of each counts."""
+    ticks: range = ALWAYS
+    basic: bool = False
+    """Without it nothing else can be tried."""
+    after: tuple[str, ...] = ()
+    """Clauses without which this one cannot be tried."""
+
+    def values(self, reply: Reply) -> Said:
+        """What a reply says of what the clause is about. Raises `ProtocolError`."""
+        said: Said = {"reaction": reply.reaction.value}
+        match reply.reaction:
+            case Reaction.ASKS if self.request:
+                asked = decode_request(reply.frame)
+                said |= {name: getattr(asked, name) for name in self.request}
+            case Reaction.STALLS:
+                stalled = decode(StallReport, reply.frame)
+                said |= {"tick": stalled.tick, "sender": stalled.sender}
+            case Reaction.SAYS:
+                said |= self._ticked(decode(TorqueFrame, reply.frame), reply.links)
+        return said
+
+    def _ticked(self, torque: TorqueFrame, links: Sequence[bytes]) -> Said:
+        if torque.tick not in self.ticks:
+            return {}
+        said = {name: getattr(torque, name) for name in self.torque}
+        for link, use in enumerate(torque.links):
+            said |= {f"links[{link}].{name}": getattr(use, name) for name in self.uses}
+        for link, payload in enumerate(links if self.links else ()):
+            frame = decode(LinkFrame, payload)
+            said[f"encoding to neighbour {link}"] = "compact" if is_compact(payload) else "full"
+            said |= {f"{name} to neighbour {link}": getattr(frame, name) for name in self.links}
+        return said
+
+    def counted(self, replies: Sequence[Reply]) -> Said:
+        """The last value that was told of each counter that the clause is about."""
+        told: Said = {}
+        for reply in replies if self.counters else ():
+            if reply.reaction is Reaction.SAYS:
+                frame = decode(TorqueFrame, reply.frame)
+                if COUNTERS[frame.counter] in self.counters:
+                    told[COUNTERS[frame.counter]] = frame.counted
+        return told
+
+
+def _refused(verdict: EnrolmentVerdict) -> Clause:
+    why = verdict.name.lower().replace("_", " ")
+    rule = "the board exits when its enrolment is rejected"
+    recipe = recipes.refused(verdict)
+    return Clause(f"refused: {why}", 9, rule, recipe, Role.SMALLEST, cues=[Cue.ENROL])
+
+
+def _useless(name: str, rule: str, counter: str) -> Clause:
+    return Clause(name, 4, rule, recipes.refusals, counters=(f"refused_{counter}",))
+
+
+_SMALLEST = (
+    Clause(
+        "enrolment", 9, "the enrolment request contains all required fields",
+        recipes.calm, Role.SMALLEST, cues=[Cue.ENROL], basic=True,
+        request=tuple(name for name in EnrolmentRequest._fields if name not in OWN_AFFAIRS),
+    ),
+    Clause(
+        "frames", 5,
+        "each tick, the board sends one link frame per neighbour and one torque frame, with "
+        "the current run ID", recipes.calm, Role.SMALLEST, basic=True,
+        torque=("run_id", "incarnation", "tick"), links=("run_id", "incarnation", "tick"),
+    ),
+    Clause(
+        "end", 10, "the board exits when the run ends", recipes.calm, Role.SMALLEST,
+        cues=[Cue.END],
+    ),
+    *(_refused(verdict) for verdict in EnrolmentVerdict if verdict),
+    Clause(
+        "freeze", 10, "a suspended process resumes where it stopped", recipes.freeze,
+        Role.SMALLEST, torque=("tick",),
+    ),
+)  # fmt: skip
+_STANDING = (
+    Clause(
+        "overtaken", 9,
+        "an observation that arrives before the enrolment reply is buffered and processed",
+        recipes.overtaken, Role.STANDING, cues=LIVING, torque=("tick",),
+    ),
+    Clause(
+        "warm-up", 5, "before the release, the board reports zero torque, state 1 and enabled",
+        recipes.calm, Role.STANDING, torque=("torque_nm", "state", "enabled"),
+        ticks=range(-(2**31), 0),
+    ),
+    Clause(
+        "said again", 5,
+        "a repeated observation gets the same response; an out-of-sequence one is ignored",
+        recipes.said_again, Role.STANDING, torque=("tick",),
+    ),
+    Clause(
+        "early frames", 5,
+        "a frame is consumed in the tick after it was sent, even if it arrives early",
+        recipes.early_frames, Role.STANDING, links=("heard_tick",),
+    ),
+    Clause(
+        "missing frame", 5,
+        "the board waits for a present neighbour's frame until the plant excuses it",
+        recipes.missing_frame, Role.STANDING, torque=("tick",),
+    ),
+    Clause(
+        "body", 7, "body data forwarded to a neighbour combines samples from the same tick",
+        recipes.calm, Role.STANDING, links=BODY,
+    ),
+    Clause(
+        "torque", 8, "the servo torque is computed from samples that are one lumped delay old",
+        recipes.calm, Role.STANDING, torque=("torque_nm",), ticks=RELEASED,
+    ),
+    Clause(
+        "useless frames", 4, "rejected frames do not affect the output", recipes.refusals,
+        Role.STANDING, torque=("controlled_rad",), links=("lower_link_rad",),
+    ),
+    Clause(
+        "storm", 4, "a flood of invalid frames does not affect the output", recipes.storm,
+        Role.STANDING, torque=("tick", "controlled_rad"),
+    ),
+    Clause(
+        "replaced", 5, "the board exits when another board takes over its joint", recipes.replaced,
+        Role.STANDING,
+    ),
+)  # fmt: skip
+_WHOLE = (
+    _useless("wrong size", "a frame of 4 bytes is counted as too short", "size"),
+    _useless("wrong CRC", "a frame with a bit flipped is counted as corrupt", "corrupt"),
+    _useless(
+        "wrong version", "a frame with another protocol version is counted as a version error",
+        "version",
+    ),
+    _useless(
+        "malformed", "an undecodable frame or one of the wrong kind is counted as malformed",
+        "malformed",
+    ),
+    _useless("wrong run", "a frame with another run ID is counted as a run error", "run"),
+    _useless(
+        "old incarnation", "a frame from a replaced board is counted as an incarnation error",
+        "incarnation",
+    ),
+    _useless("late frame", "a frame from an expired tick is counted as a tick error", "tick"),
+    _useless(
+        "out of range", "a frame with an out-of-range value is counted as a range error", "range",
+    ),
+    Clause(
+        "receipts", 3,
+        "receipts report the consumed frames and the ticks since each neighbour last "
+        "received from this board", recipes.calm, uses=("heard_mask", "unheard_ticks"),
+    ),
+    Clause(
+        "election", 6, "the board reports the correct epoch, round and best candidate",
+        recipes.elections, torque=("epoch", "round", "candidate"),
+        links=("epoch", "round", "candidate", "payload"),
+    ),
+    Clause(
+        "latch", 6, "after the last round, the board with the largest urgency is enabled (y = 1)",
+        recipes.elections, torque=("enabled",), ticks=RELEASED,
+    ),
+    Clause(
+        "keep-last", 6, "after an incomplete election, the board keeps its y and counts the epoch",
+        recipes.keep_last, torque=("enabled",), counters=("incomplete_epochs",),
+        ticks=range(20, 2**31),
+    ),
+    Clause(
+        "gaps", 7, "missing samples are held, then extrapolated, then estimated from the foot up",
+        recipes.gaps, torque=("state", "controlled_rad"),
+    ),
+    Clause(
+        "memory", 7, "samples are retained for the specified number of ticks", recipes.memory,
+        torque=("controlled_rad",), ticks=range(120, 2**31),
+    ),
+    Clause(
+        "sensors", 4,
+        "the last valid reading replaces invalid ones for 10 ticks; 50 valid readings "
+        "restore the sensors", recipes.bad_sensors, torque=("state",),
+        counters=("implausible_samples",),
+    ),
+    Clause(
+        "given up", 5, "the board enrols again after the plant evicts it", recipes.given_up,
+        cues=LIVING, torque=("incarnation", "tick"),
+    ),
+    Clause(
+        "another plant", 10, "the board resets and enrols again after the plant restarts",
+        recipes.another_plant, cues=LIVING, request=("former_run",), torque=("run_id", "tick"),
+    ),
+    Clause(
+        "hot-plug", 5,
+        "a board that joins late synchronises for one lumped delay, then waits for the next "
+        "epoch", recipes.hot_plug, torque=("state", "enabled"), ticks=range(32),
+    ),
+    Clause(
+        "successor", 5,
+        "the link resets when a neighbour is replaced, but still reports the last tick received",
+        recipes.successor, links=("heard_tick",),
+    ),
+    Clause(
+        "loss", 11, "packet loss follows the specified random sequence", recipes.loss,
+        uses=("heard_mask",),
+    ),
+    Clause(
+        "in doubt", 6, "under packet loss, the board decides on the best candidate it has received",
+        recipes.elections_under_loss, torque=("enabled",), ticks=RELEASED,
+        after=("latch", "loss"),
+    ),
+    Clause(
+        "bursts", 11, "Gilbert-Elliott burst loss follows the specified random sequences",
+        recipes.bursts, uses=("heard_mask",),
+    ),
+    Clause(
+        "delays", 11, "delay, duplication and reordering follow the specified random sequences",
+        recipes.late_frames,
+        uses=("heard_mask",),
+    ),
+    Clause(
+        "cut", 3, "a link command takes effect in the tick of the observation that carries it",
+        recipes.cut, uses=("heard_mask",),
+    ),
+    Clause(
+        "reference", 3, "a new reference applies immediately and in the next election",
+        recipes.reference, torque=("urgency",), ticks=range(15, 16),
+    ),
+    Clause(
+        "own link", 3, "new parameters of the board's segment apply to all later body estimates",
+        recipes.own_link, torque=("controlled_rad",), links=("mass_kg",), ticks=range(12, 2**31),
+    ),
+)  # fmt: skip
+CLAUSES = (*_SMALLEST, *_STANDING, *_WHOLE)
+
+
+def run_clause(source: str, ticks: int) -> Clause:
+    """All that is said in a scenario as it is; to be tried when nothing else is wrong."""
+    return Clause(
+        f"run: {source}", 0, f"all output matches the built-in board for the first {ticks} ticks",
+        recipes.whole_run(source, ticks), torque=TorqueFrame._fields[3:11],
+        links=LinkFrame._fields[3:], uses=("heard_mask", "unheard_ticks"),
+    )  # fmt: skip

@@ -1,0 +1,115 @@
+"""A folder for each host of a robot: copied there, one command starts its process.
+
+plant/  ankle/  knee/  hip/        start, its files, our packages, requirements.txt
+compose.yaml                       the same in containers, if the addresses allow it
+"""
+
+import shutil
+import sys
+from collections.abc import Iterable
+from importlib.resources import as_file, files
+from pathlib import Path
+
+from decmesh.atomic_file import atomic_new
+from decmesh.hosts.compose import compose_obstacle, containers
+from decmesh.hosts.custom_code import INTERFACE_FILES
+from decmesh.hosts.parts import PLANT, HostPart
+from protocol.process.start_hints import BOARD_COMMAND
+from protocol.robot.scenario import Scenario
+
+START = """#!/bin/sh
+# Starts {about}. The first start installs the dependencies.
+set -e
+cd "$(dirname "$0")"
+if ! [ -e .venv/ready ]; then
+    python3 -m venv .venv
+    .venv/bin/pip install --quiet --no-cache-dir --disable-pip-version-check -r requirements.txt
+    touch .venv/ready
+fi
+{export}exec .venv/bin/python {command} "$@"
+"""
+EXPORT = f"export {BOARD_COMMAND}='./start in the folder {{joint}} on its host'\n"
+SERVICE = """# Copy this folder to /opt, then run as root:
+#   useradd --system --user-group --home-dir /nonexistent decmesh
+#   chown -R decmesh: /opt/{name}
+#   systemctl enable --now /opt/{name}/decmesh-{name}.service
+[Unit]
+Description={about}
+Wants=network-online.target
+After=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+User=decmesh
+NoNewPrivileges=yes
+ExecStart=/opt/{name}/start
+{restart}
+[Install]
+WantedBy=multi-user.target
+"""
+RESTART = "# A board exits at the end of each run.\nRestart=always\nRestartSec=1\n"
+CONTAINER = """FROM docker.io/library/python:{python}-slim
+WORKDIR /opt/{name}
+COPY requirements.txt .
+RUN pip install --no-cache-dir -r requirements.txt
+RUN useradd --uid 10001 --user-group --create-home decmesh && mkdir runs && chown decmesh: . runs
+COPY --chown=decmesh:decmesh . .
+USER 10001
+CMD ["python", {words}]
+"""
+NOT_COPIED = ("__pycache__", "*.so")
+
+
+def write(scenario: Scenario, parts: Iterable[HostPart], folder: Path) -> list[Path]:
+    """Write a folder for each part, and `compose.yaml` if it can work. Raises OSError."""
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    with atomic_new(folder) as unfinished:
+        unfinished.mkdir()
+        written = [_write_part(part, scenario.rig.name, unfinished / part.name) for part in parts]
+        if compose_obstacle(scenario) is None:
+            written.append(unfinished / "compose.yaml")
+            written[-1].write_text(containers(scenario), encoding="utf-8")
+    return [folder / path.name for path in written]
+
+
+def _copy_package(source: Path, target: Path) -> None:
+    """Copy a tree and stop at the first error; `shutil.copytree` would discard its errno."""
+    target.mkdir(parents=True)
+    for path in source.iterdir():
+        if not any(map(path.match, NOT_COPIED)):
+            copy = _copy_package if path.is_dir() else shutil.copy2
+            copy(path, target / path.name)
+
+
+def _write_part(part: HostPart, rig: str, folder: Path) -> Path:
+    what = "plant" if part.name == PLANT else f"board of the {part.name}"
+    facts = {
+        "name": part.name,
+        "about": f"the {what} of {rig}",
+        "command": part.command,
+        "words": ", ".join(f'"{word}"' for word in part.command.split()),
+        "python": "{}.{}".format(*sys.version_info),
+        "export": EXPORT if part.name == PLANT else "",
+        "restart": "" if part.name == PLANT else RESTART,
+    }
+    for package in part.packages:
+        with as_file(files(package)) as source:
+            _copy_package(source, folder / package)
+    if "decmesh" not in part.packages:
+        (folder / "decmesh").mkdir(parents=True)
+        for name in INTERFACE_FILES:
+            (folder / "decmesh" / name).write_bytes((files("decmesh") / name).read_bytes())
+    for name, content in part.files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).touch(mode=0o600)  # A certificate is with its key.
+        (folder / name).write_bytes(content)
+    for name, template in {
+        "start": START,
+        f"decmesh-{part.name}.service": SERVICE,
+        "Containerfile": CONTAINER,
+        ".dockerignore": ".venv\nruns\n",
+    }.items():
+        (folder / name).write_text(template.format(**facts), encoding="utf-8")
+    (folder / "start").chmod(0o755)
+    (folder / "requirements.txt").write_text("\n".join(part.libraries) + "\n", encoding="utf-8")
+    return folder

@@ -1,0 +1,88 @@
+"""Write the requirements of a host, valid for every supported Python version.
+
+A library is pinned to the version installed here. The pin is unconditional if that wheel installs
+on every supported Python. Otherwise it applies to this Python version only, and pip chooses a
+compatible release elsewhere: numpy, for example, has no release that spans all versions for long.
+"""
+
+import re
+import sys
+from collections.abc import Iterable, Sequence
+from importlib import metadata
+
+from decmesh.extras import REQUIREMENTS
+
+OLDEST_MINOR = 11
+"""The oldest supported Python is 3.11."""
+_REQUIREMENT = re.compile(r"(?P<library>[A-Za-z0-9._-]+)\s*(?:\[[^]]*\])?\s*(?P<range>[^;]*)")
+_UNIVERSAL_TAG = re.compile(r"Tag: (?:py3-none|cp3(?P<minor>\d+)-abi3)-")
+
+
+def pinned(*names: str, extras: Sequence[str] = ()) -> tuple[str, ...]:
+    """Return requirement lines for libraries and their dependencies, without decmesh itself.
+
+    The library of an extra that is not installed here gets its version range instead of a pin.
+    """
+    own = metadata.distributions(name="decmesh")
+    ranges = {_key(name): versions for one in own for name, versions in _needs(one)}
+    optional = dict(_parsed(REQUIREMENTS[extra] for extra in extras))
+    direct = {*map(_key, (*names, *optional)), *(ranges if "decmesh" in names else ())}
+    ranges |= {_key(name): versions for name, versions in optional.items()}
+    here = '"{}.{}"'.format(*sys.version_info)
+    installed = _closure((*names, *optional))
+    lines = [name + versions for name, versions in optional.items() if _key(name) not in installed]
+    for key, library in installed.items():
+        pin = f"{library.name}=={library.version}"
+        if key == "decmesh":
+            continue
+        if _installs_everywhere(library):
+            lines.append(pin)
+            continue
+        lines.append(f"{pin}; python_version == {here}")
+        if key in direct:
+            lines.append(f"{library.name}{ranges.get(key, '')}; python_version != {here}")
+    return tuple(sorted(lines))
+
+
+def is_from_index(name: str) -> bool:
+    """Whether a library was installed from a package index, not from a folder or URL."""
+    return metadata.distribution(name).read_text("direct_url.json") is None
+
+
+def _closure(names: tuple[str, ...]) -> dict[str, metadata.Distribution]:
+    found: dict[str, metadata.Distribution] = {}
+    wanted = list(names)
+    while wanted:
+        name = wanted.pop()
+        if _key(name) in found:
+            continue
+        try:
+            library = found[_key(name)] = metadata.distribution(name)
+        except metadata.PackageNotFoundError:
+            continue  # Needed only on another system or Python, where pip adds it.
+        wanted += [need for need, _ in _needs(library)]
+    return found
+
+
+def _needs(library: metadata.Distribution) -> list[tuple[str, str]]:
+    """Return the name and version range of each dependency, except optional ones."""
+    return _parsed(need for need in library.requires or () if "extra ==" not in need)
+
+
+def _parsed(requirements: Iterable[str]) -> list[tuple[str, str]]:
+    needs = map(_REQUIREMENT.match, requirements)
+    return [(need["library"], need["range"].strip(" ()")) for need in needs if need]
+
+
+def _installs_everywhere(library: metadata.Distribution) -> bool:
+    """Whether the installed wheel is pure Python or abi3, and accepts every supported Python."""
+    tag = _UNIVERSAL_TAG.search(library.read_text("WHEEL") or "")
+    if tag is None:
+        return False
+    pythons = "".join(library.metadata.get_all("Requires-Python") or ())
+    oldest = [tag["minor"] or "0", *re.findall(r"(?:>|~)=?\s*3\.(\d+)", pythons)]
+    return max(map(int, oldest)) <= OLDEST_MINOR and not re.search(r"(<=?|==)\s*3\.", pythons)
+
+
+def _key(name: str) -> str:
+    return re.sub(r"[-_.]+", "-", name).lower()

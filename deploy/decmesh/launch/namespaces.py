@@ -1,0 +1,182 @@
+"""A small network on one Linux machine: a host for each process, a cable for each connection.
+
+    ip -n robot-knee link set ankle down       pull the cable from knee to ankle
+    ip -n robot-knee link set ankle up         put it back
+
+Rule 1: a host is a network namespace `RIG-JOINT` with one address of its own. A cable is a pair of
+        interfaces, each called after the process at its other end.
+Rule 2: nobody forwards. Who has no cable to somebody cannot reach it, whatever it dials.
+Rule 3: a process of its own takes everything away when its builder has gone, by whatever end.
+
+It needs the right to make namespaces (root), and `ip` of the package iproute2.
+"""
+
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+
+from msgspec.structs import replace
+
+from decmesh.failure import FailedError
+from protocol.process.exit_codes import ExitCode
+from protocol.process.streams import one_line
+from protocol.robot.scenario import BoardAddress, Scenario
+
+PLANT, TERMINAL = "plant", "terminal"
+NET = "10.213"
+NETS = 200
+"""How many robots may have such networks at a time."""
+BOARDS_MAX = 250
+INTERFACE_LETTERS_MAX = 15
+TAKE_AWAY = """
+import subprocess, sys
+sys.stdin.read()
+for name in sys.argv[1:]:
+    subprocess.run(["ip", "netns", "delete", name], stderr=subprocess.DEVNULL, check=False)
+"""
+"""Waits for the end of its input, which comes with the end of the builder."""
+
+
+class Hosts:
+    """The hosts of one robot."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self.rig = scenario.rig.name
+        self.processes = [PLANT, *scenario.joints]
+        cables = [(0, 1 + board) for board in range(len(scenario.joints))]
+        cables += [
+            (1 + other, 1 + board)
+            for board, near in enumerate(scenario.near)
+            for other in near
+            if other < board
+        ]
+        self.cables = cables
+
+    def host(self, process: str) -> str:
+        """Name of the namespace that a process lives in."""
+        return f"{self.rig}-{process}"
+
+    def interface(self, number: int) -> str:
+        """What the interfaces of cables to a process are called."""
+        name = self.processes[number]
+        if len(name) <= INTERFACE_LETTERS_MAX:
+            return name
+        return f"{name[: INTERFACE_LETTERS_MAX - 4]}.{number}"
+
+    def command(self, process: str, command: Sequence[str]) -> list[str]:
+        """Give the command that starts a process on its host."""
+        return ["ip", "netns", "exec", self.host(process), *command]
+
+    def exist(self) -> bool:
+        """Whether all namespaces of this robot exist."""
+        return _namespaces() >= set(map(self.host, self.processes))
+
+    def build(self) -> str:
+        """Make hosts and cables; the first three numbers of all addresses. Raises `FailedError`."""
+        _ip("-batch", "-", lines=[f"netns add {self.host(one)}" for one in self.processes])
+        _ip(
+            "-batch",
+            "-",
+            lines=[
+                f"link add name {self.interface(b)} netns {self.host(self.processes[a])}"
+                f" type veth peer name {self.interface(a)} netns {self.host(self.processes[b])}"
+                for a, b in self.cables
+            ],
+        )
+        net = self._connect_terminals()
+        for number, process in enumerate(self.processes):
+            others = [a + b - number for a, b in self.cables if number in (a, b)]
+            own = f"{net}.{1 + number}"
+            lines = ["link set lo up"]
+            for other in others:
+                interface = self.interface(other)
+                # With the other end in the address, the way there comes back with the cable.
+                lines.append(f"address add {own}/32 peer {net}.{1 + other}/32 dev {interface}")
+                lines.append(f"link set {interface} up")
+            _ip("-n", self.host(process), "-batch", "-", lines=lines)
+        _ip("-n", self.host(PLANT), "route", "add", f"{net}.254/32", "dev", TERMINAL)
+        return net
+
+    def _connect_terminals(self) -> str:
+        """Give this machine a cable to the plant, and the robot a net that nobody here has."""
+        cable = f"decmesh{os.getpid()}"
+        plant = self.host(PLANT)
+        _ip("link", "add", "name", cable, "type", "veth", "peer", "name", TERMINAL, "netns", plant)
+        _ip("-n", plant, "link", "set", TERMINAL, "up")
+        _ip("link", "set", cable, "up")
+        for number in range(NETS):
+            net = f"{NET}.{number}"
+            route = ["ip", "route", "add", f"{net}.1/32", "dev", cable]
+            if subprocess.run(route, stderr=subprocess.DEVNULL, check=False).returncode == 0:
+                _ip("address", "add", f"{net}.254/32", "dev", cable)
+                return net
+        raise FailedError(
+            ExitCode.NO_NETWORK,
+            f"no free subnet in {NET}.0.0/16; stop other runs that use network namespaces",
+        )
+
+
+@contextmanager
+def hosts_of(scenario: Scenario) -> Iterator[tuple[Scenario, Hosts]]:
+    """Build the hosts of a robot, and take them away at the end.
+
+    Yields the scenario with their addresses. Raises `FailedError`.
+    """
+    hosts = Hosts(scenario)
+    _check(hosts)
+    names = [hosts.host(one) for one in hosts.processes]
+    keeper = subprocess.Popen(
+        [sys.executable, "-I", "-S", "-c", TAKE_AWAY, *names],
+        stdin=subprocess.PIPE,
+        start_new_session=True,  # Whatever ends the builder does not end it.
+    )
+    assert keeper.stdin is not None
+    try:
+        net = hosts.build()
+        own = {joint: BoardAddress(f"{net}.{2 + i}") for i, joint in enumerate(scenario.joints)}
+        rig = replace(scenario.rig, host=f"{net}.1", listen=None, addresses=own)
+        yield replace(scenario, rig=rig), hosts
+    finally:
+        keeper.stdin.close()
+        keeper.wait()
+
+
+def _check(hosts: Hosts) -> None:
+    """See whether this machine can have them. Raises `FailedError`."""
+    if shutil.which("ip") is None:
+        raise FailedError(
+            ExitCode.UNFIT, "network namespaces need the ip command; install iproute2"
+        )
+    if os.geteuid() != 0:
+        raise FailedError(ExitCode.UNFIT, "network namespaces need root; run the command with sudo")
+    if len(hosts.processes) > BOARDS_MAX:
+        raise FailedError(
+            ExitCode.BAD_INPUT,
+            f"{len(hosts.processes) - 1} boards are too many for network namespaces; the limit is"
+            f" {BOARDS_MAX - 1}",
+        )
+    taken = _namespaces()
+    for process in hosts.processes:
+        if hosts.host(process) in taken:
+            line = (
+                f"network namespace {hosts.host(process)} already exists; stop that robot or"
+                " change rig.name"
+            )
+            raise FailedError(ExitCode.NO_NETWORK, line)
+
+
+def _namespaces() -> set[str]:
+    listed = subprocess.run(["ip", "netns", "list"], capture_output=True, text=True, check=False)
+    return {line.split()[0] for line in listed.stdout.splitlines() if line}
+
+
+def _ip(*words: str, lines: Sequence[str] = ()) -> None:
+    done = subprocess.run(
+        ["ip", *words], input="\n".join(lines), capture_output=True, text=True, check=False
+    )
+    if done.returncode != 0:
+        line = f"ip {' '.join(words)}: {one_line(done.stderr.strip())}"
+        raise FailedError(ExitCode.UNFIT, f"cannot create network namespaces: {line}")

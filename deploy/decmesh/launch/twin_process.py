@@ -1,0 +1,150 @@
+"""`python -m decmesh.launch.twin_process --scenario RUN/scenario.json --spool FILE`: a twin.
+
+A process of its own, because controllers run in it, and whatever they do to it, to its folder, its
+output or its end, is no affair of whoever started it. By hand it can be run in a debugger.
+"""
+
+import argparse
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from decmesh.launch.twin import Twin, no_collector
+from decmesh.launch.twin_reports import TwinReports
+from module_agent.assembly import quickest
+from module_agent.firmware.firmware import Firmware
+from module_agent.process.watchdog import Watchdog
+from plant_server.process.console import Console
+from plant_server.session.endings import exit_code
+from plant_server.session.record import COMPLETE, STOPPED, TickRecord, last_line
+from plant_server.spool.facts import facts
+from plant_server.spool.folder import create_spool_folder
+from plant_server.spool.spool import SpoolWriter
+from protocol.process.edge import run_among_controllers
+from protocol.process.exit_codes import ExitCode
+from protocol.process.resolving import load
+from protocol.process.stopping import (
+    StoppedError,
+    stop_at_end_of_input,
+    stop_on_signals,
+    undisturbed,
+)
+from protocol.process.streams import output_apart
+from protocol.robot.events import BoardFault
+from protocol.robot.scenario import Scenario, ScenarioError
+
+Tell = Callable[[str], None]
+
+
+def main() -> int:
+    """Play a twin, and return its exit code."""
+    arguments = _arguments()
+    words = output_apart()  # What a controller prints is none of our output.
+    try:
+        stop_on_signals()
+        if arguments.lifeline:
+            stop_at_end_of_input()
+        scenario = load(arguments.scenario, [])
+        if problem := create_spool_folder(arguments.spool):
+            _tell(f"twin: {problem}")
+            return ExitCode.NO_OUTPUT
+        console = Console(words if arguments.progress else None)
+        return play(scenario, arguments.spool, console, _tell)
+    except ScenarioError as error:
+        print(error, file=sys.stderr)
+        return ExitCode.BAD_INPUT
+    except OSError as error:
+        print(f"twin: cannot write {arguments.spool}: {error.strerror}", file=sys.stderr)
+        return ExitCode.NO_OUTPUT
+    except StoppedError:
+        return ExitCode.STOPPED
+
+
+def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> ExitCode:
+    """Play a whole run into a spool; return the exit code of the run.
+
+    Raises `ScenarioError` when a controller's file is not the one that the scenario means.
+    """
+    for joint in scenario.rig.commands:
+        tell(f"{joint}: an in-process run uses the built-in board instead of the external program")
+    twin = Twin(scenario, quickest, empty=True)
+    plant = twin.lockstep.plant
+    reports = TwinReports(scenario, twin.boards)
+    released_s: float | None = None
+    cut_short = None
+
+    def stuck(where: str) -> None:
+        tell(f"{scenario.joints[twin.thinking]}: stuck in tick {plant.tick}, in {where}")
+
+    with SpoolWriter(spool_file, scenario, facts("twin", scenario), tell) as spool:
+        try:
+            with Watchdog(lambda: plant.tick * plant.size + twin.thinking, stuck), no_collector():
+                for board in scenario.built_in:
+                    twin.plug(board)
+                while not plant.over:
+                    if plant.tick == 0:
+                        released_s = time.monotonic()
+                    twin.think()  # Somebody's controller may never come back: a stop ends it.
+                    with undisturbed:
+                        record = twin.lockstep.close()
+                        spool.append(record, None)
+                        if scenario.emulated:
+                            _keep(reports, spool)
+                    console.show(record.tick, released_s)
+                    _tell_faults(twin, record, tell)
+        except StoppedError:
+            cut_short = STOPPED
+        with undisturbed:
+            wall_s = 0.0 if released_s is None else time.monotonic() - released_s
+            outcome = plant.outcome(wall_s, cut_short)
+            _keep(reports, spool, final=True)
+            spool.close(outcome)
+    console.say(f"{outcome.tick} {outcome.wall_s:.6f}")
+    if outcome.ending not in (COMPLETE, STOPPED):
+        tell(last_line(outcome, scenario.run.tick_s))
+    return exit_code(outcome.ending, plant.lost)
+
+
+def _keep(reports: TwinReports, spool: SpoolWriter, *, final: bool = False) -> None:
+    for board, payload in reports.loads(final=final):
+        spool.keep_report(board, payload)
+    for board, payload in reports.forwarded():
+        spool.keep_realtime(board, payload)
+
+
+def _tell_faults(twin: Twin[Firmware], record: TickRecord, tell: Tell) -> None:
+    """Say what a board process would have said of its failure."""
+    for event in record.events:
+        if isinstance(event, BoardFault):
+            firmware = twin.boards[event.board]
+            assert firmware is not None
+            assert firmware.fault is not None
+            fault = firmware.fault
+            joint = firmware.config.joint
+            tell(f"{joint}: fault {fault.code} in tick {record.tick}\n{fault.trace}")
+
+
+def _tell(line: str) -> None:
+    print(line, file=sys.stderr, flush=True)
+
+
+def _arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        prog="python -m decmesh.launch.twin_process",
+        description="Run the plant and all boards in one process.",
+        epilog="Example: python -m decmesh.launch.twin_process --scenario paper --spool run.spool",
+    )
+    parser.add_argument(
+        "--scenario", required=True, help="scenario name, .toml file or resolved .json file"
+    )
+    parser.add_argument("--spool", type=Path, required=True, help="record every tick in this file")
+    parser.add_argument(
+        "--progress", action="store_true", help="periodically print the tick and wall time"
+    )
+    parser.add_argument("--lifeline", action="store_true", help="exit when standard input closes")
+    return parser.parse_args()
+
+
+if __name__ == "__main__":
+    run_among_controllers(main)

@@ -1,0 +1,221 @@
+"""A run as a film, and as it was at one moment: body, network and election, in step with plots.
+
+Rule: everything on it is what the recording says of a tick (`decmesh.live.recorded_run`), as on the
+      page in the browser, with the same colours.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from matplotlib import style
+from matplotlib.animation import FFMpegWriter
+from matplotlib.axes import Axes
+from matplotlib.backends.backend_agg import FigureCanvasAgg
+from matplotlib.figure import Figure
+from matplotlib.patches import FancyArrowPatch
+from numpy.typing import NDArray
+
+from decmesh.atomic_file import atomic_file
+from decmesh.live.gif import write_gif
+from decmesh.live.recorded_run import RecordedRun
+from decmesh.live.view import STATES, BoardView, LinkView, RobotView
+from decmesh.plots.decimation import (
+    min_max,
+)
+from decmesh.plots.drawing import (
+    FOOT_M,
+    INK,
+    LABELS_MAX,
+    PALE,
+    board_colour,
+    labelled_rows,
+    time_limits_s,
+)
+from decmesh.plots.figures import STYLE, encoded
+from decmesh.plots.legends import add_legend
+from decmesh.recording.arrays import Recording
+from decmesh.recording.changing_body import bodies
+from decmesh.recording.mcap.viewers import BOARD_COLOURS
+from decmesh.recording.trajectory import Trajectory
+from protocol.robot.states import State
+
+FRAMES_PER_S = 20
+SIZE_IN, DOTS_PER_INCH = (9.6, 5.4), 100
+"""960 by 540 dots, for slides; ffmpeg wants even numbers."""
+FRAMES_MAX = 60 * FRAMES_PER_S
+"""A longer run becomes a time-lapse of one minute."""
+RUNNING, IMPAIRED, FAULT = (
+    BOARD_COLOURS[state] for state in (State.RUNNING, State.HOLDING, State.FAULT)
+)
+KEY = "ring: enabled · orange: degraded · red: fault · white dot: centre of mass"
+LINKS = {"flowing": (RUNNING, "-"), "lossy": (IMPAIRED, "--"), "cut": (FAULT, ":")}
+ERROR_FLOOR_DEG, ERROR_TOP_DEG = 0.01, 100.0
+
+
+class Film:
+    """One figure for all moments of a run; `show` puts it to another."""
+
+    def __init__(self, recording: Recording) -> None:
+        self._run = RecordedRun("", recording)
+        run = recording.trajectory
+        self.tick_s = run.tick_s
+        self.figure = Figure(figsize=SIZE_IN, dpi=DOTS_PER_INCH, layout="constrained")
+        FigureCanvasAgg(self.figure)
+        grid = self.figure.add_gridspec(3, 2, width_ratios=(1.0, 1.25))
+        self._body = self.figure.add_subplot(grid[:, 0])
+        self._network = self.figure.add_subplot(grid[0, 1])
+        plots = [self.figure.add_subplot(grid[row, 1]) for row in (1, 2)]
+        self._plot(plots)
+        self._now = [axes.axvline(0.0, color=INK, linewidth=1.0) for axes in plots]
+        self._reach_m = 1.08 * max(
+            sum(board.link.length_m for board in boards) for _, boards in bodies(run)
+        )
+        self.show(0)
+        self.figure.draw_without_rendering()
+        self.figure.set_layout_engine("none")  # Nothing moves but the robot.
+
+    def show(self, tick: int) -> None:
+        """Draw the robot as it was at the start of a tick."""
+        robot = self._run.at(tick)
+        self._draw_body(robot)
+        self._draw_network(robot)
+        for line in self._now:
+            line.set_xdata([robot.time_s, robot.time_s])
+
+    def _plot(self, plots: Sequence[Axes]) -> None:
+        """What stays: links in space and torques, over time."""
+        run = self._run.run
+        angles, torques = plots
+        names = run.scenario.link_names
+        for axes, (rows, values) in (
+            (angles, min_max(run.ticks, lambda at: np.degrees(run.rows(at).orientations_rad[:-1]))),
+            (torques, min_max(run.ticks, lambda at: run.torques_nm[at])),
+        ):
+            times_s = (run.start_tick + rows) * run.tick_s
+            for segment in labelled_rows(len(names), LABELS_MAX):
+                look = {"color": board_colour(segment, len(run.joints)), "label": names[segment]}
+                axes.plot(times_s[:, segment], values[:, segment], **look)
+        angles.set_title("Segment angles (°)", loc="left")
+        torques.set_title("Joint torques (N m)", loc="left")
+        torques.set_xlabel("Time (s)")
+        add_legend(torques, loc="best", ncols=3)
+        for axes in plots:
+            axes.set_xlim(time_limits_s(run))
+
+    def _draw_body(self, robot: RobotView) -> None:
+        axes, reach_m = self._body, self._reach_m
+        axes.clear()
+        axes.set(xlim=(-0.55 * reach_m, 0.55 * reach_m), ylim=(-0.08 * reach_m, reach_m))
+        axes.set_aspect("equal")
+        axes.set_axis_off()
+        slope = np.tan(np.radians(robot.tilt_deg))
+        foot = robot.foot
+        pivot_m = robot.segments[0].start_m[0] if foot is None else foot.pivot_m[0]
+        ground_m = np.array([-0.5 * reach_m, 0.5 * reach_m])
+        axes.plot(ground_m, -slope * (ground_m - pivot_m), color=PALE, linewidth=1.0)
+        sole_m = (
+            [(pivot_m + x, 0.0) for x in FOOT_M] if foot is None else [foot.heel_m, foot.toes_m]
+        )
+        axes.plot(*zip(*sole_m, strict=True), color=INK, linewidth=4.0)
+        for segment, board in zip(robot.segments, robot.boards, strict=True):
+            axes.plot(*zip(segment.start_m, segment.end_m, strict=True), color="0.6", linewidth=7.0)
+            _draw_board(axes, segment.start_m, board, size=13.0)
+        axes.plot(*robot.com_m, "o", color="white", markeredgecolor=INK, markersize=5.0, zorder=5)
+        notes = "".join(f", {note}" for note in robot.notes)
+        axes.set_title(f"{robot.time_s:.2f} s{notes}", loc="left", fontsize=12.0)
+        axes.text(0.5, 0.0, KEY, transform=axes.transAxes, ha="center", va="top", color=INK)
+
+    def _draw_network(self, robot: RobotView) -> None:
+        """Boards with their links; and the error with which each went into the election."""
+        axes, places = self._network, {one.joint: i for i, one in enumerate(robot.boards)}
+        axes.clear()
+        axes.set(ylim=(-0.6, len(places) - 0.4), xlim=(-0.6, 4.6))
+        axes.set_axis_off()
+        axes.set_title("Election: the joint with the largest error is enabled", loc="left")
+        for link in robot.links:
+            _draw_link(axes, link, places[link.sender], places[link.receiver])
+        for i, board in enumerate(robot.boards):
+            _draw_board(axes, (0.0, i), board, size=11.0)
+            axes.text(0.35, i, board.joint, va="center")
+            if board.rounds:
+                _draw_error(axes, i, board)
+
+
+def _draw_board(axes: Axes, at: tuple[float, float], board: BoardView, *, size: float) -> None:
+    """A dot in the colour of its state; a ring says that it may move."""
+    if board.enabled:
+        axes.plot(*at, "o", color="white", markeredgecolor=INK, markersize=1.5 * size, zorder=3)
+    colour = BOARD_COLOURS[STATES.get(board.state, 0)]
+    axes.plot(*at, "o", color=colour, markeredgecolor=INK, markersize=size, zorder=4)
+
+
+def _draw_link(axes: Axes, link: LinkView, sender: int, receiver: int) -> None:
+    colour, line = LINKS[link.look]
+    bend = -0.35 / abs(receiver - sender) ** 0.5
+    arrow = FancyArrowPatch(
+        (0.0, sender), (0.0, receiver), connectionstyle=f"arc3,rad={bend}", arrowstyle="->",
+        color=colour, linestyle=line, shrinkA=9, shrinkB=9, mutation_scale=8, zorder=2,
+    )  # fmt: skip
+    axes.add_patch(arrow)
+
+
+def _draw_error(axes: Axes, row: int, board: BoardView) -> None:
+    """A bar on a logarithmic scale, and whom the board takes for the worst by now."""
+    own, last = board.rounds[0].error_deg or 0.0, board.rounds[-1]
+    share = np.log(max(own, ERROR_FLOOR_DEG) / ERROR_FLOOR_DEG)
+    share = min(1.0, share / np.log(ERROR_TOP_DEG / ERROR_FLOOR_DEG))
+    axes.barh(row, 1.3 * share, left=1.4, height=0.5, color=RUNNING if board.enabled else PALE)
+    axes.text(2.8, row, f"{own:.2g}°", va="center")
+    axes.text(3.4, row, f"candidate: {last.joint}", va="center", color=INK)
+
+
+def frames(run: Trajectory) -> list[int]:
+    """Return the ticks of the frames: at real speed, or faster if they exceed `FRAMES_MAX`."""
+    count = min(max(2, round(run.ticks * run.tick_s * FRAMES_PER_S)), FRAMES_MAX)
+    shown: list[int] = np.linspace(run.start_tick, run.end_tick, count).round().astype(int).tolist()
+    return shown
+
+
+def write_film(recording: Recording, folder: Path, on_frame: Callable[[float], object]) -> Path:
+    """Write `motion.mp4`, or `motion.gif` where there is no ffmpeg. Raises OSError."""
+    path = folder / ("motion.mp4" if FFMpegWriter.isAvailable() else "motion.gif")
+    with style.context(["default", STYLE]), atomic_file(path) as file:
+        film = Film(recording)
+
+        def shown() -> Iterator[Figure]:
+            for tick in frames(recording.trajectory):
+                film.show(tick)
+                yield film.figure
+                on_frame(1)
+
+        if path.suffix == ".gif":
+            write_gif(file, map(_pixels, shown()), 1e3 / FRAMES_PER_S)
+        else:
+            # ffmpeg cannot infer the format from the temporary name.
+            writer = FFMpegWriter(fps=FRAMES_PER_S, extra_args=["-f", "mp4"])
+            with writer.saving(film.figure, file.name, DOTS_PER_INCH):
+                for _figure in shown():
+                    writer.grab_frame()
+    return path
+
+
+def _pixels(figure: Figure) -> NDArray[np.uint8]:
+    """Render a figure as RGB, (height, width, 3)."""
+    canvas: Any = figure.canvas
+    canvas.draw()
+    return np.array(canvas.buffer_rgba())[..., :3]
+
+
+def write_stills(recording: Recording, times_s: Sequence[float], folder: Path) -> list[Path]:
+    """Write `still-1.5s.svg` for each time. Raises OSError."""
+    paths = []
+    with style.context(["default", STYLE]):
+        film = Film(recording)
+        for time_s in times_s:
+            film.show(round(time_s / film.tick_s))
+            paths.append(folder / f"still-{time_s:.10g}s.svg")
+            with atomic_file(paths[-1]) as file:
+                file.write(encoded(film.figure, "svg"))
+    return paths

@@ -1,0 +1,67 @@
+"""The cells of the epoch strip: one per election, or one per group where there are too many."""
+
+import numpy as np
+from msgspec import Struct
+
+from decmesh.metrics.election_latency import ElectionLatency
+from decmesh.plots.decimation import MARKER_BINS, bin_rows
+from decmesh.recording.epochs import Epochs
+from decmesh.tabular.columns import Floats
+from protocol.robot.scenario import ElectionSettings
+
+
+class EpochCell(Struct, frozen=True):
+    """Consecutive elections. NaN, which is null in JSON, stands for never or not measured."""
+
+    epoch: int
+    """The first failed election, or else the first."""
+    count: int
+    first_tick: int
+    end_tick: int
+    enabled: list[float]
+    """For each board, the share of these elections that enabled it."""
+    failed: int
+    """Failed elections, as in `Epochs.failed`."""
+    never: int
+    """Elections without agreement."""
+    rounds: float
+    """Most rounds to agreement."""
+    latency_ms: float
+    """Longest simulated time to agreement."""
+    wall_latency_ms: float
+
+
+def epoch_cells(
+    epochs: Epochs,
+    latency: ElectionLatency,
+    election: ElectionSettings,
+    rows: slice,
+    cells_max: int = MARKER_BINS,
+) -> list[EpochCell]:
+    """Group some rows of `epochs` into at most `cells_max` cells. Reads only those rows."""
+    number, enabled = epochs.number[rows], epochs.enabled[rows]
+    if not len(number):
+        return []
+    first = np.arange(0, len(number), bin_rows(len(number), cells_max))
+    end = np.append(first[1:], len(number))
+    failed, period_ticks = epochs.failed(election, rows), election.period_ticks
+    never = ~epochs.agreed(rows)
+    first_failed = np.minimum.reduceat(np.where(failed, number, number[-1] + 1), first)
+
+    def largest(values: Floats) -> Floats:
+        found: Floats = np.fmax.reduceat(values, first)
+        return found.round(4)
+
+    columns = (
+        np.where(first_failed > number[-1], number[first], first_failed),
+        end - first,
+        number[first] * period_ticks,
+        (number[end - 1] + 1) * period_ticks,
+        np.round(np.add.reduceat(enabled, first, dtype=float) / (end - first)[:, None], 4),
+        np.add.reduceat(failed, first, dtype=int),
+        np.add.reduceat(never, first, dtype=int),
+        largest(np.where(never, np.nan, epochs.agreed_after[rows])),
+        largest(latency.agreement_ms[rows]),
+        largest(latency.wall_agreement_ms[rows]),
+    )
+    return [EpochCell(*row) for row in zip(*(one.tolist() for one in columns), strict=True)]

@@ -1,0 +1,182 @@
+"""One election round by round: each board's vote, and each message with its delivery status.
+
+The messages are those that `decmesh.recording.election_traffic` counts for `summary.json`.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Iterator
+from math import degrees
+
+import numpy as np
+from msgspec import Struct
+
+from decmesh.recording.epochs import Epochs
+from decmesh.recording.late_boards import LATE_TICKS_MAX
+from decmesh.recording.trajectory import Trajectory
+from protocol.robot.quorum import vote_round
+from protocol.robot.scenario import Scenario
+
+ON_TIME, LATE, LOST, PENDING, NO_RECEIVER = "on time", "late", "lost", "pending", "no receiver"
+RECEIVED, BROADCAST = "received", "broadcast"
+Delivery = Callable[[int, int, int], tuple[str, int]]
+"""From sender, receiver and sending tick to the status and the ticks by which a frame was late."""
+
+
+class VoteView(Struct, frozen=True):
+    """The best candidate that a board knew after a round."""
+
+    round: int
+    board: int
+    candidate: int
+    error_deg: float
+
+
+class MessageView(Struct, frozen=True):
+    """A vote sent to a neighbour after a round."""
+
+    round: int
+    sender: int
+    receiver: int | None
+    """None for a wireless broadcast."""
+    status: str
+    late_ticks: int
+    frames: int
+    """More than one if the sender repeated it: in realtime, or after an overrun."""
+
+
+class EpochView(Struct, frozen=True):
+    """One election. Boards are indices."""
+
+    epoch: int
+    first_tick: int
+    latch_tick: int
+    rounds: int
+    agreed_after: int | None
+    failed: bool
+    vote_round: int | None
+    """The round in which the boards of a quorum election cast their votes."""
+    members: list[bool]
+    enabled: list[bool]
+    votes: list[VoteView]
+    messages: list[MessageView]
+    notes: list[str]
+    """How to read the messages of this kind of run."""
+
+
+def epoch_ticks(scenario: Scenario, epoch: int) -> range:
+    """Return the ticks in which a board can report a round of an epoch."""
+    election = scenario.election
+    first = epoch * election.period_ticks
+    if scenario.realtime is not None:
+        early = scenario.realtime.ticks_per_round
+        return range(max(0, first - early), first + election.period_ticks)
+    return range(first, first + min(election.period_ticks, election.rounds + 1 + LATE_TICKS_MAX))
+
+
+def epoch_view(run: Trajectory, epochs: Epochs, epoch: int, delivery: Delivery) -> EpochView:
+    """Describe one election. Raises ValueError if it was not held."""
+    row = int(np.searchsorted(epochs.number, epoch))
+    if row == len(epochs.number) or epochs.number[row] != epoch:
+        raise ValueError(f"epoch {epoch} has no completed election")
+    election, ticks = run.scenario.election, epoch_ticks(run.scenario, epoch)
+    first, end = max(ticks.start, run.start_tick), min(ticks.stop, run.end_tick)
+    part = run.rows(slice(first - run.start_tick, end - run.start_tick))
+    votes = list(_votes(part, epoch))
+    if election.air is not None:
+        messages = list(_broadcasts(votes, election.rounds))
+    elif run.scenario.realtime is not None:
+        messages = list(_repeated_frames(part, epoch))
+    else:
+        messages = list(_frames(part, epoch, delivery))
+    rows = slice(row, row + 1)
+    return EpochView(
+        epoch=epoch,
+        first_tick=int(epochs.first_tick[row]),
+        latch_tick=int(epochs.latch_tick[row]),
+        rounds=election.rounds,
+        agreed_after=int(epochs.agreed_after[row]) if epochs.agreed(rows)[0] else None,
+        failed=bool(epochs.failed(election, rows)[0]),
+        vote_round=vote_round(election.rounds) if election.has_quorum else None,
+        members=epochs.members[row].tolist(),
+        enabled=epochs.enabled[row].tolist(),
+        votes=votes,
+        messages=sorted(messages, key=lambda message: message.round),
+        notes=list(_notes(run.scenario, crashed=bool(epochs.crashed[row]))),
+    )
+
+
+def _votes(run: Trajectory, epoch: int) -> Iterator[VoteView]:
+    for board in range(len(run.joints)):
+        rows = np.flatnonzero(run.epoch[:, board] == epoch)
+        rounds, first = np.unique(run.round[rows, board], return_index=True)
+        for number, row in zip(rounds.tolist(), rows[first].tolist(), strict=True):
+            candidate = int(run.candidate[row, board])
+            yield VoteView(number, board, candidate, degrees(run.urgency[row, board]))
+
+
+def _broadcasts(votes: list[VoteView], rounds: int) -> Iterator[MessageView]:
+    """A board broadcasts once per round, unless the previous round raised its level."""
+    known: dict[int, tuple[int, float]] = {}
+    for vote in votes:
+        before, known[vote.board] = known.get(vote.board), (vote.candidate, vote.error_deg)
+        if vote.round < rounds and (vote.round == 0 or before == known[vote.board]):
+            yield MessageView(vote.round, vote.board, None, BROADCAST, 0, 1)
+
+
+def _sent(run: Trajectory, epoch: int) -> Iterator[tuple[int, int, int, int]]:
+    """Yield row, round, sender and receiver of each vote for a neighbour that is present."""
+    scenario = run.scenario
+    sends = (run.epoch == epoch) & (run.round < scenario.election.rounds)
+    if run.silent is not None:
+        sends &= run.silent == 0
+    if run.fresh is not None:
+        sends &= run.fresh > 0
+    for row, sender in np.argwhere(sends).tolist():
+        if scenario.bus is None or (run.start_tick + row) % scenario.bus.every_ticks == 0:
+            for receiver in scenario.near[sender]:
+                if run.state[row, receiver]:
+                    yield row, int(run.round[row, sender]), sender, receiver
+
+
+def _frames(run: Trajectory, epoch: int, delivery: Delivery) -> Iterator[MessageView]:
+    counts = Counter(
+        (number, sender, receiver, *delivery(sender, receiver, run.start_tick + row))
+        for row, number, sender, receiver in _sent(run, epoch)
+    )
+    return (MessageView(*message, frames) for message, frames in counts.items())
+
+
+def _repeated_frames(run: Trajectory, epoch: int) -> Iterator[MessageView]:
+    """In realtime, a receipt shows only that some frame of a neighbour was consumed."""
+    assert run.receipts is not None
+    assert run.scenario.realtime is not None
+    rows: dict[tuple[int, int, int], list[int]] = {}
+    for row, number, sender, receiver in _sent(run, epoch):
+        rows.setdefault((number, sender, receiver), []).append(row)
+    for (number, sender, receiver), sent in rows.items():
+        period = run.scenario.boards[receiver].ticks_per_period or 1
+        receipts = run.receipts[sent[0] + 1 : sent[-1] + 1 + period, receiver]
+        received = (receipts >> run.scenario.near[receiver].index(sender) & 1).any()
+        yield MessageView(number, sender, receiver, RECEIVED if received else LOST, 0, len(sent))
+
+
+def _notes(scenario: Scenario, *, crashed: bool) -> Iterator[str]:
+    election = scenario.election
+    if election.air is not None:
+        yield "Wireless: broadcasts add up in the air, so they have no delivery status."
+    elif scenario.realtime is not None:
+        yield (
+            "Realtime: a board repeats its vote in every period. A vote counts as lost if the"
+            " receiver reported no frame from that neighbour while it was being sent."
+        )
+    if election.has_quorum:
+        yield (
+            f"Quorum: the boards vote in round {vote_round(election.rounds)}, and later messages"
+            " also carry the votes. A winner needs a majority."
+        )
+    elif election.in_python_only:
+        yield "A board without arrows in a round was silent."
+    if scenario.bus is not None and scenario.bus.every_ticks > 1:
+        yield f"The bus carries frames only every {scenario.bus.every_ticks} ticks."
+    if crashed:
+        yield "The election rule of a board had failed; that board only forwarded votes."

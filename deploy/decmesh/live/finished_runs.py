@@ -1,0 +1,102 @@
+"""Routes for finished runs: how each ended, saving it as a scenario, and repeating it."""
+
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from threading import Lock
+from typing import Literal
+
+from msgspec import Struct
+
+from decmesh.live.server import Request, Routes
+from decmesh.metrics.verdicts import (
+    POSTURE_KINDS,
+    RunEvidence,
+    VerdictKind,
+    divergence_fix,
+    verdicts,
+    warning_lines,
+)
+from decmesh.recording.arrays import Recording
+from decmesh.recording.as_scenario import saved_scenario
+from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, FELL, STOPPED
+
+HEADLINES = {
+    COMPLETE: "Run completed after {}",
+    FELL: "The body fell at {}",
+    DIVERGED: "The integration diverged at {}; {fix}",
+    STOPPED: "Run stopped by the user at {}",
+    CUT_OFF: "The recording breaks off at {}",
+}
+IN_HEADLINE = (VerdictKind.FALL, VerdictKind.DIVERGENCE)
+
+
+class OutcomeView(Struct, frozen=True):
+    """How a run ended."""
+
+    headline: str
+    severity: Literal["good", "warned", "bad"]
+    warnings: list[str]
+    can_save: bool
+    can_repeat: bool
+
+
+def outcome_view(recording: Recording, *, can_repeat: bool = False) -> OutcomeView:
+    """Describe the end of a run, with the same warnings as its summary."""
+    run = recording.trajectory
+    found = verdicts(RunEvidence(run, recording.epochs, recording.realtime))
+    warnings = list(warning_lines(one._asdict() for one in found if one.kind not in IN_HEADLINE))
+    headline = HEADLINES.get(run.ending, "The recording ends at {}")
+    failed = run.ending in (FELL, DIVERGED, CUT_OFF) or any(
+        one.kind in POSTURE_KINDS for one in found
+    )
+    return OutcomeView(
+        headline=headline.format(f"{run.end_tick * run.tick_s:.3f} s", fix=divergence_fix(run)),
+        severity="bad" if failed else "warned" if warnings else "good",
+        warnings=warnings,
+        can_save=run.scenario.realtime is None,
+        can_repeat=can_repeat,
+    )
+
+
+class FinishedRuns:
+    """Recordings with their paths. Requests select one by the parameter `run`."""
+
+    def __init__(
+        self, runs: Sequence[tuple[Path, Recording]], repeat: Callable[[], None] | None = None
+    ) -> None:
+        """`repeat` starts the run again; only the process that launched it can do that."""
+        self.runs = runs
+        self._repeat = repeat
+        self._repeated = Lock()
+
+    @property
+    def routes(self) -> Routes:
+        """The handlers for the page's server."""
+        return {
+            "GET outcome": self.outcome,
+            "GET scenario": self.scenario,
+            "POST again": self.again,
+        }
+
+    def outcome(self, request: Request) -> OutcomeView:
+        """Return how a run ended."""
+        return outcome_view(self._selected(request)[1], can_repeat=self._repeat is not None)
+
+    def scenario(self, request: Request) -> dict[str, str | list[str]]:
+        """Return a run as the text of a scenario file, with its caveats. Raises `FailedError`."""
+        saved = saved_scenario(self._selected(request)[0])
+        return {"text": saved.text, "caveats": [*saved.deviations, *saved.needs]}
+
+    def again(self, _request: Request) -> dict[str, str]:
+        """Start the run again, once however many pages request it. Raises ValueError."""
+        if self._repeat is None:
+            raise ValueError("only a page of decmesh run --live can start a run")
+        if self._repeated.acquire(blocking=False):
+            self._repeat()
+        return {}
+
+    def _selected(self, request: Request) -> tuple[Path, Recording]:
+        index = request.numbers.get("run", 0)
+        if index >= len(self.runs):
+            raise ValueError(f"there is no run {index}; expected 0 to {len(self.runs) - 1}")
+        return self.runs[index]

@@ -1,0 +1,129 @@
+"""The timeline of a running robot: elections and MCU load, read from its spool on request."""
+
+from itertools import islice
+from pathlib import Path
+from threading import Lock
+from typing import Any
+from weakref import finalize
+
+from decmesh.launch.processes import SPOOL
+from decmesh.launch.terminal_session import about_rig
+from decmesh.live.curves import Point, drawn, mcu_boards, timeline_setup
+from decmesh.live.epoch_messages import EpochView
+from decmesh.live.live_elections import LiveElections
+from decmesh.live.server import Request, Routes
+from decmesh.live.spool_tail import SpoolPart, SpoolTail
+from decmesh.recording.source import INVALID
+from protocol.robot.scenario import Scenario
+from protocol.wire.frames import decode_report
+from protocol.wire.mcu import Mcu
+from protocol.wire.wiring import Rig
+
+CHUNKS_PER_REQUEST = 32
+"""A page that opens late catches up in steps of this size."""
+LOAD_BIN_TICKS, LOAD_BINS_KEPT = 50, 2400
+NO_SPOOL = "Elections and MCU load are shown only for a robot that records on this machine."
+
+
+def local_spool(rig: Rig) -> Path | None:
+    """Return the place of a robot's spool; None if the robot is on another machine."""
+    about = about_rig(rig)
+    return Path(about["run"], SPOOL) if about else None
+
+
+class LiveTimeline:
+    """Serves any number of pages. `spool` is None if the robot has none on this machine."""
+
+    def __init__(self, spool: Path | None) -> None:
+        self.routes: Routes = {"GET epochs": self._news, "GET epoch": self._epoch}
+        self._spool, self._lock, self._problem = spool, Lock(), ""
+        self._tail: SpoolTail | None = None
+        self._elections: LiveElections | None = None
+        self._loads: _PeakLoads | None = None
+
+    def _news(self, request: Request) -> dict[str, Any]:
+        """Return the totals, and the cells and loads that start in tick `from` or later."""
+        first = request.numbers.get("from", 0)
+        with self._lock:
+            behind = self._read()
+            scenario = self._tail.scenario if self._tail else None
+            if self._problem or scenario is None:
+                return {"note": self._problem or ("" if self._tail else NO_SPOOL)}
+            elections, loads = self._elections, self._loads
+            return {
+                "setup": timeline_setup(scenario),
+                "behind": behind,
+                "consensus": elections and elections.figures(),
+                "failed": elections.failed if elections else 0,
+                "cells": [c for c in elections.cells if c.first_tick >= first] if elections else [],
+                "mcu_peak": loads and loads.peak,
+                "mcu": loads.points(request.numbers.get("mcu_from", 0)) if loads else [],
+            }
+
+    def _epoch(self, request: Request) -> EpochView:
+        with self._lock:
+            if self._tail is None or self._elections is None:
+                raise ValueError("there are no elections to show")
+            return self._elections.view(request.numbers.get("number", 0), self._tail)
+
+    def _read(self) -> bool:
+        """Read new chunks, and return whether there may be more."""
+        if self._problem:
+            return False
+        try:
+            if self._tail is None and self._spool is not None and self._spool.is_file():
+                file = self._spool.open("rb")
+                finalize(self, file.close)
+                self._tail = SpoolTail(file)
+            if (tail := self._tail) is None:
+                return False
+            count = 0
+            for part in islice(iter(tail.read, None), CHUNKS_PER_REQUEST):
+                assert tail.scenario is not None, "the first record is the scenario"
+                self._add(tail.scenario, part)
+                count += 1
+        except (OSError, *INVALID) as error:
+            self._problem = f"Cannot read the elections from {self._spool}: {error}"
+            return False
+        return count == CHUNKS_PER_REQUEST
+
+    def _add(self, scenario: Scenario, part: SpoolPart) -> None:
+        if scenario.election.enabled:
+            self._elections = self._elections or LiveElections(scenario)
+            self._elections.add(part)
+        if mcu_boards(scenario):
+            self._loads = self._loads or _PeakLoads(scenario)
+            self._loads.add(part)
+
+
+class _PeakLoads:
+    """The largest load of each emulated board in the newest bins of ticks."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self.peak: float | None = None
+        """The largest load of any board so far."""
+        self._scenario, emulated = scenario, mcu_boards(scenario)
+        self._lines = [emulated[place] for place in drawn(len(emulated))]
+        self._bins: dict[int, dict[int, float]] = {}
+
+    def add(self, part: SpoolPart) -> None:
+        for board, payload in part.reports:
+            sheet, report = self._scenario.boards[board].mcu, decode_report(payload)
+            if sheet is None or not isinstance(report, Mcu):
+                continue
+            budget = sheet.budget(self._scenario.run.tick_s)
+            for tick, instructions in enumerate(report.ticks, report.tick):
+                if tick >= 0:
+                    loads = self._bins.setdefault(tick // LOAD_BIN_TICKS, {})
+                    loads[board] = max(loads.get(board, 0.0), instructions / budget)
+                    self.peak = max(self.peak or 0.0, loads[board])
+        for old in sorted(self._bins)[:-LOAD_BINS_KEPT]:
+            del self._bins[old]
+
+    def points(self, first_tick: int) -> list[Point]:
+        bin_s = LOAD_BIN_TICKS * self._scenario.run.tick_s
+        return [
+            [number * bin_s, *(100.0 * loads[i] if i in loads else None for i in self._lines)]
+            for number, loads in sorted(self._bins.items())
+            if number * LOAD_BIN_TICKS >= first_tick
+        ]

@@ -1,0 +1,272 @@
+"""A recorded run as the page sees it: how it was at any tick, and what there is to jump to."""
+
+from collections import Counter
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import cached_property
+from itertools import groupby
+from math import degrees
+
+import numpy as np
+
+from decmesh.live.curves import Point, curves, drawn
+from decmesh.live.view import (
+    ELECTION,
+    EVENT,
+    TROUBLE,
+    BoardView,
+    Curves,
+    EventView,
+    LinkView,
+    RobotView,
+    RoundView,
+    SegmentView,
+    foot_view,
+)
+from decmesh.metrics.link_counts import missed_share
+from decmesh.plots.decimation import (
+    bin_rows,
+    min_max,
+)
+from decmesh.recording.arrays import Recording
+from decmesh.recording.changing_body import Boards, bodies
+from decmesh.recording.posture import com_m, joint_positions_m
+from decmesh.recording.trajectory import Trajectory
+from decmesh.recording.words import election_in_words, faults_in_words
+from decmesh.report.sections.happenings import happenings, link_faults, timeline
+from decmesh.tabular.columns import (
+    BLOCK_ROWS,
+    Floats,
+    blocks,
+    release_pages,
+)
+from plant_server.body.foot_state import FootState
+from protocol.robot.events import ReferenceChange
+from protocol.robot.modules import Attach, decode_module
+from protocol.robot.states import State
+from protocol.robot.structure import all_pairs
+
+LOSS_TICKS_MAX = 100
+"""Packet loss is averaged over at most this many ticks, so that a single loss stays visible."""
+LOSS_BINS = 100
+"""Shorter windows would turn random loss into a block of lines from 0 to 100 %."""
+EVENTS_MAX = 1000
+"""More events of one kind are grouped."""
+ABSENT = "absent"
+
+
+class RecordedRun:
+    """One recording; ticks are those since the release."""
+
+    def __init__(self, name: str, recording: Recording) -> None:
+        self.name = name
+        self.recording = recording
+        self.run = recording.trajectory
+        self.pairs = all_pairs(self.run.scenario.near)
+        self._faults = {pair: list(link_faults(self.run, pair)) for pair in self.pairs}
+        self._spans = timeline(self.run)
+
+    @property
+    def curves(self) -> list[Curves]:
+        """What is plotted of it over time."""
+        joints = self.run.joints
+        links = [(joints[sender], joints[receiver]) for sender, receiver in self.pairs]
+        segments = self.run.scenario.link_names
+        realtime, bus = self.recording.realtime is not None, self.run.bus is not None
+        return curves(segments, joints, links, in_realtime=realtime, with_bus=bus)
+
+    def points(self, rows: slice | None = None) -> list[Point]:
+        """Return the decimated curves of some rows, by default of all. Reads only those rows."""
+        rows = slice(0, self.run.ticks) if rows is None else rows
+        part = self.run.rows(rows)
+        if not part.ticks:
+            return []
+        window = min(bin_rows(part.ticks, LOSS_BINS), LOSS_TICKS_MAX)
+        shares = self._missed(rows, window) if self.recording.realtime else self._lost(rows, window)
+        if self.run.bus is not None:
+            shares.append(_window_means(self.run.bus.load[rows], window))
+        percent = 100.0 * np.reshape(shares, (len(shares), -(-part.ticks // window))).T
+
+        def lines(block: slice) -> Floats:
+            windows = np.arange(block.start, block.stop) // window
+            return np.hstack([*_motion_lines(part.rows(block)), percent[windows]])
+
+        return decimated(part, lines)
+
+    def _lost(self, rows: slice, window: int) -> list[Floats]:
+        links = [self.recording.links[self.pairs[place]] for place in drawn(len(self.pairs))]
+        return [
+            missed_share(replace(link, sent=link.sent[rows], fate=link.fate[rows]), window)
+            for link in links
+        ]
+
+    def _missed(self, rows: slice, window: int) -> list[Floats]:
+        """Return each board's share of missed deadlines; a window without any repeats the last."""
+        assert self.recording.realtime is not None
+        boards, run, found = self.recording.realtime.boards, self.run, []
+        edges = np.append(np.arange(rows.start, rows.stop, window), rows.stop) + run.start_tick
+        for board in (boards[place] for place in drawn(len(boards))):
+            places = np.searchsorted(board.due_s, (edges - 0.5) * run.tick_s)
+            turns, counts = slice(places[0], places[-1]), np.diff(places)
+            windows, skipped = np.repeat(np.arange(len(counts)), counts), board.skipped[turns]
+            missed = np.bincount(windows, board.late[turns] + skipped, len(counts))
+            periods = counts + np.bincount(windows, skipped, len(counts))
+            share = np.divide(missed, periods, out=np.full(len(counts), np.nan), where=periods > 0)
+            own = np.arange(len(counts))
+            last = np.maximum.accumulate(np.where(periods > 0, own, 0))
+            within_period = (own - last) * window * run.tick_s < 1.0 / board.rate_hz
+            found.append(np.where(within_period, share[last], np.nan))
+        return found
+
+    def events(self) -> list[EventView]:
+        """Return the run's events and its failed elections."""
+        found = [
+            EventView(max(tick, self.run.start_tick), words, TROUBLE if trouble else EVENT)
+            for tick, words, trouble in happenings(self.run)
+        ]
+        found += self._wrong_elections()
+        for kind, count in Counter(event.kind for event in found).items():
+            if count > EVENTS_MAX:
+                grouped = self._grouped([event for event in found if event.kind == kind])
+                found = [*(event for event in found if event.kind != kind), *grouped]
+        return sorted(found, key=lambda event: event.tick)
+
+    def _grouped(self, events: list[EventView]) -> Iterator[EventView]:
+        """Keep the first event of each bin, with a count of the others."""
+        width = bin_rows(self.run.ticks, EVENTS_MAX)
+        for _bin, (first, *others) in groupby(events, lambda event: event.tick // width):
+            more = f" (and {len(others)} more until tick {others[-1].tick:,})" if others else ""
+            yield EventView(first.tick, first.words + more, first.kind)
+
+    def _wrong_elections(self) -> Iterator[EventView]:
+        epochs, joints = self.recording.epochs, self.run.joints
+        if epochs is None:
+            return
+        for place in np.flatnonzero(epochs.failed(self.run.scenario.election)).tolist():
+            who = [joints[board] for board in np.flatnonzero(epochs.enabled[place])]
+            words = election_in_words(epochs.number[place], who)
+            yield EventView(int(epochs.latch_tick[place]), words, ELECTION)
+
+    @cached_property
+    def _bodies(self) -> list[tuple[int, Boards]]:
+        return list(bodies(self.run))
+
+    def at(self, tick: int) -> RobotView:
+        """How it was at the start of a tick; after the last, how it ended."""
+        run = self.run
+        release_pages()  # Playback would otherwise make the whole recording resident.
+        tick = min(max(tick, run.start_tick), run.end_tick)
+        row = tick - run.start_tick
+        boards = [boards for since, boards in self._bodies if since <= row][-1]
+        orientations_rad = run.rows(slice(row, row)).orientations_rad
+        tilt_rad, forward_m = (0.0, 0.0) if run.support is None else run.support[row, [0, 2]]
+        ankle_m, foot = [forward_m, 0.0], None
+        if run.foot is not None and boards[0].foot is not None:
+            state = FootState._make(run.foot[row].tolist())
+            ankle_m = [state.forward_m, state.up_m]
+            foot = foot_view(boards[0].foot, state, float(forward_m))
+        joints_m = (joint_positions_m(boards, orientations_rad)[0] + ankle_m).tolist()
+        x_m, y_m = com_m(boards, orientations_rad)[0] + ankle_m
+        names = run.scenario.link_names
+        return RobotView(
+            tick=tick,
+            time_s=tick * run.tick_s,
+            segments=[
+                SegmentView(name, tuple(joints_m[parent + 1]), tuple(end))
+                for name, parent, end in zip(
+                    names, run.scenario.structure.parents, joints_m[1:], strict=True
+                )
+            ],
+            com_m=(float(x_m), float(y_m)),
+            tilt_deg=degrees(tilt_rad),
+            boards=[self._board(board, min(row, run.ticks - 1)) for board in range(len(boards))],
+            links=[self._link(pair, min(tick, run.end_tick - 1)) for pair in self.pairs],
+            notes=[run.ending] if row == run.ticks and run.ending != "complete" else [],
+            foot=foot,
+        )
+
+    def _board(self, board: int, row: int) -> BoardView:
+        run, joint = self.run, self.run.joints[board]
+        tick = run.start_tick + row
+        state = int(run.state[row, board])
+        notes = [
+            f"{span.label}"
+            for span in self._spans
+            if span.lane == f"{joint} sensors" and span.first_tick <= tick < span.end_tick
+        ]
+        return BoardView(
+            joint=joint,
+            state=State(state).name.lower() if state else ABSENT,
+            enabled=bool(run.enabled[row, board]),
+            torque_nm=float(run.torques_nm[row, board]) if state else None,
+            controlled_deg=degrees(run.controlled_rad[row, board]) if state else None,
+            reference_deg=degrees(_references_rad(run.rows(slice(row, row + 1)))[0, board]),
+            epoch=int(run.epoch[row, board]) if run.epoch[row, board] >= 0 else None,
+            rounds=list(self._rounds(board, row)),
+            notes=notes,
+        )
+
+    def _rounds(self, board: int, row: int) -> Iterator[RoundView]:
+        """What it knew after each round of the election that it is in."""
+        run = self.run
+        if run.epoch[row, board] < 0:
+            return
+        since = max(0, row + 1 - run.scenario.election.period_ticks)
+        same = np.flatnonzero(run.epoch[since : row + 1, board] == run.epoch[row, board]) + since
+        numbers, first = np.unique(run.round[same, board], return_index=True)
+        for number, at in zip(numbers.tolist(), same[first].tolist(), strict=True):
+            joint = run.joints[run.candidate[at, board]]
+            yield RoundView(number, joint, degrees(run.urgency[at, board]))
+
+    def _link(self, pair: tuple[int, int], tick: int) -> LinkView:
+        sender, receiver = (self.run.joints[board] for board in pair)
+        for first, end, parameters in self._faults[pair]:
+            if first <= tick < end:
+                words = faults_in_words(parameters._asdict(), self.run.tick_s)
+                return LinkView(sender, receiver, "cut" if parameters.cut else "lossy", words)
+        return LinkView(sender, receiver, "flowing", "")
+
+
+def decimated(part: Trajectory, lines: Callable[[slice], Floats]) -> list[Point]:
+    """Return the extremes of each bin at its first and last tick; of a short part, every tick."""
+    if not part.ticks:
+        return []
+    width = bin_rows(part.ticks)
+    first = np.arange(part.start_tick, part.end_tick, width)
+    ticks = np.column_stack([first, np.minimum(first + width, part.end_tick) - 1]).ravel()
+    _rows, values = min_max(part.ticks, lines)
+    found = np.column_stack([np.round(ticks * part.tick_s, 9), np.round(values, 4)])
+    points: list[Point] = found[:: 2 if width == 1 else 1].tolist()
+    return points
+
+
+def _window_means(values: Floats, window: int) -> Floats:
+    means = []
+    for block in blocks(len(values), window * (BLOCK_ROWS // window)):
+        first = np.arange(0, block.stop - block.start, window)
+        sizes = np.diff(first, append=block.stop - block.start)
+        means.append(np.add.reduceat(values[block], first) / sizes)
+    return np.concatenate(means)
+
+
+def _references_rad(run: Trajectory) -> Floats:
+    """Return each board's reference in each tick, (T, N)."""
+    found = np.tile([board.reference_rad for board in run.scenario.boards], (run.ticks, 1))
+    for tick, event in run.events:
+        if isinstance(event, ReferenceChange):
+            found[max(tick - run.start_tick, 0) :, event.board] = event.reference_rad
+        elif isinstance(event, Attach):
+            reference_rad = decode_module(event.module).reference_rad
+            found[max(tick - run.start_tick, 0) :, event.board] = reference_rad
+    return found
+
+
+def _motion_lines(run: Trajectory) -> list[Floats]:
+    """Return the plotted segment angles, control errors and torques, each (T, lines)."""
+    lines, present = drawn(len(run.joints)), run.state > 0
+    errors_rad = np.abs(run.controlled_rad - _references_rad(run))
+    return [
+        np.degrees(run.orientations_rad[:-1, lines]),
+        np.where(present, np.degrees(errors_rad), np.nan)[:, lines],
+        np.where(present, run.torques_nm, np.nan)[:, lines],
+    ]

@@ -1,0 +1,1 @@
+"""Numbers and warnings computed from a recorded run."""

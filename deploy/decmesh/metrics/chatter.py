@@ -1,0 +1,176 @@
+"""Chatter: torques that swing to and fro, regularly and without dying out.
+
+That is what a servo does whose loop is not stable at its delay: the body hardly moves, motors and
+joints wear, and energy is spent on nothing. It is found in the torques alone.
+
+Rule 1: a swing is the way from one turning point of a joint's torque to the next. Swings that are
+        smaller than `SWING_LEAN` of what gravity asks of the joint per radian do not count: noise,
+        steps of a motor.
+Rule 2: a joint chatters while `SWINGS` in a row are regular, that is nearly all alike in length and
+        size, and do not become smaller. Elections move torques too, up to twenty times a second and
+        more under link faults, but not like that.
+Rule 3: all of it follows from torques and scenario, so a replay and a report say the same.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import islice
+from operator import itemgetter
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from decmesh.recording.changing_body import bodies
+from decmesh.recording.trajectory import Trajectory
+from decmesh.stability.gains import load_stiffness_nm_rad
+from decmesh.tabular.column_statistics import finite_values
+from decmesh.tabular.columns import ColumnBuffer, Floats, Integers, blocks
+
+SWINGS = 30
+"""Fifteen periods: what rings so long does so by itself."""
+SWING_LEAN = 0.01
+"""A swing counts from the torque that this lean, in radians, of all above the joint would need."""
+REGULAR = 0.9
+"""The share of swings that are alike: in healthy runs 0.65 at most, in noise 0.8, in chatter 1."""
+PERIOD_RATIO, SIZE_RATIO = 1.25, 2.0
+"""Alike: within these ratios of the middle."""
+LASTING = 0.8
+"""The later half of the swings has at least so much of the size of the first."""
+BLOCK_SWINGS = 4096
+"""Swings examined at a time; each needs a window of `SWINGS` values."""
+
+
+class Chatter(NamedTuple):
+    """A joint that chatters."""
+
+    joint: str
+    """Joint name."""
+    from_s: float
+    """Start of the oscillation, measured from the release of the body."""
+    until_s: float
+    """End of the oscillation."""
+    frequency_hz: float
+    """Frequency of the torque oscillation."""
+    amplitude_nm: float
+    """Half the median peak-to-peak value of the applied torque."""
+
+
+def chatter(trajectory: Trajectory) -> list[Chatter]:
+    """Find the joints that chatter, from the ground up."""
+    loads_nm_rad = list(load_stiffness_nm_rad(trajectory.scenario.boards))
+    for socket in trajectory.scenario.sockets:  # Judge it by its heaviest module.
+        loads = (load_stiffness_nm_rad(boards)[socket] for _, boards in bodies(trajectory))
+        loads_nm_rad[socket] = max(loads)
+    found = (_chatter(trajectory, i, SWING_LEAN * load) for i, load in enumerate(loads_nm_rad))
+    return [joint for joint in found if joint is not None]
+
+
+def _chatter(run: Trajectory, board: int, swing_nm: float) -> Chatter | None:
+    turns, peaks_nm = turning_points(run.torques_nm[:, board], swing_nm)
+    sizes, first, last, total_ticks = ColumnBuffer(np.float64), run.ticks, 0, 0
+    for swings in _regular_swings(turns, peaks_nm):
+        first, last = min(first, turns[swings[0]]), turns[swings[-1] + 2]
+        total_ticks += int((turns[swings + 2] - turns[swings]).sum())
+        sizes.append(np.abs(peaks_nm[swings + 1] - peaks_nm[swings]))
+    sizes_nm = finite_values(sizes.finish())
+    if not len(sizes_nm):
+        return None
+    return Chatter(
+        run.joints[board],
+        from_s=float((run.start_tick + first) * run.tick_s),
+        until_s=float((run.start_tick + last) * run.tick_s),
+        frequency_hz=1.0 / (total_ticks / len(sizes_nm) * run.tick_s),
+        amplitude_nm=float(np.median(sizes_nm, overwrite_input=True) / 2.0),
+    )
+
+
+def chatter_line(found: Sequence[Mapping[str, Any]], end_s: float) -> str:
+    """Describe the non-empty `chatter` of a summary; the run or time range ends at `end_s`."""
+    worst = max(found, key=itemgetter("amplitude_nm"))
+    to_the_end = worst["until_s"] > end_s - 1.0 / worst["frequency_hz"]
+    until = "the end" if to_the_end else f"{worst['until_s']:.2f} s"
+    hertz, amplitude = (
+        f"{float(f'{worst[key]:.3g}'):,g}" for key in ("frequency_hz", "amplitude_nm")
+    )
+    line = (
+        f"{worst['joint']} chatters from {worst['from_s']:.2f} s to {until} "
+        f"({hertz} Hz, ±{amplitude} N m)"
+    )
+    others = [joint["joint"] for joint in found if joint is not worst]
+    return f"{line}; also affected: {', '.join(others)}" if others else line
+
+
+def turning_points(values: Floats, swing: float) -> tuple[Integers, Floats]:
+    """Return the rows and values of the reversals that are at least `swing` apart."""
+    rows, peaks = ColumnBuffer(np.int64), ColumnBuffer(np.float64)
+    turns = _turns(values, swing)
+    while batch := list(islice(turns, BLOCK_SWINGS)):
+        rows.append([row for row, _ in batch])
+        peaks.append([value for _, value in batch])
+    return rows.finish(), peaks.finish()
+
+
+def _extremes(values: Floats) -> Iterator[tuple[int, float]]:
+    """Yield the row and value of both ends and of every local extreme."""
+    yield 0, float(values[0])
+    for block in blocks(len(values)):
+        steps = np.sign(np.diff(values[block.start : block.stop + 2]))
+        rows = block.start + 1 + np.flatnonzero(steps[1:] * steps[:-1] <= 0.0)
+        yield from zip(rows.tolist(), values[rows].tolist(), strict=True)
+    yield len(values) - 1, float(values[-1])
+
+
+def _turns(values: Floats, swing: float) -> Iterator[tuple[int, float]]:
+    if not len(values):
+        return
+    high_row = low_row = 0
+    high = low = float(values[0])
+    rising: bool | None = None
+    for row, value in _extremes(values):
+        if value > high:
+            high_row, high = row, value
+        if value < low:
+            low_row, low = row, value
+        if rising is not False and high - value >= swing:
+            yield high_row, high
+            rising, low_row, low = False, row, value
+        elif rising is not True and value - low >= swing:
+            yield low_row, low
+            rising, high_row, high = True, row, value
+
+
+def _regular_swings(turns: Integers, peaks_nm: Floats) -> Iterator[Integers]:
+    """Yield the regular swings in non-empty batches, as indices of their first turning point."""
+    for block in blocks(len(turns), BLOCK_SWINGS):
+        around = slice(max(block.start - SWINGS, 0), block.stop + SWINGS + 1)
+        swings = around.start + _regular(turns[around], peaks_nm[around])
+        inside = swings[(swings >= block.start) & (swings < block.stop)]
+        if len(inside):
+            yield inside
+
+
+def _regular(turns: Integers, peaks_nm: Floats) -> Integers:
+    """Return the swings that are regular within any window of `SWINGS`."""
+    # There and back: a swing up need not take as long as one down.
+    periods_ticks = (turns[2:] - turns[:-2]).astype(np.float64)
+    sizes_nm = np.abs(np.diff(peaks_nm))[:-1]
+    if len(sizes_nm) < SWINGS:
+        return np.array([], dtype=np.int64)
+    sizes = _windows(sizes_nm)
+    alike = _alike(_windows(periods_ticks), PERIOD_RATIO) & _alike(sizes, SIZE_RATIO)
+    half = SWINGS // 2
+    lasts = sizes[:, half:].mean(axis=1) >= LASTING * sizes[:, :half].mean(axis=1)
+    starts = np.flatnonzero((alike.mean(axis=1) >= REGULAR) & lasts)
+    window, offset = np.nonzero(alike[starts])
+    return np.flatnonzero(np.bincount(starts[window] + offset))
+
+
+def _windows(values: Floats) -> Floats:
+    """All stretches of `SWINGS` values in a row, (., SWINGS)."""
+    return np.lib.stride_tricks.sliding_window_view(values, SWINGS)
+
+
+def _alike(windows: Floats, ratio: float) -> NDArray[np.bool_]:
+    middle = np.median(windows, axis=1, keepdims=True)
+    alike: NDArray[np.bool_] = (windows > middle / ratio) & (windows < middle * ratio)
+    return alike

@@ -1,0 +1,143 @@
+"""How far the pressure under the foot was from the edge of the sole.
+
+The torque through the ankle puts the centre of pressure at -tau / F, forward of the ankle, with F
+the weight on the foot, mean of the tick before (`foot`). All of it follows from what a
+run records, so nothing more is recorded.
+"""
+
+from typing import NamedTuple
+
+import numpy as np
+
+from decmesh.recording.changing_body import Boards, bodies
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.column_statistics import parts
+from decmesh.tabular.columns import Floats, blockwise
+from protocol.robot.events import Tipping
+from protocol.robot.hardware import GRAVITY_M_S2
+from protocol.robot.states import State
+
+NOT_DRIVING = (0, int(State.SYNCING))
+"""There is no board, or it does not drive yet: a brake may bear what nobody has measured."""
+
+
+STOP_RAD = 1e-8
+"""A joint that is no further from its stop lies at it."""
+
+
+class FootMargin(NamedTuple):
+    """How close the body came to tipping over its foot."""
+
+    margin_min_m: float | None
+    """Minimum distance from the centre of pressure to an edge of the sole; 0 if the foot tipped."""
+    tipping_ticks: int
+    """Ticks in which the ankle torque demand exceeded the tipping limit, or a free foot tipped."""
+
+
+def cop_m(run: Trajectory) -> Floats:
+    """Centre of pressure in each tick, forward of the ankle, (T,).
+
+    NaN while nobody drives it, or it lies at a stop, which may bear what nobody has measured.
+    """
+
+    def of_block(block: slice) -> Floats:
+        before = min(block.start, 1)  # The weight on the foot depends on the previous tick.
+        return _cop_m(run.rows(slice(block.start - before, block.stop)))[before:]
+
+    return blockwise(run.ticks, of_block)
+
+
+def _cop_m(run: Trajectory) -> Floats:
+    if run.foot is not None:
+        loaded = run.foot_column("force_n")[:-1] > 0.0
+        return np.where(loaded, run.foot_column("cop_m")[:-1], np.nan)
+    passive = run.scenario.boards[0].passive
+    angle_rad, rate_rad_s = run.angles_rad[:-1, 0], run.rates_rad_s[:-1, 0]
+    torque_nm = run.torques_nm[:, 0] - passive.damping_nm_s_rad * rate_rad_s
+    torque_nm = torque_nm - passive.stiffness_nm_rad * (angle_rad - passive.rest_rad)
+    if friction_nm := run.scenario.boards[0].friction_nm:  # Unknown while the ankle sticks.
+        torque_nm = torque_nm - friction_nm * np.sign(rate_rad_s)
+    driven = ~np.isin(run.state[:, 0], NOT_DRIVING)
+    stops = run.scenario.boards[0].stops
+    if stops is not None and stops.low_rad is not None:
+        driven &= angle_rad > stops.low_rad + STOP_RAD
+    if stops is not None and stops.high_rad is not None:
+        driven &= angle_rad < stops.high_rad - STOP_RAD
+    weight_n = np.zeros(run.ticks)
+    for since, boards in bodies(run):
+        first = since + 1 if since else 0  # It is the mean of the tick before.
+        weight_n[first:] = _weight_n(run, boards)[first:]
+    with np.errstate(divide="ignore", invalid="ignore"):
+        cop = -torque_nm / weight_n
+    result: Floats = np.where(driven, cop, np.nan)
+    return result
+
+
+def margin_m(run: Trajectory) -> Floats | None:
+    """Distance of the centre of pressure from the nearest edge in each tick, (T,).
+
+    None without a foot. NaN where nobody drives the ankle.
+    """
+    foot = run.scenario.boards[0].foot
+    if foot is None:
+        return None
+    cop = cop_m(run)
+    return blockwise(
+        run.ticks, lambda block: np.minimum(foot.ahead_m - cop[block], foot.behind_m + cop[block])
+    )
+
+
+def foot_margin(run: Trajectory) -> FootMargin | None:
+    """Sum up a run; None without a foot."""
+    margins_m = margin_m(run)
+    if margins_m is None:
+        return None
+    least_m = min(part[np.isfinite(part)].min(initial=np.inf) for part in parts(margins_m))
+    return FootMargin(max(0.0, float(least_m)) if least_m < np.inf else None, _tipping_ticks(run))
+
+
+def _tipping_ticks(run: Trajectory) -> int:
+    """Count the ticks within the trajectory between the plant's tipping events."""
+    ticks, since = 0, None
+    for tick, event in [*run.events, (run.end_tick, Tipping(begins=False))]:
+        if not isinstance(event, Tipping):
+            continue
+        clipped = min(max(tick, run.start_tick), run.end_tick)
+        if event.begins:
+            since = clipped
+        elif since is not None:
+            ticks, since = ticks + clipped - since, None
+    return ticks
+
+
+def _weight_n(run: Trajectory, boards: Boards) -> Floats:
+    """Force on the foot across its sole, mean of the tick before each, (T,).
+
+    What pushes upward, or pushes forward while the support is tilted, is left out.
+    """
+    masses_kg = np.array([board.link.mass_kg for board in boards])
+    coms_m = np.array([board.link.com_m for board in boards])
+    lengths_m = np.array([board.link.length_m for board in boards])
+    above_kg = np.array(run.scenario.structure.above(masses_kg.tolist()))
+    moments_kg_m = masses_kg * coms_m + lengths_m * above_kg
+    thetas_rad, rates_rad_s = run.orientations_rad, run.orientation_rates_rad_s
+    rise_kg_m_s = -(moments_kg_m * np.sin(thetas_rad) * rates_rad_s).sum(axis=1)
+    ahead_kg_m = masses_kg * np.array([board.link.com_forward_m for board in boards])
+    if ahead_kg_m.any():
+        rise_kg_m_s -= (ahead_kg_m * np.cos(thetas_rad) * rates_rad_s).sum(axis=1)
+    weight_n: Floats = masses_kg.sum() * GRAVITY_M_S2 + _gained_n(run, rise_kg_m_s)
+    if run.support is None:
+        return weight_n
+    tilt_rad, _, _, translation_m_s = run.support.T
+    forward_kg_m_s = (moments_kg_m * np.cos(thetas_rad) * rates_rad_s).sum(axis=1)
+    if ahead_kg_m.any():
+        forward_kg_m_s -= (ahead_kg_m * np.sin(thetas_rad) * rates_rad_s).sum(axis=1)
+    forward_n = _gained_n(run, forward_kg_m_s + masses_kg.sum() * translation_m_s)
+    across_n: Floats = weight_n * np.cos(tilt_rad[:-1]) + forward_n * np.sin(tilt_rad[:-1])
+    return across_n
+
+
+def _gained_n(run: Trajectory, momentum_kg_m_s: Floats) -> Floats:
+    """The force that gives a momentum, mean of the tick before each, (T,)."""
+    gained_n: Floats = np.diff(momentum_kg_m_s, prepend=momentum_kg_m_s[0])[:-1] / run.tick_s
+    return gained_n

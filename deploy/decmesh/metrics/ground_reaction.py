@@ -1,0 +1,116 @@
+"""The load on the foot in each tick, by inverse dynamics of the whole body.
+
+The ankle torque follows from the balance of angular momentum about the ankle, and the normal force
+from the balance of linear momentum. Both need only the recorded motion and the external loads, so
+they hold whether a motor, a spring, a brake or an end stop transmits the torque.
+"""
+
+from collections.abc import Iterator
+from math import ceil
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from decmesh.recording.changing_body import Boards, bodies
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import Floats
+from protocol.robot.events import Push, Wrench
+from protocol.robot.hardware import GRAVITY_M_S2
+from protocol.robot.structure import GROUND
+
+Points = NDArray[np.complexfloating[Any, Any]]
+"""Vectors in the plane as up + i forward, so that a forward rotation multiplies by exp(i angle)."""
+
+
+class GroundReaction(NamedTuple):
+    """Means over each of T ticks."""
+
+    ankle_nm: Floats
+    """Torque from the foot to the lowest segment, forward positive, (T,)."""
+    normal_n: Floats
+    """Force at right angles to the sole, (T,). The centre of pressure is -ankle_nm / normal_n."""
+
+
+def ground_reaction(run: Trajectory) -> GroundReaction:
+    """Compute the reaction for a run that fits in memory, such as one of `Trajectory.blocks`."""
+    if run.foot is not None:  # A free foot records its contact force; it is not averaged.
+        contact_n = run.foot_column("force_n")[1:]
+        return GroundReaction(-run.foot_column("cop_m")[1:] * contact_n, contact_n)
+    ankle_nm, normal_n = np.empty(run.ticks), np.empty(run.ticks)
+    versions = list(bodies(run))
+    ends = [*(since for since, _ in versions[1:]), run.ticks]
+    with np.errstate(over="ignore", invalid="ignore"):
+        for (since, boards), end in zip(versions, ends, strict=True):
+            rows = slice(since, end)
+            ankle_nm[rows], normal_n[rows] = _of_one_body(run.rows(rows), boards)
+    return GroundReaction(ankle_nm, normal_n)
+
+
+def _of_one_body(run: Trajectory, boards: Boards) -> GroundReaction:
+    links, rates_rad_s = [board.link for board in boards], run.orientation_rates_rad_s
+    masses_kg = np.array([link.mass_kg for link in links])
+    axes = np.exp(1j * run.orientations_rad)
+    spans_m = axes * [link.length_m for link in links]
+    offsets_m = axes * [complex(link.com_m, link.com_forward_m) for link in links]
+    joints_m = _at_joints(run, spans_m)
+    centres_m = joints_m + offsets_m
+    speeds_m_s = _at_joints(run, 1j * rates_rad_s * spans_m) + 1j * rates_rad_s * offsets_m
+    angular_nms = _moment(centres_m, speeds_m_s) * masses_kg
+    angular_nms += rates_rad_s * [link.inertia_kg_m2 for link in links]
+    support = np.zeros((run.ticks + 1, 4)) if run.support is None else run.support
+    apparent_m_s2 = -GRAVITY_M_S2 - 1j * np.diff(support[:, 3]) / run.tick_s
+    ankle_nm = np.diff(angular_nms.sum(axis=1)) / run.tick_s
+    ankle_nm -= _moment(_midway((centres_m * masses_kg).sum(axis=1)), apparent_m_s2)
+    force_n = np.diff((speeds_m_s * masses_kg).sum(axis=1)) / run.tick_s
+    force_n -= masses_kg.sum() * apparent_m_s2
+    for load, shares in _loads(run):
+        if isinstance(load, Push):
+            points_m, load_n = centres_m[:, load.link], 1j * load.force_n
+        else:
+            points_m = joints_m[:, load.link] + load.at_m * axes[:, load.link]
+            load_n = complex(load.up_n, load.forward_n)
+            ankle_nm -= shares * load.moment_nm
+        ankle_nm -= _moment(_midway(points_m), shares * load_n)
+        force_n -= shares * load_n
+    tilts_rad = (support[:-1, 0] + support[1:, 0]) / 2.0
+    return GroundReaction(ankle_nm, (force_n * np.exp(-1j * tilts_rad)).real)
+
+
+def _at_joints(run: Trajectory, spans: Points) -> Points:
+    """Sum a vector of each segment over the segments below each joint, (T + 1, N)."""
+    sums = np.zeros_like(spans)
+    for joint, parent in enumerate(run.scenario.structure.parents):
+        if parent != GROUND:
+            sums[:, joint] = sums[:, parent] + spans[:, parent]
+    return sums
+
+
+def _moment(arms: Points, vectors: Points) -> Floats:
+    """Return the cross product, forward positive."""
+    moments: Floats = (arms.conj() * vectors).imag
+    return moments
+
+
+def _midway(states: Points) -> Points:
+    return (states[:-1] + states[1:]) / 2.0
+
+
+def _loads(run: Trajectory) -> Iterator[tuple[Push | Wrench, Floats]]:
+    """Yield each push and wrench that acts in these rows, with its factor in each tick."""
+    for tick, event in run.events:
+        if not isinstance(event, Push | Wrench) or tick >= run.end_tick:
+            continue
+        first = run.start_tick - max(tick, 0)
+        if isinstance(event, Push) and first >= event.ticks:
+            continue
+        ages = np.arange(first, first + run.ticks)
+        if isinstance(event, Push):
+            yield event, ((ages >= 0) & (ages < event.ticks)).astype(np.float64)
+            continue
+        stimulus, math = event.stimulus, run.scenario.run.math
+        shares = np.where(ages >= 0, stimulus.at(stimulus.duration_s, math).value, 0.0)
+        varying = (ages >= 0) & (ages < ceil(stimulus.duration_s / run.tick_s))
+        times_s = (ages[varying] + 0.5) * run.tick_s
+        shares[varying] = [stimulus.at(time_s, math).value for time_s in times_s.tolist()]
+        yield event, shares

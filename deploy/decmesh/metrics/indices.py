@@ -1,0 +1,283 @@
+"""What a run is judged by: the indices of the paper's Table II, energies, and its elections.
+
+Rule 1: indices come from 100 Hz samples 0, 0.01, ... T - 0.01 s, as in the paper (S21). A time is
+        therefore that of a sample; nothing is interpolated.
+Rule 2: what never happened is None, never 0 and never NaN.
+Rule 3: a body that fell may end in a state that is no number. Whatever comes after the last state
+        that is one does not count.
+
+Overshoot and rise are measured along the way from the start to the reference, so a motion and its
+mirror image have the same indices.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from math import ceil, degrees, floor
+from typing import NamedTuple
+
+import numpy as np
+
+from decmesh.recording.changing_body import Measure, as_it_was
+from decmesh.recording.epochs import NOT_KNOWN, Epochs, epochs
+from decmesh.recording.posture import com_m
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.column_statistics import matching_rows, parts
+from decmesh.tabular.columns import ColumnBuffer, Floats, Integers
+from plant_server.session.record import DIVERGED, FELL
+from protocol.robot.scenario import BoardSettings, Scenario, structure_of
+from protocol.robot.structure import GROUND
+
+SAMPLES_PER_S = 100
+BAND = 0.02
+"""Settled: within this share of the largest error, or, as the paper has it, of the last value."""
+AT_REFERENCE_RAD = 1e-9
+"""A start this close to the reference is a start at the reference: no way, so no side beyond it."""
+NEVER = "never"
+ABBREVIATIONS = {"shank": "SS", "thigh": "THS", "trunk": "TS"}
+"""The paper's names for the orientations of its links in space."""
+
+
+class Samples(NamedTuple):
+    """The body at 100 Hz, S samples of N links."""
+
+    times_s: Floats
+    """(S,), since the release."""
+    states: Integers
+    """Index into the states of the trajectory, (S,): the nearest one when 10 ms is no tick."""
+    orientations_rad: Floats
+    """Links in space, from the vertical, forward positive, (S, N)."""
+
+
+class Variable(NamedTuple):
+    """A controlled variable and where it should go."""
+
+    name: str
+    reference_rad: float
+    values_rad: Floats
+    """(S,)."""
+
+
+class Indices(NamedTuple):
+    """Dynamic performance of one controlled variable."""
+
+    overshoot_deg: float | None
+    """Largest excursion past the reference; None if the variable starts at it or never reaches
+    it."""
+    rise_s: float | None
+    """Time of the first sample at or past the reference."""
+    rise_90_s: float | None
+    """Time of the first sample that covers 90 % of the step."""
+    settling_paper_s: float | None
+    """Time from which the variable stays within 2 % of its final value; None after a fall.
+
+    This follows the code published by the paper's first author. If the final
+    value is near 0, it returns the last sample for any motion: 9.99 s in a 10 s
+    run.
+    """
+    settling_band_s: float | None
+    """Last time the error exceeds 2 % of its peak; None if it still does when the run ends, and
+    after a fall."""
+
+
+class Energy(NamedTuple):
+    """Mechanical work of all joints over the run, in joules."""
+
+    positive: float
+    """Sum over the joints of the integral of max(torque x rate, 0)."""
+    absolute: float
+    """Sum over the joints of the integral of |torque x rate|."""
+    net: float
+    """Sum over the joints of the integral of torque x rate, with its sign."""
+
+
+class Elections(NamedTuple):
+    """Election statistics of a run."""
+
+    epochs: int
+    """Number of elections completed before the run ended."""
+    rounds_to_agreement: dict[str, int]
+    """Number of elections by rounds needed for agreement; `never`: no agreement within R rounds."""
+    enabled_0: int
+    """Elections that ended with no board enabled."""
+    enabled_1: int
+    """Elections that ended with exactly one board enabled (the intended outcome)."""
+    enabled_2_or_more: int
+    """Elections that ended with several boards enabled."""
+
+
+def finite_orientations(trajectory: Trajectory) -> Iterator[tuple[int, Floats]]:
+    """Yield the first row and the orientations of each block, up to the first non-finite state."""
+    for part in trajectory.blocks():
+        with np.errstate(over="ignore", invalid="ignore"):
+            orientations_rad = part.orientations_rad
+        if part.end_tick < trajectory.end_tick:
+            orientations_rad = orientations_rad[:-1]  # The next block starts with this state.
+        known = _finite_rows(orientations_rad)
+        yield part.start_tick - trajectory.start_tick, orientations_rad[:known]
+        if known < len(orientations_rad):
+            return
+
+
+def samples(trajectory: Trajectory) -> Samples:
+    """Sample the body at 100 Hz from its first state, for as long as the state is finite."""
+    tick_s = trajectory.tick_s
+    count = max(1, floor(trajectory.ticks * tick_s * SAMPLES_PER_S + AT_REFERENCE_RAD))
+    times, states = ColumnBuffer(np.float64), ColumnBuffer(np.int64)
+    orientations = ColumnBuffer(np.float64, trajectory.angles_rad.shape[1])
+    for first, orientations_rad in finite_orientations(trajectory):
+        end = first + len(orientations_rad)
+        numbers = np.arange(times.rows, min(count, ceil(end * tick_s * SAMPLES_PER_S)))
+        times_s = numbers / SAMPLES_PER_S
+        rows = np.rint(times_s / tick_s).astype(np.int64)
+        kept = rows < end
+        times.append(trajectory.start_tick * tick_s + times_s[kept])
+        states.append(rows[kept])
+        orientations.append(orientations_rad[rows[kept] - first])
+    return Samples(times.finish(), states.finish(), orientations.finish())
+
+
+def controlled_variables(trajectory: Trajectory) -> list[Variable]:
+    """What each board controls, from the top down as the paper prints it: TS, KNEE, BS."""
+    found = samples(trajectory)
+    measured = partial(as_it_was, trajectory, found.states, found.orientations_rad)
+    return _variables(trajectory.scenario, measured)
+
+
+def variables_of(scenario: Scenario, orientations_rad: Floats) -> list[Variable]:
+    """The same of samples of the links' orientations, (S, N)."""
+    return _variables(scenario, lambda measure: measure(scenario.boards, orientations_rad))
+
+
+def _variables(scenario: Scenario, measured: Callable[[Measure], Floats]) -> list[Variable]:
+    variables: dict[str, Variable] = {}
+    for i, board in reversed(list(enumerate(scenario.boards))):
+        if board.socket:  # Its controlled variable changes with the module.
+            continue
+        values_rad = measured(partial(_controlled_rad, board=i))
+        name = _name(board.controls, board.joint, scenario.link_names[i], i)
+        if name in variables:
+            name = f"{board.joint}/{board.controls}"
+        variables[name] = Variable(name, board.reference_rad, values_rad)
+    return list(variables.values())
+
+
+def indices(times_s: Floats, variable: Variable) -> Indices:
+    """Compute the indices of one controlled variable (paper, Table II)."""
+    _, reference_rad, values_rad = variable
+    last_rad, last = values_rad[-1], len(values_rad) - 1
+    peak_rad = max(np.abs(part - reference_rad).max() for part in parts(values_rad))
+    band_rad = max(BAND * peak_rad, AT_REFERENCE_RAD)
+    outside = matching_rows(values_rad, lambda part: np.abs(part - reference_rad) > band_rad)
+    moving = matching_rows(values_rad, lambda part: np.abs(part - last_rad) > BAND * abs(last_rad))
+    return Indices(
+        *_approach(times_s, variable),
+        settling_paper_s=float(times_s[min(moving.stop, last)]),
+        settling_band_s=None if last in outside else float(times_s[max(outside.stop - 1, 0)]),
+    )
+
+
+def all_indices(trajectory: Trajectory) -> dict[str, Indices]:
+    """Return the indices by variable. A body that fell or diverged has no settling times."""
+    times_s = samples(trajectory).times_s
+    found = {one.name: indices(times_s, one) for one in controlled_variables(trajectory)}
+    if trajectory.ending not in (FELL, DIVERGED):
+        return found
+    return {
+        name: one._replace(settling_paper_s=None, settling_band_s=None)
+        for name, one in found.items()
+    }
+
+
+def energy(trajectory: Trajectory) -> Energy:
+    """Add up the work of all joints over all ticks.
+
+    The torque is held during a tick, so its work in it is exactly torque x (q' - q). Positive and
+    absolute work are exact too, but for ticks in which a joint turns round.
+    """
+    sums_j = np.zeros(len(Energy._fields))
+    for part in trajectory.blocks():
+        known = _finite_rows(part.angles_rad)
+        work_j = part.torques_nm[: max(known - 1, 0)] * np.diff(part.angles_rad[:known], axis=0)
+        sums_j += np.maximum(work_j, 0.0).sum(), np.abs(work_j).sum(), work_j.sum()
+        if known <= part.ticks:
+            break
+    return Energy(*sums_j.tolist())
+
+
+def elections(trajectory: Trajectory) -> Elections | None:
+    """Count rounds to agreement and enabled boards per epoch; None when nobody is elected.
+
+    Agreement is the first round after which all members of an epoch agree (see `epochs`).
+    """
+    found = epochs(trajectory)
+    return None if found is None else counted(found)
+
+
+def counted(found: Epochs) -> Elections:
+    """The same of epochs that are known already."""
+    taken = Counter(found.rounds_to_agreement.tolist())
+    enabled = Counter(found.enabled_boards.tolist())
+    return Elections(
+        epochs=len(found.number),
+        rounds_to_agreement={
+            **{str(rounds): taken[rounds] for rounds in sorted(taken) if rounds != NOT_KNOWN},
+            NEVER: taken[NOT_KNOWN],
+        },
+        enabled_0=enabled[0],
+        enabled_1=enabled[1],
+        enabled_2_or_more=len(found.number) - enabled[0] - enabled[1],
+    )
+
+
+def _approach(
+    times_s: Floats, variable: Variable
+) -> tuple[float | None, float | None, float | None]:
+    """Return the overshoot in degrees, and the rise and 90 % rise times in seconds."""
+    _, reference_rad, values_rad = variable
+    start_rad = float(values_rad[0] - reference_rad)
+    if abs(start_rad) <= AT_REFERENCE_RAD:
+        return None, float(times_s[0]), float(times_s[0])
+
+    def past_rad(part: Floats) -> Floats:
+        return part - reference_rad if start_rad < 0.0 else reference_rad - part
+
+    def reached_s(level_rad: float) -> float | None:
+        rows = matching_rows(values_rad, lambda part: past_rad(part) >= level_rad)
+        return float(times_s[rows[0]]) if rows else None
+
+    overshoot_deg = degrees(max(past_rad(part).max() for part in parts(values_rad)))
+    rise_s = reached_s(0.0)
+    return None if rise_s is None else overshoot_deg, rise_s, reached_s(-0.1 * abs(start_rad))
+
+
+def _controlled_rad(
+    boards: Sequence[BoardSettings], orientations_rad: Floats, board: int
+) -> Floats:
+    link_rad: Floats = orientations_rad[:, board]
+    match boards[board].controls:
+        case "body-sway":
+            x_m, y_m = com_m(boards, orientations_rad, board).T
+            sway_rad: Floats = np.arctan2(x_m, y_m)
+            return sway_rad
+        case "joint-angle":
+            below = structure_of(boards).parents[board]
+            return link_rad if below == GROUND else link_rad - orientations_rad[:, below]
+        case _:
+            return link_rad
+
+
+def _name(controls: str, joint: str, link: str, board: int) -> str:
+    match controls:
+        case "body-sway":
+            return f"BS_{joint.upper()}" if board else "BS"
+        case "joint-angle":
+            return joint.upper()
+        case _:
+            return ABBREVIATIONS.get(link, f"{joint.upper()}_LINK")
+
+
+def _finite_rows(values: Floats) -> int:
+    """Count the rows before the first non-finite value."""
+    finite = np.isfinite(values).all(axis=1)
+    return len(values) if finite.all() else int(finite.argmin())

@@ -1,0 +1,161 @@
+"""Scenario events that are never executed, or have no effect: predicted, and found in a run.
+
+The plant executes one command per tick, so events that share a tick queue up and may miss the end
+of the run. The end of a timed fault after the end of the run is not a lost event: the fault lasts
+for the rest of the run, as specified.
+"""
+
+from collections import defaultdict, deque
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from decmesh.recording.words import Wording
+from protocol.robot.body_changes import BodyCommand, Refit
+from protocol.robot.events import (
+    Admission,
+    Departure,
+    Event,
+    LinkChange,
+    MidwayDeparture,
+    Plug,
+    Unplug,
+)
+from protocol.robot.modules import Attach, ModuleRejection
+from protocol.robot.scenario import Scenario, ScenarioEvent
+
+Timeline = Sequence[tuple[int, Event]]
+
+QUEUED = (
+    "was not executed: the plant executes one command per tick, and the run ended before its turn;"
+    " use an earlier time or increase run.duration_s"
+)
+TOO_LATE = "was not executed: it is not before the end of the run; increase run.duration_s"
+PREDICTED_MAX = 8
+
+
+class LostEvent(NamedTuple):
+    """An event of the scenario, and why it changed nothing."""
+
+    event: ScenarioEvent
+    reason: str
+
+
+def event_name(wording: Wording, event: ScenarioEvent) -> str:
+    """Identify an event by its time and its command."""
+    return f"the event at {event.tick * wording.tick_s:.10g} s ({wording.event(event.command)})"
+
+
+def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) -> Iterator[str]:
+    """Yield a line for each lost event. If the run ended early, its ending explains the rest."""
+    wording, ticks = Wording.of(scenario), scenario.run.ticks
+    executed, pending = _matched(scenario, timeline)
+    lost = list(_without_effect(scenario, timeline, executed))
+    for event in pending if complete else ():
+        if event.tick < ticks:
+            lost.append(LostEvent(event, QUEUED))
+        elif not isinstance(event.command, LinkChange):
+            lost.append(LostEvent(event, TOO_LATE))
+    yield from (f"{event_name(wording, event)} {reason}" for event, reason in lost)
+
+
+def pending_events(scenario: Scenario, timeline: Timeline) -> list[ScenarioEvent]:
+    """Return the events within the scenario's duration that a run did not reach."""
+    return [one for one in _matched(scenario, timeline)[1] if one.tick < scenario.run.ticks]
+
+
+def event_warnings(scenario: Scenario) -> Iterator[str]:
+    """Predict the lost events of a run without live commands, start-up delays or board failures."""
+    timeline: list[tuple[int, Event]] = []
+    tick = -1
+    for event in scenario.events:
+        tick, command = max(tick + 1, event.tick), event.command
+        if tick < scenario.run.ticks:
+            timeline += ((tick, one) for one in (command, *_expected_effects(command)))
+    lines = list(lost_event_lines(scenario, timeline, complete=True))
+    yield from (f"in a run, {line}" for line in lines[:PREDICTED_MAX])
+    if len(lines) > PREDICTED_MAX:
+        yield f"{len(lines) - PREDICTED_MAX:,} more events are lost"
+    yield from unfinished_fault_notes(scenario)
+
+
+def unfinished_fault_notes(scenario: Scenario) -> Iterator[str]:
+    """Yield one line if timed faults end after the run; one that ends with the run is intended."""
+    ticks = scenario.run.ticks
+    ends = [
+        one for one in scenario.events if one.tick > ticks and isinstance(one.command, LinkChange)
+    ]
+    if ends:
+        more = f" and {len(ends) - 1:,} more" if len(ends) > 1 else ""
+        yield (
+            f"a timed fault outlasts the run of {ticks * scenario.run.tick_s:.10g} s, so its end"
+            f" will not be executed: {event_name(Wording.of(scenario), ends[0])}{more}"
+        )
+
+
+def _expected_effects(command: Event) -> Iterator[Event]:
+    """Yield the events that a valid command causes, as far as `_without_effect` needs them."""
+    if isinstance(command, Plug | Attach):
+        yield Admission(command.board, 1)
+    elif isinstance(command, Unplug):
+        yield Departure(command.board, "unplugged")
+    elif isinstance(command, BodyCommand):
+        yield Refit(command.link, 0.0, 0.0, 0.0, 0.0, 0.0)
+
+
+def _target(event: Event) -> tuple[type, int | None]:
+    """Return the kind of an event and its board or segment; unlike its values, these are exact."""
+    return type(event), getattr(event, "board", getattr(event, "link", None))
+
+
+def _matched(
+    scenario: Scenario, timeline: Timeline
+) -> tuple[dict[int, ScenarioEvent], list[ScenarioEvent]]:
+    """Return the executed events by their position in the timeline, and the others."""
+    queues: defaultdict[object, deque[tuple[int, ScenarioEvent]]] = defaultdict(deque)
+    for number, scheduled in enumerate(scenario.events):
+        queues[_target(scheduled.command)].append((number, scheduled))
+    executed = {}
+    for position, (tick, event) in enumerate(timeline):
+        if (queue := queues.get(_target(event))) and queue[0][1].tick <= tick:
+            executed[position] = queue.popleft()[1]
+    return executed, [one for _, one in sorted(entry for rest in queues.values() for entry in rest)]
+
+
+def _without_effect(
+    scenario: Scenario, timeline: Timeline, executed: dict[int, ScenarioEvent]
+) -> Iterator[LostEvent]:
+    """Yield the events that the plant ignored or rejected when they were due."""
+    present, starting = set(scenario.built_in), set[int]()
+    for position, (tick, event) in enumerate(timeline):
+        if scheduled := executed.get(position):
+            effects = [one for at, one in timeline[position + 1 : position + 2] if at == tick]
+            if why := _obstacle(event, effects, present, present | starting | scenario.sockets):
+                yield LostEvent(scheduled, f"had no effect: {why}")
+        if isinstance(event, Plug):
+            starting.add(event.board)
+        elif isinstance(event, Admission):
+            present.add(event.board)
+        elif isinstance(event, Unplug | Departure | MidwayDeparture):
+            # In realtime, the departure may follow the next plug, which is then deferred.
+            present.discard(event.board)
+        if isinstance(event, Unplug | Admission):
+            starting.discard(event.board)
+
+
+def _obstacle(
+    command: Event, effects: list[Event], present: set[int], removable: set[int]
+) -> str | None:
+    """Return why a command had no effect, given the event that directly followed it."""
+    match command, effects:
+        case Plug() | Attach(), [ModuleRejection(_, text)]:
+            return text
+        case Plug(board), _ if board in present:
+            return "the board was already plugged in; unplug it first"
+        case Unplug(board), _ if board not in removable:
+            return "the board was not plugged in"
+        case _, [Refit()]:
+            return None
+        case _ if isinstance(command, BodyCommand):
+            return "an earlier command had removed the load or the module"
+        case _:
+            return None

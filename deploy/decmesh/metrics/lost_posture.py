@@ -1,0 +1,227 @@
+"""Lost posture: a controlled variable that stays far from its reference.
+
+The variable is taken from the body, not from the sensors, at 100 Hz. A timer runs while it is more
+than `FAR_RAD` from its reference. The posture is lost when the timer reaches `SUSTAINED_S`.
+
+Rule 1: the timer is reset when the variable is near its reference, or has made progress towards it.
+Rule 2: the timer pauses while a board that is disabled, not driving or absent stays within
+        `FAR_RAD` of the value that it holds. It is not reset, so a joint that latches a new value
+        in every epoch as it sags is still found.
+Rule 3: a held value is not accepted if it is `SAGGED_RAD` further from the reference than the
+        variable's closest approach.
+Rule 4: a run that ends `COLLAPSED_RAD` beyond the closest approach has lost its posture, however
+        short the run is.
+"""
+
+from collections.abc import Iterator
+from enum import IntEnum
+from math import degrees, inf, pi, radians
+from typing import NamedTuple
+
+import numpy as np
+
+from decmesh.metrics.indices import SAMPLES_PER_S, Samples, controlled_variables, samples
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import Floats, Integers, blocks
+from protocol.robot.events import ReferenceChange, Unplug
+from protocol.robot.modules import Attach, ModuleRejection, decode_module
+from protocol.robot.scenario import Controls
+from protocol.robot.states import DRIVING, State
+
+FAR_RAD, SAGGED_RAD, COLLAPSED_RAD = radians(15.0), radians(30.0), radians(45.0)
+SUSTAINED_S = 2.0
+PROGRESS = 0.75
+"""An error that falls to this fraction of its value at the start of the timer is progress."""
+NO_BOARD = 0
+
+
+class Activity(IntEnum):
+    """What a joint is doing in a sample."""
+
+    TRACKING = 0
+    WAITING = 1
+    UNDRIVEN = 2
+    BRAKED = 3
+
+
+class Setpoint(NamedTuple):
+    """The reference and the torque limit of a joint from a tick on."""
+
+    tick: int
+    reference_rad: float
+    torque_limit_nm: float
+
+
+class JointSamples(NamedTuple):
+    """One joint in a block of consecutive samples; each array is (S,)."""
+
+    times_s: Floats
+    rows: Integers
+    """Rows of the trajectory."""
+    activity: Integers
+    error_rad: Floats
+    """Distance of the controlled variable from its reference."""
+    reference_rad: Floats
+    torque_limit_nm: Floats
+    held_rad: Floats
+    """The quantity that the joint keeps constant unless it is tracking."""
+
+
+class LostPosture(NamedTuple):
+    """The first time that a joint's controlled variable stayed far from its reference."""
+
+    joint: str
+    from_s: float
+    until_s: float | None
+    """None if it lasted until the end of the run."""
+    error_deg: float
+    """The largest distance from the reference in that time."""
+    undriven: bool
+    """Whether no board drove the joint when the loss was established."""
+
+
+class SampledJoints:
+    """The joints of a run at 100 Hz, in blocks."""
+
+    def __init__(self, run: Trajectory) -> None:
+        self.run = run
+        self._samples: Samples = samples(run)
+        self._values_rad = [one.values_rad for one in reversed(controlled_variables(run))]
+
+    def blocks(self, board: int) -> Iterator[JointSamples]:
+        """Iterate over the samples of one joint; there are none in a run without ticks."""
+        run, settings = self.run, self.run.scenario.boards[board]
+        ticks, references_rad, limits_nm = np.array(_setpoints(run, board)).T
+        for block in blocks(len(self._samples.states) if run.ticks else 0):
+            rows = np.minimum(self._samples.states[block], run.ticks - 1)
+            current = np.searchsorted(ticks, run.start_tick + rows, side="right") - 1
+            activity, reference_rad = _activity(run, board, rows), references_rad[current]
+            if settings.socket:  # The variable depends on the module, so use the board's value.
+                driven = activity <= Activity.WAITING
+                values_rad = np.where(driven, run.controlled_rad[rows, board], reference_rad)
+            else:
+                values_rad = self._values_rad[board][block]
+            error_rad = values_rad - reference_rad
+            if settings.controls == Controls.BODY_SWAY:
+                error_rad = (error_rad + pi) % (2.0 * pi) - pi
+            held_rad = np.where(
+                activity == Activity.BRAKED, run.angles_rad[rows, board], values_rad
+            )
+            if run.scenario.election.disabled_holds == "link-orientation":
+                segment_rad = self._samples.orientations_rad[block, board]
+                held_rad = np.where(activity == Activity.WAITING, segment_rad, held_rad)
+            yield JointSamples(
+                self._samples.times_s[block],
+                rows,
+                activity,
+                np.abs(error_rad),
+                reference_rad,
+                limits_nm[current],
+                held_rad,
+            )
+
+
+def lost_postures(joints: SampledJoints) -> Iterator[LostPosture]:
+    """Yield the first loss of each joint that has one."""
+    for board, joint in enumerate(joints.run.joints):
+        if found := _first_loss(joint, joints.blocks(board)):
+            yield found
+
+
+def _first_loss(joint: str, parts: Iterator[JointSamples]) -> LostPosture | None:
+    timer = _Timer()
+    for time_s, activity, error_rad, reference_rad, held_rad in _relevant_samples(parts):
+        if timer.expired and error_rad <= FAR_RAD:
+            return timer.loss(joint, time_s)
+        timer.add(time_s, activity, error_rad, reference_rad, held_rad)
+    return timer.loss(joint, None) if timer.expired or timer.collapsed else None
+
+
+def _relevant_samples(
+    parts: Iterator[JointSamples],
+) -> Iterator[tuple[float, int, float, float, float]]:
+    """Skip the samples near the reference in which nothing changes: nearly all of a healthy run."""
+    for part in parts:
+        far = part.error_rad > FAR_RAD
+        changed = (np.diff(part.activity) != 0) | (np.diff(part.reference_rad) != 0.0)
+        keep = far | np.concatenate([[True], far[:-1] | changed])
+        columns = part.times_s, part.activity, part.error_rad, part.reference_rad, part.held_rad
+        yield from zip(*(column[keep].tolist() for column in columns), strict=True)
+
+
+class _Timer:
+    """Applies the rules to the samples of one joint."""
+
+    def __init__(self) -> None:
+        self.collapsed = False
+        """Whether rule 4 applies if the latest sample is the last."""
+        self._count = 0
+        self._from_s = self._start_rad = self._peak_rad = 0.0
+        self._reference_rad, self._closest_rad = 0.0, inf
+        self._activity: int = Activity.TRACKING
+        self._latched_rad: float | None = None
+        """The held value; None while tracking, or if it is not accepted."""
+        self._undriven = False
+
+    @property
+    def expired(self) -> bool:
+        return self._count >= SUSTAINED_S * SAMPLES_PER_S
+
+    def loss(self, joint: str, until_s: float | None) -> LostPosture:
+        return LostPosture(joint, self._from_s, until_s, degrees(self._peak_rad), self._undriven)
+
+    def add(
+        self, time_s: float, activity: int, error_rad: float, reference_rad: float, held_rad: float
+    ) -> None:
+        self._peak_rad = max(self._peak_rad, error_rad)
+        if self.expired:
+            return
+        if step_rad := abs(reference_rad - self._reference_rad):
+            self._reference_rad, self._start_rad = reference_rad, error_rad
+            self._closest_rad += step_rad
+        self._closest_rad = min(self._closest_rad, error_rad if error_rad > FAR_RAD else 0.0)
+        sag_rad = error_rad - self._closest_rad
+        if activity != self._activity:
+            accepted = activity != Activity.TRACKING and sag_rad <= SAGGED_RAD
+            self._activity, self._latched_rad = activity, held_rad if accepted else None
+        holds = self._latched_rad is not None and abs(held_rad - self._latched_rad) <= FAR_RAD
+        self.collapsed = not holds and sag_rad > COLLAPSED_RAD
+        if error_rad <= max(FAR_RAD, PROGRESS * self._start_rad):
+            self._count, self._start_rad = 0, 0.0
+        if error_rad > FAR_RAD and not holds:
+            if not self._count:
+                self._from_s, self._start_rad, self._peak_rad = time_s, error_rad, error_rad
+            self._count += 1
+            self._undriven = activity > Activity.WAITING
+
+
+def _activity(run: Trajectory, board: int, rows: Integers) -> Integers:
+    state = run.state[rows, board]
+    braked = run.scenario.boards[board].unattended.how == "braked"
+    return np.select(
+        [np.isin(state, DRIVING), braked & np.isin(state, (NO_BOARD, State.SYNCING))],
+        [
+            np.where(run.enabled[rows, board] > 0, Activity.TRACKING, Activity.WAITING),
+            Activity.BRAKED,
+        ],
+        Activity.UNDRIVEN,
+    )
+
+
+def _setpoints(run: Trajectory, board: int) -> list[Setpoint]:
+    """Follow the reference changes of a joint and, for a socket, its modules."""
+    settings = run.scenario.boards[board]
+    at_boot = Setpoint(0, settings.reference_rad, settings.servo.torque_limit_nm)
+    found = [at_boot]
+    rejected = {(tick, one.board) for tick, one in run.events if isinstance(one, ModuleRejection)}
+    for tick, event in run.events:
+        if not isinstance(event, ReferenceChange | Attach | Unplug) or event.board != board:
+            continue
+        if isinstance(event, ReferenceChange):
+            found.append(Setpoint(max(tick, 0), event.reference_rad, found[-1].torque_limit_nm))
+        elif settings.socket and (tick, board) not in rejected:
+            if isinstance(event, Attach):
+                module = decode_module(event.module)
+                at_boot = Setpoint(0, module.reference_rad, module.servo.torque_limit_nm)
+            found.append(at_boot._replace(tick=max(tick, 0)))
+    return found

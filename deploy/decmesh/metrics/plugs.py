@@ -1,0 +1,138 @@
+"""Hot-plug timing: from each plug to the board's first torque, first and correct election.
+
+Times are simulated. In lockstep the body waits while a process starts, so they do not depend on the
+host; in realtime they include the start of the process.
+"""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from decmesh.metrics.election_latency import decision_tick
+from decmesh.metrics.heals import after, correct_election_tick, decision_ticks
+from decmesh.recording.epochs import Epochs
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import BLOCK_ROWS
+from protocol.robot.body_changes import Refit
+from protocol.robot.events import Admission, Departure, MidwayDeparture, Plug, Unplug
+from protocol.robot.modules import Attach, ModuleRejection, decode_module
+from protocol.robot.states import State
+
+DRIVING = (State.RUNNING, State.HOLDING, State.EXTRAPOLATING, State.RECKONING)
+SHOWN_MAX = 8
+
+
+class PlugTiming(NamedTuple):
+    """One board or module that was plugged in during a run."""
+
+    joint: str
+    """The joint or socket."""
+    module: str | None
+    """Name of the module; None for an ordinary board."""
+    tick: int
+    """Tick of the plug command or, for a board that came without one, of its admission."""
+    first_torque_s: float | None = None
+    """Time until the board first drove its joint; None if it never did."""
+    first_election_s: float | None = None
+    """Time until the decision of its first election; None if it took part in none."""
+    rejected: str | None = None
+    """Why a scheduled module could not be attached; otherwise None."""
+    correct_election_s: float | None = None
+    """Time until the decision of its first election with agreement and exactly one winner; None if
+    it took part in none."""
+
+
+def plug_timings(run: Trajectory, epochs: Epochs | None) -> list[PlugTiming]:
+    """Return the plugs of a run in their order, without the boards that it started with."""
+    found = []
+    for board, plug, ticks in _plugs(run):
+        if run.start_tick <= plug.tick < run.end_tick:
+            torque = _first_torque(run, board, ticks)
+            election = _first_vote(run, epochs, board, ticks)
+            correct = correct_election_tick(run, epochs, ticks, board)
+            found.append(
+                plug._replace(
+                    first_torque_s=_since_s(run, plug, torque),
+                    first_election_s=_since_s(run, plug, election),
+                    correct_election_s=_since_s(run, plug, correct),
+                )
+            )
+    return sorted(found, key=lambda plug: plug.tick)
+
+
+def plug_lines(plugs: list[dict[str, Any]], tick_s: float) -> Iterator[str]:
+    """Describe a summary's `plugs`, at most `SHOWN_MAX` of them."""
+    for plug in (PlugTiming(**entry) for entry in plugs[:SHOWN_MAX]):
+        name = plug.joint if plug.module is None else f"{plug.joint} ({plug.module})"
+        times = {"torque": plug.first_torque_s, "election": plug.first_election_s}
+        result = ", ".join(
+            f"no {what}" if time_s is None else f"first {what} after {1e3 * time_s:g} ms"
+            for what, time_s in times.items()
+        )
+        if plug.first_election_s is not None:
+            result += f", {after(plug.correct_election_s)}"
+        if plug.rejected is not None:
+            result = f"rejected: {plug.rejected}"
+        yield f"{name} at {plug.tick * tick_s:.3f} s: {result}"
+    if len(plugs) > SHOWN_MAX:
+        yield f"{len(plugs) - SHOWN_MAX} more; see summary.json"
+
+
+def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
+    """Yield each plug with its board index and the ticks in which that board was present."""
+    modules: dict[int, str | None] = {}
+    waiting: dict[int, PlugTiming] = {}
+    present: dict[int, tuple[PlugTiming, int]] = {}
+    plug_at = partial(_plug_at, run, modules)
+    for tick, event in run.events:
+        if isinstance(event, Attach):
+            name = decode_module(event.module).name
+            waiting[event.board] = plug_at(tick, event.board)._replace(module=name)
+        elif isinstance(event, Refit) and event.link in waiting:
+            modules[event.link] = waiting[event.link].module
+        elif isinstance(event, ModuleRejection):
+            plug = waiting.pop(event.board, plug_at(tick, event.board))
+            yield event.board, plug._replace(rejected=event.text), range(0)
+        elif isinstance(event, Plug | Unplug) and event.board not in present:
+            if event.board in waiting:  # The board of that plug never came.
+                yield event.board, waiting.pop(event.board), range(0)
+            if isinstance(event, Plug):
+                waiting[event.board] = plug_at(tick, event.board)
+        elif isinstance(event, Admission):
+            plug = waiting.pop(event.board, plug_at(tick, event.board))
+            present[event.board] = plug, tick
+        elif isinstance(event, Departure | MidwayDeparture) and event.board in present:
+            plug, since = present.pop(event.board)
+            yield event.board, plug, range(since, tick)
+    yield from ((board, plug, range(0)) for board, plug in waiting.items())
+    yield from ((i, plug, range(since, run.end_tick)) for i, (plug, since) in present.items())
+
+
+def _plug_at(run: Trajectory, modules: dict[int, str | None], tick: int, board: int) -> PlugTiming:
+    """A module that arrives during warm-up counts from the release; other boards do not count."""
+    counted = max(tick, 0) if board in run.scenario.sockets else tick
+    return PlugTiming(run.joints[board], modules.get(board), counted)
+
+
+def _first_torque(run: Trajectory, board: int, ticks: range) -> int | None:
+    start = run.start_tick
+    for first in range(max(ticks.start, start), ticks.stop, BLOCK_ROWS):
+        states = run.state[first - start : min(first + BLOCK_ROWS, ticks.stop) - start, board]
+        if len(rows := np.flatnonzero(np.isin(states, DRIVING))):
+            return first + int(rows[0])
+    return None
+
+
+def _first_vote(run: Trajectory, epochs: Epochs | None, board: int, ticks: range) -> int | None:
+    if epochs is None:
+        return None
+    took = decision_ticks(run)
+    first, end = np.searchsorted(epochs.first_tick, [ticks.start, ticks.stop - took])
+    rows = np.flatnonzero(epochs.members[first:end, board])
+    return decision_tick(run, epochs, int(first + rows[0])) if len(rows) else None
+
+
+def _since_s(run: Trajectory, plug: PlugTiming, tick: int | None) -> float | None:
+    return None if tick is None else round((tick - plug.tick) * run.tick_s, 9)

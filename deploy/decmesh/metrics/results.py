@@ -1,0 +1,85 @@
+"""From a run's spool to its summary and `run.mcap`.
+
+The spool is deleted only when it is complete and `run.mcap` has been written, so `decmesh recover`
+can finish the job after a full disk or an interrupt.
+"""
+
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, suppress
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+from decmesh.launch.forks import made_ahead
+from decmesh.launch.machine import cores
+from decmesh.launch.processes import SPOOL
+from decmesh.launch.run import SUMMARY
+from decmesh.metrics.summary import Summary, summary, write_summary
+from decmesh.recording.arrays import Recording
+from decmesh.recording.files import MCAP, UnreadableError
+from decmesh.recording.mcap.messages import Series
+from decmesh.recording.replay.regenerated import regenerated_messages
+from decmesh.recording.source import RecordSource
+from decmesh.recording.trajectory import Trajectory
+from decmesh.recording.writing import write_recording
+
+FORKED_TICKS_MIN = 1000
+
+
+class FinishedRun(NamedTuple):
+    """A run that has ended, as far as it was recorded."""
+
+    source: RecordSource
+    recording: Recording
+    summary: Summary
+
+    @property
+    def trajectory(self) -> Trajectory:
+        """The motion."""
+        return self.recording.trajectory
+
+
+def recorded(folder: Path) -> RecordSource | None:
+    """Open the spool of a run that has ended; None if it has no tick."""
+    with suppress(UnreadableError):
+        source = RecordSource(folder / SPOOL)
+        if source.head.ticks:
+            return source
+    return None
+
+
+def replayed_ahead(source: RecordSource) -> AbstractContextManager[Iterator[list[Series]]]:
+    """Start the replay that `write` needs on another core, if that is worthwhile."""
+    processes = cores() if source.scenario.run.ticks >= FORKED_TICKS_MIN else 1
+    return made_ahead(partial(regenerated_messages, source), processes)
+
+
+def summed_up(source: RecordSource, recording: Recording) -> FinishedRun | None:
+    """Summarise a run; None if it ended during warm-up."""
+    if not recording.trajectory.ticks:
+        return None
+    values = summary(
+        recording.trajectory,
+        mode="twin" if recording.facts.get("mode") == "twin" else "processes",
+        logical_sha256=recording.logical_sha256,
+        realtime=recording.realtime,
+        epochs=recording.epochs,
+        recording=recording,
+    )
+    return FinishedRun(source, recording, values)
+
+
+def write(
+    run: FinishedRun,
+    folder: Path,
+    on_tick: Callable[[int], None],
+    regenerated: Iterator[list[Series]] | None = None,
+) -> Iterator[Path]:
+    """Write `summary.json`, then `run.mcap`, yielding each. Raises OSError or `UnreadableError`."""
+    write_summary(folder / SUMMARY, run.summary)
+    yield folder / SUMMARY
+    write_recording(run.source, run.recording, folder / MCAP, on_tick, regenerated)
+    if run.recording.complete:
+        with suppress(OSError):  # A leftover spool is harmless.
+            (folder / SPOOL).unlink()
+    yield folder / MCAP

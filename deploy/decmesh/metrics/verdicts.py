@@ -1,0 +1,371 @@
+"""The warnings of a run. Terminal, summary, report, `Result` and studies all take them from here.
+
+To add one, add a `VerdictKind`, and append a function that yields it to `CHECKS`. If the function
+needs more than the trajectory, add a field to `RunEvidence`.
+"""
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from enum import StrEnum
+from functools import cached_property
+from math import ceil
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from decmesh.metrics.bus import BusSummary, bus_summary
+from decmesh.metrics.chatter import Chatter, chatter, chatter_line
+from decmesh.metrics.foot_margin import FootMargin, foot_margin
+from decmesh.metrics.growing_sway import growing_sway
+from decmesh.metrics.joint_limits import saturated_joints, stopped_joints
+from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_events
+from decmesh.metrics.lost_posture import SampledJoints, lost_postures
+from decmesh.metrics.sole_needed import SoleNeeded, sole_needed
+from decmesh.recording.epochs import Epochs
+from decmesh.recording.realtime_times import RealtimeTimes, SilentLink
+from decmesh.recording.trajectory import Trajectory
+from decmesh.recording.words import Wording
+from decmesh.tabular.column_statistics import matching_rows, parts
+from plant_server.session.endings import DIED
+from plant_server.session.record import COMPLETE, DIVERGED, FELL
+from protocol.robot.scenario import SUBSTEPS_MAX
+from protocol.robot.sole import plausible_sole
+from protocol.robot.states import FaultCode
+
+SHOWN_PER_KIND = 8
+EDGE_M = 1e-5
+"""Numerical error of a centre of pressure at an edge of the sole."""
+SLIP_MAX = 0.02
+"""Fraction of the sole's length. Soft contacts let a foot creep by less."""
+
+
+class VerdictKind(StrEnum):
+    """The stable names of the warnings."""
+
+    FALL = "fall"
+    """The body fell."""
+    DIVERGENCE = "divergence"
+    """The integration diverged."""
+    BOARD_DEATH = "board-death"
+    """A board exited or timed out without being unplugged."""
+    CONTROLLER_FAULT = "controller-fault"
+    """A controller or election rule raised an exception or returned an invalid value."""
+    OFF_REFERENCE = "off-reference"
+    """A controlled variable stayed more than 15° from its reference for 2 s, or had collapsed
+    when the run ended. A board that holds is judged against its held value."""
+    SATURATION = "saturation"
+    """A joint's commanded torque stayed at its limit for 2 s."""
+    END_STOP = "end-stop"
+    """A joint stayed on an end stop for 2 s, away from its reference."""
+    GROWING_SWAY = "growing-sway"
+    """The control error grew while the inputs were constant or periodic."""
+    CHATTER = "chatter"
+    """A joint's torque oscillated regularly without decaying."""
+    SOLE_EXCEEDED = "sole-exceeded"
+    """The run needed more than the scenario's sole or, without one, a plausible sole. This
+    includes a free foot that tipped or lifted."""
+    FOOT_SLIP = "foot-slip"
+    """A free foot moved along the support by more than 2 % of its length."""
+    FAILED_ELECTIONS = "failed-elections"
+    """At least one election ended without agreement, or without exactly one winner. A quorum
+    election with one winner needs no agreement."""
+    OVERLAPPING_LEASES = "overlapping-leases"
+    """With quorum elections, several boards were enabled in the same tick. In realtime this
+    means that a board stalled or its clock was off; in lockstep, that custom firmware is wrong."""
+    SILENT_LINK = "silent-link"
+    """In realtime, a link between two running boards delivered no frame for more than 0.5 s.
+    Modelled faults do not count."""
+    OVERRUN = "overrun"
+    """An emulated board needed more cycles than a tick has."""
+    BUS_OVERLOAD = "bus-overload"
+    """The bus dropped frames, because a queue overflowed or they timed out."""
+    STARVED_LINK = "starved-link"
+    """The bus delivered no frame of a link for 32 ticks beyond its sending interval."""
+    LOST_EVENT = "lost-event"
+    """An event of the scenario was not executed before the run completed, or had no effect."""
+
+
+POSTURE_KINDS = (VerdictKind.OFF_REFERENCE, VerdictKind.SATURATION, VerdictKind.END_STOP)
+"""A robot with one of these warnings does not stand, although it did not fall."""
+
+
+class RunVerdict(NamedTuple):
+    """One warning about a run."""
+
+    kind: str
+    """Stable name of the warning, e.g. `fall`."""
+    message: str
+    """One line for the user; the wording may change between releases."""
+    joint: str | None = None
+    """The affected joint; None if the warning concerns the whole robot."""
+
+
+@dataclass(frozen=True)
+class RunEvidence:
+    """The inputs of the checks. Each analysis runs once and is shared with the summary."""
+
+    run: Trajectory
+    epochs: Epochs | None
+    realtime: RealtimeTimes | None = None
+
+    @cached_property
+    def chatter(self) -> list[Chatter]:
+        """The joints that chatter."""
+        return chatter(self.run)
+
+    @cached_property
+    def bus(self) -> BusSummary | None:
+        """The statistics of the bus; None without one."""
+        return bus_summary(self.run)
+
+    @cached_property
+    def sole_needed(self) -> SoleNeeded:
+        """The range of the centre of pressure."""
+        return sole_needed(self.run)
+
+    @cached_property
+    def foot(self) -> FootMargin | None:
+        """The margin on the scenario's sole; None without one."""
+        return foot_margin(self.run)
+
+    @cached_property
+    def degraded(self) -> list[dict[str, Any]]:
+        """The boards that commanded a non-finite torque: joint, first tick, number of ticks."""
+        found = []
+        for joint, asked_nm in zip(self.run.joints, self.run.asked_nm.T, strict=True):
+            if rows := matching_rows(asked_nm, lambda part: ~np.isfinite(part)):
+                ticks = sum(int((~np.isfinite(part)).sum()) for part in parts(asked_nm))
+                found.append(
+                    {"joint": joint, "tick": self.run.start_tick + rows[0], "ticks": ticks}
+                )
+        return found
+
+
+def verdicts(evidence: RunEvidence) -> list[RunVerdict]:
+    """Return all warnings of a run in the order of `CHECKS`; none for a healthy run."""
+    return [verdict for check in CHECKS for verdict in check(evidence)]
+
+
+def warning_lines(entries: Iterable[dict[str, Any]]) -> Iterator[str]:
+    """Yield the messages of a summary's `verdicts`, at most `SHOWN_PER_KIND` of each kind."""
+    messages: dict[str, list[str]] = {}
+    for entry in entries:
+        messages.setdefault(entry["kind"], []).append(entry["message"])
+    for kind, lines in messages.items():
+        yield from lines[:SHOWN_PER_KIND]
+        if len(lines) > SHOWN_PER_KIND:
+            yield f"{len(lines) - SHOWN_PER_KIND} more of the kind {kind}; see summary.json"
+
+
+def _ending(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    run = evidence.run
+    when = _at(run, run.end_tick)
+    if run.ending == FELL:
+        yield RunVerdict(VerdictKind.FALL.value, f"the body fell {when}{_not_reached(run)}")
+    if run.ending == DIVERGED:
+        message = f"the integration diverged {when}; {divergence_fix(run)}{_not_reached(run)}"
+        yield RunVerdict(VerdictKind.DIVERGENCE.value, message)
+
+
+def divergence_fix(run: Trajectory) -> str:
+    """Return the change that shortens the integration steps of a run."""
+    at_limit = run.scenario.run.substeps >= SUBSTEPS_MAX
+    return "reduce run.tick_ms" if at_limit else "increase run.substeps"
+
+
+def _not_reached(run: Trajectory) -> str:
+    """Return a clause that names the events that an early ending prevented, if there are any."""
+    if not (pending := pending_events(run.scenario, run.events)):
+        return ""
+    rest = f"and {len(pending) - 1:,} more were" if len(pending) > 1 else "was"
+    return f"; {event_name(Wording.of(run.scenario), pending[0])} {rest} not executed"
+
+
+def _lost_events(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    run = evidence.run
+    for line in lost_event_lines(run.scenario, run.events, complete=run.ending == COMPLETE):
+        yield RunVerdict(VerdictKind.LOST_EVENT.value, line)
+
+
+def posture_verdicts(run: Trajectory) -> Iterator[RunVerdict]:
+    """Yield the warnings of `POSTURE_KINDS`. A fall or a divergence replaces them."""
+    if run.ending in (FELL, DIVERGED):
+        return
+    joints = SampledJoints(run)
+    for joint, from_s, until_s, error_deg, undriven in lost_postures(joints):
+        until = "the end" if until_s is None else f"{until_s:.2f} s"
+        message = (
+            f"{joint} was up to {error_deg:.0f}° off its reference from {from_s:.2f} s to {until}"
+            f"{', with no board driving it' if undriven else ''}"
+        )
+        yield RunVerdict(VerdictKind.OFF_REFERENCE.value, message, joint)
+    for kind, where, stays in (
+        (VerdictKind.SATURATION, "at its torque limit", saturated_joints(joints)),
+        (VerdictKind.END_STOP, "on its end stop", stopped_joints(joints)),
+    ):
+        for stay in stays:
+            message = (
+                f"{stay.joint} stayed {where} from {stay.from_s:.2f} s to {stay.until_s:.2f} s"
+            )
+            yield RunVerdict(kind.value, message, stay.joint)
+
+
+def _posture(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    return posture_verdicts(evidence.run)
+
+
+def _deaths(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    for joint, tick, why in evidence.run.lost.deaths:
+        message = f"{joint} {'died' if why == DIED else 'timed out'} {_at(evidence.run, tick)}"
+        yield RunVerdict(VerdictKind.BOARD_DEATH.value, message, joint)
+
+
+def _silent_links(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    outages: dict[str, list[SilentLink]] = {}
+    for outage in evidence.realtime.silent_links if evidence.realtime else ():
+        outages.setdefault(outage.link, []).append(outage)
+    for link, found in outages.items():
+        longest = max(found, key=lambda one: one.until_s - one.from_s)
+        times = sum(one.receiver == longest.receiver for one in found)
+        ending = "recovered at" if longest.recovered else "was still silent at"
+        message = f"link {link} went silent at {longest.from_s:.2f} s"
+        message += f" and {ending} {longest.until_s:.2f} s"
+        if times > 1:
+            message += f" (the longest of {times} outages)"
+        yield RunVerdict(VerdictKind.SILENT_LINK.value, message)
+
+
+def _faults(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    run = evidence.run
+    for joint, tick, code, text in run.lost.faults:
+        fault, error = f"fault {code} ({FaultCode(code).title})", "".join(text.splitlines()[:1])
+        message = f"{joint} failed {_at(run, tick)}: {fault}, {error}"
+        yield RunVerdict(VerdictKind.CONTROLLER_FAULT.value, message, joint)
+    for board in evidence.degraded:
+        message = f"{board['joint']} commanded a non-finite torque in {_ticks(board['ticks'])}"
+        yield RunVerdict(VerdictKind.CONTROLLER_FAULT.value, message, board["joint"])
+
+
+def _overruns(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    for joint, load in evidence.run.mcu.items():
+        if load.first_overrun_tick is not None:
+            message = (
+                f"{joint} overran {load.overruns:,} of {_ticks(load.ticks)}, first"
+                f" {_at(evidence.run, load.first_overrun_tick)}; its worst tick needs"
+                f" {ceil(load.load_max * load.clock_mhz):,} MHz"
+            )
+            yield RunVerdict(VerdictKind.OVERRUN.value, message, joint)
+
+
+def _bus(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    if (bus := evidence.bus) is None:
+        return
+    if bus.dropped:
+        message = f"the bus is overloaded and dropped {bus.dropped:,} of {bus.sent:,} frames"
+        yield RunVerdict(VerdictKind.BUS_OVERLOAD.value, f"{message}; see decmesh check")
+    for link in bus.links:
+        if link["starved"]:
+            name = f"{link['sender']} → {link['receiver']}"
+            message = f"the bus starved link {name} for {link['gap_max_ms']:,g} ms"
+            yield RunVerdict(VerdictKind.STARVED_LINK.value, message, link["receiver"])
+
+
+def _sway(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    if evidence.run.ending not in (FELL, DIVERGED) and (growth := growing_sway(evidence.run)):
+        message = (
+            f"the sway grew from {growth.from_deg:.3g}° to {growth.until_deg:.3g}° between "
+            f"{growth.from_s:g} s and {growth.until_s:g} s"
+        )
+        yield RunVerdict(VerdictKind.GROWING_SWAY.value, message)
+
+
+def _chatter(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    if found := [joint._asdict() for joint in evidence.chatter]:
+        line = chatter_line(found, evidence.run.end_tick * evidence.run.tick_s)
+        yield RunVerdict(VerdictKind.CHATTER.value, line)
+
+
+def _sole(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    boards, needed = evidence.run.scenario.boards, evidence.sole_needed
+    sole = boards[0].foot or plausible_sole(boards)
+    findings = []
+    if max(needed.ahead_m - sole.ahead_m, needed.behind_m - sole.behind_m) > EDGE_M:
+        findings.append(
+            f"the foot needed {100 * needed.ahead_m:,.1f} cm ahead of and"
+            f" {100 * needed.behind_m:,.1f} cm behind the ankle, but"
+            f" {'the' if boards[0].foot else 'a plausible'} sole has {100 * sole.ahead_m:.1f} cm"
+            f" and {100 * sole.behind_m:.1f} cm"
+        )
+    if evidence.foot and evidence.foot.tipping_ticks:
+        findings.append(f"the foot was tipping for {_ticks(evidence.foot.tipping_ticks)}")
+    if needed.unloaded_ticks:
+        findings.append(f"the foot carried almost no weight for {_ticks(needed.unloaded_ticks)}")
+    if findings:
+        yield RunVerdict(VerdictKind.SOLE_EXCEEDED.value, "; ".join(findings))
+
+
+def _slip(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    run, sole = evidence.run, evidence.run.scenario.boards[0].foot
+    if run.foot is None or sole is None:
+        return
+    slip_m, start_m = 0.0, run.foot_column("slip_m")[0]
+    for part in run.blocks():
+        tilt_rad = part.foot_column("tilt_rad")
+        if part.support is not None:
+            tilt_rad = tilt_rad - part.support[:, 0]
+        # Turning about an edge moves the ankle too, so measure at that edge.
+        edge_m = np.where(tilt_rad > 0.0, sole.ahead_m, -sole.behind_m)
+        moved_m = part.foot_column("slip_m") - start_m + edge_m * (np.cos(tilt_rad) - 1.0)
+        slip_m = max(slip_m, float(np.abs(moved_m[np.isfinite(moved_m)]).max(initial=0.0)))
+    if slip_m > SLIP_MAX * (sole.ahead_m + sole.behind_m):
+        yield RunVerdict(VerdictKind.FOOT_SLIP.value, f"the foot slipped by {100 * slip_m:.1f} cm")
+
+
+def _elections(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    if (epochs := evidence.epochs) is None:
+        return
+    election = evidence.run.scenario.election
+    if failed := epochs.failed(election).sum():
+        causes = epochs.failure_causes(election)
+        counts = ", ".join(f"{rows.sum():,} {why}" for why, rows in causes.items() if rows.any())
+        message = f"{failed:,} of {len(epochs.number):,} elections failed: {counts}"
+        yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, message)
+
+
+def _leases(evidence: RunEvidence) -> Iterator[RunVerdict]:
+    run = evidence.run
+    if not run.scenario.election.has_quorum:
+        return
+    ticks, first = 0, run.end_tick
+    for part in run.blocks():
+        rows = np.flatnonzero((part.enabled > 0).sum(axis=1) > 1)
+        ticks, first = ticks + len(rows), int((part.start_tick + rows).min(initial=first))
+    if ticks:
+        message = f"several boards were enabled in {_ticks(ticks)}, first {_at(run, first)}"
+        yield RunVerdict(VerdictKind.OVERLAPPING_LEASES.value, f"{message}, despite the quorum")
+
+
+def _at(run: Trajectory, tick: int) -> str:
+    return f"at {tick * run.tick_s:.3f} s, in tick {tick}"
+
+
+def _ticks(number: int) -> str:
+    return f"{number:,} tick{'' if number == 1 else 's'}"
+
+
+CHECKS: tuple[Callable[[RunEvidence], Iterable[RunVerdict]], ...] = (
+    _ending,
+    _deaths,
+    _silent_links,
+    _faults,
+    _overruns,
+    _bus,
+    _posture,
+    _sway,
+    _chatter,
+    _sole,
+    _slip,
+    _elections,
+    _leases,
+    _lost_events,
+)

@@ -1,0 +1,1 @@
+"""Figures of a run, and the drawing helpers that all figures share."""

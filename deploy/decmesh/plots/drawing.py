@@ -1,0 +1,288 @@
+"""How one panel of a figure is drawn, into axes that `decmesh.plots.figures` has placed.
+
+Rule 1: limits are given (`Frame`), so that motions that are drawn beside each other compare.
+Rule 2: a panel reads without colour: lines differ in style too, and time runs from light to dark.
+"""
+
+from typing import Any, NamedTuple
+
+import matplotlib as mpl
+import numpy as np
+from matplotlib.axes import Axes
+from matplotlib.cm import ScalarMappable
+from matplotlib.collections import Collection
+from matplotlib.colors import AsinhNorm, ListedColormap
+from matplotlib.figure import Figure
+from matplotlib.ticker import MaxNLocator
+
+from decmesh.metrics.indices import ABBREVIATIONS
+from decmesh.plots.decimation import (
+    bin_rows,
+    min_max,
+)
+from decmesh.plots.legends import add_legend
+from decmesh.plots.lettering import POINTS_PER_IN
+from decmesh.recording.trajectory import Trajectory, spans
+from decmesh.tabular.columns import (
+    Flags,
+    Floats,
+    blockwise,
+)
+
+POSES = 12
+EXACT_BARS_TICKS_MAX = 20_000
+"""The bars of a longer run are decimated."""
+VECTOR_DOTS_MAX = 2000
+"""A path with more dots is rasterised, to keep vector files small."""
+FOOT_M = (-0.06, 0.18)
+"""Heel and toe, forward of the ankle: a drawing, the model has no foot."""
+LABELS_MAX, STRIP_LABELS_MAX = 6, 4
+STRIP_LABEL_SIZE = 6.0
+TIME_TICKS_S = (0.1, 0.3, 1.0, 3.0, 10.0, 30.0, 100.0, 300.0, 1000.0)
+"""On the scale of colours, beside both its ends."""
+WHOLE_S = 100.0
+"""Later times on that scale are written in whole seconds."""
+
+INK, PALE = "0.25", "0.8"
+LINK_COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9")
+"""Okabe and Ito: distinct for every common kind of colour vision."""
+MARKERS = "osD^vP"
+LINK_STYLES = ("-", (0, (4, 1.2)), (0, (6, 1, 1.2, 1)), (0, (1, 1)), (0, (8, 2)), (0, (2, 1)))
+TIME_COLOURS = ListedColormap(mpl.colormaps["viridis_r"](np.linspace(0.12, 1.0, 256)))
+
+
+def series_look(order: int) -> dict[str, Any]:
+    """How one of several lines of measured values differs from the others."""
+    return {
+        "color": LINK_COLOURS[order % len(LINK_COLOURS)],
+        "linestyle": LINK_STYLES[order % len(LINK_STYLES)],
+        "marker": MARKERS[order % len(MARKERS)],
+    }
+
+
+class Motion(NamedTuple):
+    """A run as it is drawn, S samples of N links."""
+
+    trajectory: Trajectory
+    times_s: Floats
+    """(S,)."""
+    curve_times_s: Floats
+    """Times of `orientations_deg`, (P, N)."""
+    orientations_deg: Floats
+    """Decimated from every tick, (P, N)."""
+    com_m: Floats
+    """(S, 2), forward and up from the ankle."""
+    joints_m: Floats
+    """(S, N + 1, 2): the ankle, then the upper end of each link."""
+    soles_m: Floats | None = None
+    """Heel and toes of a free foot, (S, 2, 2). With them, `joints_m` are positions in space."""
+
+
+class Window(NamedTuple):
+    """Limits of a panel with equal scales, in metres."""
+
+    x_m: tuple[float, float]
+    y_m: tuple[float, float]
+
+
+class Frame(NamedTuple):
+    """What the panels of all motions in one figure have in common."""
+
+    start_s: float
+    end_s: float
+    orientations_deg: tuple[float, float]
+    com: Window
+    body: Window
+    time_norm: AsinhNorm
+    """Maps the time since `start_s` to a colour."""
+
+
+class LegendPlace(NamedTuple):
+    """Where the names of lines are, above a panel."""
+
+    columns: int
+    height_in: float
+    """What it takes from the panel; 0: it stands beside the title."""
+    left: float
+    """Of its left edge, as a share of the panel's width."""
+
+
+def _title(axes: Axes, letter: str, text: str, *, raised_in: float = 0.0) -> None:
+    pad = mpl.rcParams["axes.titlepad"] + POINTS_PER_IN * raised_in
+    # Two plain texts: mathtext for the bold letter is slow to load and to embed.
+    title = axes.set_title(letter, loc="left", pad=pad, weight="bold")
+    size = float(title.get_fontsize())
+    axes.annotate(text, (0.0, 1.0), (1.4 * size, pad), "axes fraction", "offset points", size=size)
+
+
+def board_colour(link: int, links: int) -> Any:
+    """The colour of a board, and of the link above its joint, in every figure."""
+    if links <= len(LINK_COLOURS):
+        return LINK_COLOURS[link]
+    return mpl.colormaps["viridis"](0.9 * link / (links - 1))
+
+
+def time_limits_s(*runs: Trajectory) -> tuple[float, float]:
+    """Return the limits of a time axis that covers all runs, and at least one tick."""
+    return (
+        min(run.start_tick * run.tick_s for run in runs),
+        max((run.start_tick + max(run.ticks, 1)) * run.tick_s for run in runs),
+    )
+
+
+def draw_bars(
+    axes: Axes, run: Trajectory, flags: Flags, band: tuple[float, float], **look: Any
+) -> Collection:
+    """Fill a band (bottom, height) in the ticks whose flag is set.
+
+    In a long run, a bin is pale if only some of its flags are set.
+    """
+
+    def bars(filled: Flags, width: int) -> list[tuple[float, float]]:
+        start_s, bin_s = run.start_tick * run.tick_s, width * run.tick_s
+        return [(start_s + first * bin_s, (end - first) * bin_s) for first, end in spans(filled)]
+
+    if run.ticks <= EXACT_BARS_TICKS_MAX:
+        return axes.broken_barh(bars(flags, 1), band, linewidth=0, **look)
+    width = bin_rows(run.ticks)
+    extremes = min_max(run.ticks, lambda block: flags[block, None])[1].reshape(-1, 2)
+    axes.broken_barh(bars(extremes.max(axis=1) > 0, width), band, linewidth=0, alpha=0.5, **look)
+    return axes.broken_barh(bars(extremes.min(axis=1) > 0, width), band, linewidth=0, **look)
+
+
+def labelled_rows(links: int, most: int) -> list[int]:
+    """Rows or links that get a label: all, or as many as can be read."""
+    return sorted({round(i) for i in np.linspace(0, links - 1, min(links, most))})
+
+
+def labelled_links(trajectory: Trajectory) -> dict[int, str]:
+    """Links that are named beside their lines, and how."""
+    names = trajectory.scenario.link_names
+    return {
+        link: ABBREVIATIONS.get(names[link], names[link])
+        for link in labelled_rows(len(names), LABELS_MAX)
+    }
+
+
+def draw_orientations(axes: Axes, motion: Motion, frame: Frame, legend: LegendPlace) -> None:
+    """Draw the links in space over time (A), their names above."""
+    links, labels = len(motion.trajectory.scenario.link_names), labelled_links(motion.trajectory)
+    axes.axhline(0.0, color=PALE, linewidth=0.6, zorder=0)
+    for link in range(links):
+        axes.plot(
+            motion.curve_times_s[:, link],
+            motion.orientations_deg[:, link],
+            color=board_colour(link, links),
+            linestyle=LINK_STYLES[link % len(LINK_STYLES)] if links <= len(LINK_STYLES) else "-",
+            label=labels.get(link),
+        )
+    axes.set(
+        xlim=(frame.start_s, frame.end_s),
+        ylim=frame.orientations_deg,
+        ylabel="Angle from vertical (°)",
+    )
+    _title(axes, "A", "Segment angles", raised_in=legend.height_in)
+    beside = legend.height_in == 0.0
+    add_legend(
+        axes,
+        loc="lower right" if beside else "lower left",
+        bbox_to_anchor=(1.0, 1.005) if beside else (legend.left, 1.005),
+        ncols=legend.columns,
+        borderaxespad=0.0,
+        columnspacing=1.2,
+        handletextpad=0.5,
+    )
+
+
+def draw_enabled(axes: Axes, motion: Motion, frame: Frame) -> None:
+    """Draw one row per board, filled while it is enabled."""
+    run, joints = motion.trajectory, motion.trajectory.joints
+    enabled = blockwise(run.ticks, lambda block: run.enabled[block] > 0)
+    for board in range(len(joints)):
+        colour = board_colour(board, len(joints))
+        draw_bars(axes, run, enabled[:, board], (board - 0.4, 0.8), facecolors=colour)
+    labelled = labelled_rows(len(joints), STRIP_LABELS_MAX)
+    axes.set(xlim=(frame.start_s, frame.end_s), ylim=(-0.6, len(joints) - 0.4))
+    axes.set_yticks(labelled, [joints[board] for board in labelled])
+    axes.tick_params(axis="y", length=0.0, labelsize=STRIP_LABEL_SIZE)
+    axes.set_ylabel("Enabled")
+    axes.spines["left"].set_visible(False)
+
+
+def draw_centre_of_mass(axes: Axes, motion: Motion, frame: Frame) -> None:
+    """Draw the centre of mass in the sagittal plane, a dot each 10 ms (B)."""
+    x_cm, y_cm = 100.0 * motion.com_m.T
+    axes.scatter(
+        x_cm,
+        y_cm,
+        c=motion.times_s - frame.start_s,
+        cmap=TIME_COLOURS,
+        norm=frame.time_norm,
+        s=3.5,
+        linewidths=0,
+        rasterized=len(x_cm) > VECTOR_DOTS_MAX,
+    )
+    for sample, marker, label in ((0, "o", "start"), (-1, "s", "end")):
+        axes.plot(
+            x_cm[sample],
+            y_cm[sample],
+            marker=marker,
+            color=INK,
+            markerfacecolor="white",
+            markersize=4.0,
+            markeredgewidth=0.9,
+            linestyle="none",
+            label=label,
+        )
+    axes.set(
+        xlim=[100.0 * x_m for x_m in frame.com.x_m],
+        ylim=[100.0 * y_m for y_m in frame.com.y_m],
+        xlabel="Forward (cm)",
+        ylabel="Height (cm)",
+    )
+    # In the corner that the fewest samples come near: a thin line leaves one of them empty.
+    add_legend(axes, loc="best", handletextpad=0.1, borderaxespad=0.0, handlelength=1.2)
+    axes.xaxis.set_major_locator(MaxNLocator(4))
+    _title(axes, "B", "Centre of mass")
+
+
+def draw_poses(axes: Axes, motion: Motion, frame: Frame) -> None:
+    """Draw the body at even distances along its way (C)."""
+    axes.axhline(0.0, color=PALE, linewidth=0.6, zorder=0)
+    if motion.soles_m is None:
+        axes.plot(FOOT_M, (0.0, 0.0), color=INK, linewidth=2.2, solid_capstyle="round", zorder=1)
+    for order, sample in enumerate(evenly_apart(motion.joints_m)):
+        colour = TIME_COLOURS(frame.time_norm(motion.times_s[sample] - frame.start_s))
+        if motion.soles_m is not None:
+            axes.plot(*motion.soles_m[sample].T, color=colour, linewidth=1.6, zorder=2 + order)
+        for line in motion.trajectory.scenario.structure.lines():
+            x_m, y_m = motion.joints_m[sample, [link + 1 for link in line]].T
+            axes.plot(
+                x_m, y_m, color=colour, linewidth=1.0, marker="o", markersize=2.0, zorder=2 + order
+            )
+    axes.set(xlim=frame.body.x_m, ylim=frame.body.y_m, xlabel="Forward (m)", ylabel="Height (m)")
+    axes.xaxis.set_major_locator(MaxNLocator(2))
+    _title(axes, "C", "Body poses")
+
+
+def evenly_apart(joints_m: Floats, count: int = POSES) -> list[int]:
+    """Pick the first sample, the last, and more so that the body moves equally far between."""
+    steps_m = np.linalg.norm(np.diff(joints_m, axis=0), axis=(1, 2))
+    way_m = np.concatenate([[0.0], np.cumsum(steps_m)])
+    picked = np.searchsorted(way_m, np.linspace(0.0, way_m[-1], count))
+    return sorted({0, *np.minimum(picked, len(way_m) - 1).tolist(), len(way_m) - 1})
+
+
+def draw_time_scale(figure: Figure, axes: Axes, frame: Frame) -> None:
+    """Draw the colours of time, for B and C."""
+    bar = figure.colorbar(ScalarMappable(frame.time_norm, TIME_COLOURS), cax=axes)
+    end_s = frame.end_s - frame.start_s
+    ticks_s = [0.0, *(tick_s for tick_s in TIME_TICKS_S if tick_s < 0.7 * end_s), end_s]
+    bar.set_ticks(
+        ticks_s,
+        labels=[f"{tick_s:.3g}" if tick_s < WHOLE_S else f"{tick_s:.0f}" for tick_s in ticks_s],
+    )
+    bar.minorticks_off()
+    bar.outline.set_visible(False)
+    axes.tick_params(length=1.5)
+    axes.set_title("Δt (s)" if frame.start_s else "t (s)", loc="left", size=6.5)

@@ -1,0 +1,290 @@
+"""The paper's figures of a run: (A) segment angles, (B) centre of mass, (C) body poses.
+
+Rule 1: nothing here decides what is true. Samples and geometry come from `decmesh.metrics.indices`.
+Rule 2: the same trajectory gives the same file, byte for byte: no dates, no random ids, only the
+        fonts that come with matplotlib, no global state (pyplot).
+Rule 3: a figure fits the page it is for, the text width of two columns.
+Rule 4: this file says what a picture is made of, and where; `drawing` draws its panels.
+"""
+
+from collections.abc import Sequence
+from io import BytesIO
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import numpy as np
+from matplotlib import style
+from matplotlib.axes import Axes
+from matplotlib.colors import AsinhNorm
+from matplotlib.figure import Figure
+from matplotlib.text import Text
+from matplotlib.ticker import LogFormatter, LogFormatterMathtext, MaxNLocator
+
+from decmesh.atomic_file import atomic_file
+from decmesh.launch.forks import divided
+from decmesh.launch.machine import cores
+from decmesh.metrics.indices import finite_orientations, samples
+from decmesh.plots import drawing
+from decmesh.plots.decimation import (
+    min_max,
+)
+from decmesh.plots.drawing import FOOT_M, TIME_TICKS_S, Frame, LegendPlace, Motion, Window
+from decmesh.plots.lettering import drawable, legend_columns, names_in, rows_of, shortened
+from decmesh.recording.changing_body import as_it_was
+from decmesh.recording.posture import com_m, joint_positions_m, sole_ends_m
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import (
+    ColumnBuffer,
+    Floats,
+    Integers,
+    take,
+)
+from plant_server.body.foot_state import FootState
+
+WIDTH_IN = 7.16
+"""Text width of a two-column page."""
+ROW_IN = 2.54
+HEADING_IN = 0.2
+BOTTOM_IN, PANEL_IN = 0.42, 1.88
+STRIP_IN, STRIP_GAP_IN = 0.42, 0.07
+"""Boxes in inches: every panel of a row is as high, so that B and C keep their scales."""
+LABEL_IN, TICKS_IN = 0.2, 0.3
+"""What the label of an upright axis takes, and the numbers beside it."""
+TITLE_IN = 1.0
+"""Of panel A, with its letter."""
+LEGEND_ROW_IN = 0.13
+HEADING_SIZE = 8.5
+DOTS_PER_INCH = 300
+FORMATS = {"svg": {"Date": None}, "png": {}, "pdf": {"CreationDate": None}}
+"""Endings that are written, and metadata that is left out."""
+PNG_OPTIONS: dict[str, Any] = {"pil_kwargs": {"compress_level": 3}}
+"""Halves the time to compress, for files that are a tenth larger."""
+
+DOTS_MAX = 6000
+COM_SPAN_MIN_M = 0.01
+CONTROLLERS = (
+    "Original: all joints move at once",
+    "Distributed: the boards elect one joint to move",
+)
+
+STYLE: dict[Any, Any] = {
+    "text.parse_math": False,  # Names may contain dollar signs; our formulas opt in.
+    "font.family": "DejaVu Sans",
+    "font.size": 7.0,
+    "axes.labelsize": 7.0,
+    "axes.labelpad": 3.0,
+    "axes.titlesize": 7.5,
+    "axes.titlepad": 5.0,
+    "axes.titley": 1.0,  # Else all ticks are laid out twice, to see whether a title is in the way.
+    "xtick.labelsize": 6.5,
+    "ytick.labelsize": 6.5,
+    "legend.fontsize": 6.5,
+    "axes.linewidth": 0.6,
+    "axes.spines.top": False,
+    "axes.spines.right": False,
+    "xtick.major.width": 0.6,
+    "ytick.major.width": 0.6,
+    "xtick.major.size": 2.5,
+    "ytick.major.size": 2.5,
+    "lines.linewidth": 1.1,
+    "legend.frameon": False,
+    "legend.handlelength": 2.4,
+    "svg.hashsalt": "decmesh",
+    "svg.fonttype": "path",
+    "pdf.fonttype": 42,
+}
+
+
+class Boxes(NamedTuple):
+    """Left edge and width of the panels, in inches."""
+
+    orientations: tuple[float, float] = (0.62, 2.86)
+    com: tuple[float, float] = (4.08, 1.22)
+    body: tuple[float, float] = (5.8, 0.86)
+    time: tuple[float, float] = (6.76, 0.07)
+
+
+BOXES = Boxes()
+
+
+def of_experiment(original: Trajectory, distributed: Trajectory, folder: Path) -> list[Path]:
+    """Draw each controller's panels and their comparison in parallel; return the files written.
+
+    Raises OSError.
+    """
+    contents = [  # The slowest figure starts first.
+        list(zip(CONTROLLERS, (original, distributed), strict=True)),
+        [("", original)],
+        [("", distributed)],
+    ]
+    both, first, second = divided(lambda i: _rendered(contents[i]), len(contents), cores())
+    paths = []
+    for name, files in (("original", first), ("distributed", second), ("comparison", both)):
+        for ending, content in files.items():
+            paths.append(folder / f"{name}.{ending}")
+            with atomic_file(paths[-1]) as file:
+                file.write(content)
+    return paths
+
+
+def _rendered(runs: Sequence[tuple[str, Trajectory]]) -> dict[str, bytes]:
+    """Render the panels of titled runs in each of `FORMATS`."""
+    with style.context(["default", STYLE]):
+        figure = stacked(runs, strip=any(run.scenario.election.enabled for _title, run in runs))
+        return {ending: encoded(figure, ending) for ending in FORMATS}
+
+
+def stacked(runs: Sequence[tuple[str, Trajectory]], *, strip: bool) -> Figure:
+    """Draw runs above each other, to the same scales, each below its title unless that is empty.
+
+    `strip` shows which board was enabled when. To be called, as all that draws, in the style.
+    """
+    motions = [_motion(trajectory) for _title, trajectory in runs]
+    heading_in = HEADING_IN if any(title for title, _trajectory in runs) else 0.0
+    frame, height_in = _frame(motions), ROW_IN + heading_in
+    left_in = _left_in(motions) if strip else BOXES.orientations[0]
+    figure = Figure(figsize=(WIDTH_IN, len(runs) * height_in), dpi=DOTS_PER_INCH)
+    for row, (title, _trajectory) in enumerate(runs):
+        bottom_in = (len(runs) - 1 - row) * height_in
+        _row(figure, bottom_in, motions[row], frame, left_in=left_in, strip=strip)
+        if title:
+            top = (bottom_in + ROW_IN + 0.02) / (len(runs) * height_in)
+            shown = shortened(title, HEADING_SIZE, 0.9 * WIDTH_IN, letters_min=1)  # It is bold.
+            figure.text(0.01, top, shown, weight="bold", size=HEADING_SIZE, va="bottom")
+    return figure
+
+
+def _motion(run: Trajectory) -> Motion:
+    column = ColumnBuffer(np.float64, run.angles_rad.shape[1])
+    for _first, part in finite_orientations(run):
+        column.append(part)
+    orientations_rad = column.finish()
+    rows, curves_rad = min_max(len(orientations_rad), lambda block: orientations_rad[block])
+    states = _dotted_states(run, orientations_rad)
+    if run.foot is not None:  # A foot can overturn between two samples.
+        states = np.union1d(states, [len(orientations_rad) - 1])
+    known = run, states, take(orientations_rad, states)
+    joints_m, soles_m = as_it_was(*known, joint_positions_m), None
+    if run.foot is not None and (sole := run.scenario.boards[0].foot) is not None:
+        foot = dict(zip(FootState._fields, take(run.foot, states).T, strict=True))
+        ankles_m = np.stack([foot["forward_m"], foot["up_m"]], axis=-1)[:, None]
+        joints_m, soles_m = joints_m + ankles_m, sole_ends_m(sole, foot["tilt_rad"]) + ankles_m
+    return Motion(
+        run,
+        (run.start_tick + states).astype(np.float64) * run.tick_s,
+        (run.start_tick + rows).astype(np.float64) * run.tick_s,
+        np.degrees(curves_rad),
+        as_it_was(*known, com_m),
+        joints_m,
+        soles_m,
+    )
+
+
+def _dotted_states(run: Trajectory, orientations_rad: Floats) -> Integers:
+    """Select the states of panels B and C: the 100 Hz samples, if they are few enough.
+
+    A long run keeps samples evenly spaced along the path, and the extremes of all ticks.
+    """
+    found = samples(run)
+    if len(found.states) <= DOTS_MAX:
+        return found.states
+
+    def path_m(block: slice) -> Floats:
+        return as_it_was(run, np.arange(block.start, block.stop), orientations_rad[block], com_m)
+
+    sampled_m = as_it_was(run, found.states, found.orientations_rad, com_m)
+    spaced = found.states[drawing.evenly_apart(sampled_m[:, None], DOTS_MAX)]
+    return np.union1d(spaced, min_max(len(orientations_rad), path_m)[0])
+
+
+def _frame(motions: Sequence[Motion]) -> Frame:
+    """Find limits that hold everything in all motions."""
+    start_s, end_s = drawing.time_limits_s(*(motion.trajectory for motion in motions))
+    degrees = np.concatenate([motion.orientations_deg.ravel() for motion in motions])
+    margin_deg = 0.05 * max(float(np.ptp(degrees)), 1.0)
+    ground_m = np.array([[x_m, y_m] for x_m in FOOT_M for y_m in (-0.04, 0.0)])
+    bodies_m = [ground_m, *(motion.joints_m.reshape(-1, 2) for motion in motions)]
+    bodies_m += [one.soles_m.reshape(-1, 2) for one in motions if one.soles_m is not None]
+    return Frame(
+        start_s,
+        end_s,
+        (float(degrees.min()) - margin_deg, float(degrees.max()) + margin_deg),
+        _window([motion.com_m for motion in motions], BOXES.com[1], COM_SPAN_MIN_M),
+        _window(bodies_m, BOXES.body[1], 0.0),
+        # Most of a movement happens early: linear for a tenth of a second, then logarithmic.
+        AsinhNorm(TIME_TICKS_S[0], vmin=0.0, vmax=end_s - start_s),
+    )
+
+
+def _window(points_m: Sequence[Floats], width_in: float, span_min_m: float) -> Window:
+    """Fit points (n, 2) into a panel of that width with equal scales and a margin."""
+    low, high = np.concatenate(points_m).min(axis=0), np.concatenate(points_m).max(axis=0)
+    sizes_in = np.array([width_in, PANEL_IN])
+    scale = 1.1 * float((np.maximum(high - low, span_min_m) / sizes_in).max())
+    centre, half = (low + high) / 2.0, scale * sizes_in / 2.0
+    (x0, y0), (x1, y1) = centre - half, centre + half
+    return Window((float(x0), float(x1)), (float(y0), float(y1)))
+
+
+def _axes(figure: Figure, left_width_in: tuple[float, float], bottom_in: float, in_: float) -> Axes:
+    """Add axes whose place is given in inches; `in_` is the height."""
+    width, height = figure.get_size_inches()
+    left_in, width_in = left_width_in
+    return figure.add_axes((left_in / width, bottom_in / height, width_in / width, in_ / height))
+
+
+def _left_in(motions: Sequence[Motion]) -> float:
+    """Left edge of the panels A, so that the names of boards fit between it and the label."""
+    names = [joint for motion in motions for joint in motion.trajectory.scenario.joints]
+    return names_in(names, drawing.STRIP_LABEL_SIZE, BOXES.orientations[0] - LABEL_IN) + LABEL_IN
+
+
+def _legend(trajectory: Trajectory, left_in: float, width_in: float) -> LegendPlace:
+    """Place the names of links: beside the title of A if they fit, else in rows below it."""
+    labels, size = list(drawing.labelled_links(trajectory).values()), STYLE["legend.fontsize"]
+    if legend_columns(labels, size, width_in - TITLE_IN) == len(labels):
+        return LegendPlace(len(labels), 0.0, 0.0)
+    edge_in = 0.05
+    columns = legend_columns(labels, size, BOXES.com[0] - LABEL_IN - TICKS_IN - edge_in)
+    height_in = LEGEND_ROW_IN * rows_of(labels, columns)
+    return LegendPlace(columns, height_in, (edge_in - left_in) / width_in)
+
+
+def _row(
+    figure: Figure, bottom_in: float, motion: Motion, frame: Frame, *, left_in: float, strip: bool
+) -> None:
+    """Draw the panels A, B and C of one motion side by side."""
+    base_in = bottom_in + BOTTOM_IN
+    raised_in = STRIP_IN + STRIP_GAP_IN if strip else 0.0
+    box = left_in, sum(BOXES.orientations) - left_in
+    legend = _legend(motion.trajectory, *box)
+    a = _axes(figure, box, base_in + raised_in, PANEL_IN - raised_in - legend.height_in)
+    drawing.draw_orientations(a, motion, frame, legend)
+    lowest = a
+    if strip:
+        lowest = _axes(figure, box, base_in, STRIP_IN)
+        drawing.draw_enabled(lowest, motion, frame)
+        a.tick_params(labelbottom=False)
+        figure.align_ylabels([a, lowest])
+    lowest.set_xlabel("Time (s)")
+    for axes in (a, lowest):
+        axes.xaxis.set_major_locator(MaxNLocator(6))
+    drawing.draw_centre_of_mass(_axes(figure, BOXES.com, base_in, PANEL_IN), motion, frame)
+    drawing.draw_poses(_axes(figure, BOXES.body, base_in, PANEL_IN), motion, frame)
+    drawing.draw_time_scale(figure, _axes(figure, BOXES.time, base_in, PANEL_IN), frame)
+
+
+def encoded(figure: Figure, ending: str) -> bytes:
+    """Render a figure in one of `FORMATS`."""
+    content = BytesIO()
+    options = PNG_OPTIONS if ending == "png" else {}
+    for axis in (axis for axes in figure.axes for axis in (axes.xaxis, axes.yaxis)):
+        # `STYLE` would show the default logarithmic labels as raw mathtext.
+        if isinstance(axis.get_major_formatter(), LogFormatterMathtext):
+            axis.set_major_formatter(LogFormatter())
+        if isinstance(axis.get_minor_formatter(), LogFormatterMathtext):
+            axis.set_minor_formatter(LogFormatter())
+    for text in figure.findobj(Text):
+        text.set_text(drawable(text.get_text()))
+    figure.savefig(content, format=ending, metadata=FORMATS[ending], **options)
+    return content.getvalue()

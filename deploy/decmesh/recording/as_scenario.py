@@ -1,0 +1,162 @@
+"""Save a lockstep run as a scenario file that reproduces its motion.
+
+The file is self-contained: it holds the recorded scenario with all overrides and stimulus samples,
+and an event for each command that took effect. It is resolved again and compared with the
+recording. Custom code is named in the file, but never searched for or executed.
+"""
+
+import struct
+import textwrap
+import tomllib
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from hashlib import sha256
+from pathlib import Path
+
+from msgspec.structs import replace
+
+from decmesh.failure import FailedError
+from decmesh.launch.twin import Twin
+from decmesh.recording.reading import read_recording
+from decmesh.recording.replay.custom import named_controllers, shipped_files
+from decmesh.recording.schedule import schedule_of
+from decmesh.recording.words import Wording
+from decmesh.scenario.inverse_events import event_tables
+from decmesh.scenario.inverse_tables import scenario_tables
+from decmesh.scenario.load import resolved
+from decmesh.scenario.reading import FILE_BYTES_MAX, WrittenScenario
+from decmesh.scenario.writing import EXTENDS, toml
+from decmesh.upgrade.origin import Origin
+from module_agent.assembly import quickest
+from plant_server.session.record import BY_ITSELF
+from protocol.process.exit_codes import ExitCode
+from protocol.process.streams import one_line
+from protocol.robot.scenario import Scenario, ScenarioError
+
+COMMENT_COLUMNS = 98
+
+
+@dataclass(frozen=True, slots=True)
+class SavedScenario:
+    """A scenario file made from a recording."""
+
+    text: str
+    state_sha256: str
+    """Hash of the recorded motion."""
+    deviations: list[str]
+    """Known reasons why the file will not reproduce that motion."""
+    needs: list[str]
+    """Custom code and other conditions that the file depends on."""
+    simulable: Scenario | None
+    """The resolved file; None if it names custom code or does not load on this machine."""
+
+
+def saved_scenario(path: Path) -> SavedScenario:
+    """Convert a run folder, MCAP file or spool. Raises `FailedError`, e.g. for a realtime run."""
+    recording = read_recording(path)
+    run, scenario = recording.trajectory, recording.trajectory.scenario
+    if scenario.realtime is not None:
+        raise FailedError(
+            ExitCode.BAD_INPUT,
+            f"{path} is a realtime run, whose timing no scenario can reproduce; use decmesh replay,"
+            " or record in lockstep mode",
+        )
+    if run.end_tick < 1:
+        raise FailedError(ExitCode.BAD_INPUT, f"{path} ended during warm-up; record a longer run")
+    if run.ending not in BY_ITSELF:
+        scenario = replace(scenario, run=replace(scenario.run, ticks=run.end_tick), events=())
+    schedule = schedule_of(run.events, scenario, run.end_tick)
+    tables, wording = scenario_tables(scenario), Wording.of(scenario)
+    if any(named.sha256 in shipped_files() for named in named_controllers(scenario)):
+        tables = {EXTENDS: "paper"} | tables  # The built-in controllers are in its folder.
+    body = toml(tables)
+    for table, command in event_tables(schedule.commands, scenario):
+        remark = _comment(wording.event(command)) if table["do"] == "command" else ""
+        body += f"\n{remark}{toml({'event': [table]})}"
+    deviations = [schedule.deviation] if schedule.deviation else []
+    fixes = Origin(recording.facts).fixes(run.scenario, [event for _, event in run.events])
+    deviations += [f"a later correction can change the motion: {fix}" for fix in fixes]
+    needs, loaded = list(_needs(run.scenario)), None
+    try:
+        loaded = _without_custom_code(body)
+        deviations += _differences(loaded, scenario)
+    except ScenarioError as error:
+        needs.append(f"the file does not load here: {one_line(str(error))}")
+    if scenario.foreign or named_controllers(scenario):
+        loaded = None
+    origin = f"Saved from a run of {scenario.name}, which has the state_sha256 {run.state_sha256}."
+    header = "".join(map(_comment, (origin, *deviations, *needs)))
+    return SavedScenario(f"{header}\n{body}", run.state_sha256, deviations, needs, loaded)
+
+
+def same_motion(saved: SavedScenario, on_tick: Callable[[int], None]) -> bool | None:
+    """Simulate the file and compare its motion; None if this machine cannot simulate it."""
+    assert saved.simulable is not None
+    try:
+        twin = Twin(saved.simulable, quickest)
+    except ScenarioError:
+        return None
+    digest = sha256()
+    for record in twin.run():
+        if record.tick >= 0:
+            digest.update(_packed(*record.angles_rad, *record.rates_rad_s, *record.torques_nm))
+            on_tick(record.tick)
+    last = twin.lockstep.plant.outcome(0.0)
+    digest.update(_packed(*last.angles_rad, *last.rates_rad_s))
+    return digest.hexdigest() == saved.state_sha256
+
+
+def _packed(*values: float) -> bytes:
+    return struct.pack(f"<{len(values)}d", *values)
+
+
+def _comment(text: str) -> str:
+    lines = textwrap.wrap(one_line(text), COMMENT_COLUMNS, break_on_hyphens=False)
+    return "".join(f"# {line}\n" for line in lines)
+
+
+def _needs(scenario: Scenario) -> Iterator[str]:
+    for named in named_controllers(scenario):
+        if not named.has_file:
+            yield f"{named} existed only in a Python process; put it in a module and name that"
+        elif named.sha256 not in shipped_files():
+            yield f"running the file executes {named}; put its module beside the file"
+    for joint, words in scenario.rig.commands.items():
+        yield one_line(f"running the file starts {' '.join(words)!r} for {joint}; check its paths")
+    for joint, elf in scenario.rig.firmware.items():
+        yield one_line(f"{joint} needs the firmware {elf}; put it beside the file")
+
+
+def _without_custom_code(text: str) -> Scenario:
+    """Resolve a file with built-in boards and election. Raises `ScenarioError`."""
+    if len(text.encode()) > FILE_BYTES_MAX:
+        raise ScenarioError(f"its stimulus samples exceed the limit of {FILE_BYTES_MAX >> 20} MiB")
+    tree = tomllib.loads(text)
+    tree.pop(EXTENDS, None)
+    if tree["election"].pop("rule", None):
+        tree["election"].pop("params", None)
+    for board in tree["board"]:
+        for key in ("controller", "params", "command"):
+            board.pop(key, None)
+        board.get("mcu", {}).pop("elf", None)
+    return resolved(WrittenScenario(Path("saved.toml"), tree, []), (), lambda _source: False)
+
+
+def _differences(loaded: Scenario, recorded: Scenario) -> Iterator[str]:
+    """Name the settings that did not survive the conversion."""
+    election = recorded.election
+    pairs: dict[str, tuple[object, object]] = {
+        "run": (loaded.run, replace(recorded.run, pace=None)),
+        "election": (
+            loaded.election,
+            replace(election, rule=None, params={}) if election.rule else election,
+        ),
+        "bus": (loaded.bus, recorded.bus),
+        "link": (loaded.standing_links, recorded.standing_links),
+    }
+    for ours, theirs in zip(loaded.boards, recorded.boards, strict=True):
+        mcu = theirs.mcu and replace(theirs.mcu, elf_sha256=None)
+        pairs[f"board.{ours.joint}"] = ours, replace(theirs, controller=None, params={}, mcu=mcu)
+    for key, (one, other) in pairs.items():
+        if one != other:
+            yield f"not exact: a scenario file cannot express the recorded values of {key}"

@@ -1,0 +1,71 @@
+"""The bus of a recorded run, recomputed from the frame sizes in its torque frames.
+
+A time range starts with empty queues, so its first ticks can differ from those of the whole run.
+"""
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from decmesh.recording.chunk import NO_FRAME, RecordChunk
+from decmesh.tabular.columns import ColumnBuffer, Floats, Integers
+from plant_server.bus.links import BusLayout, bus_layout
+from plant_server.bus.robot_bus import LinkTally, RobotBus
+from plant_server.bus.scheduler import Link
+from protocol.robot.scenario import Scenario
+
+BACKGROUND = -1
+"""In place of a link's index and a sending tick."""
+START_NS, END_NS, LINK, SENT_TICK = range(4)
+"""The columns of `BusHistory.transmissions`."""
+
+
+@dataclass(frozen=True, slots=True)
+class BusHistory:
+    """The traffic of T ticks. Each frame's delivery status is in `Recording.links`."""
+
+    layout: BusLayout
+    tallies: dict[Link, LinkTally]
+    """In order of priority."""
+    busy_s: float
+    """Busy time of the busiest line."""
+    load: Floats
+    """Share of each tick in which the busiest line was busy, (T,)."""
+    transmissions: Integers
+    """Start and end since the release, index into `tallies`, and sending tick; by start, (M, 4)."""
+
+
+class BusHistoryBuilder:
+    """Collects the ticks in a range from consecutive chunks, if the scenario has a bus."""
+
+    def __init__(self, scenario: Scenario, ticks: range) -> None:
+        layout, self._ticks = bus_layout(scenario), ticks
+        self._bus = None if layout is None else RobotBus(layout, first_tick=ticks.start)
+        self._load, self._transmissions = ColumnBuffer(float), ColumnBuffer(np.int64, 4)
+
+    def add(self, chunk: RecordChunk) -> None:
+        """Take the next chunk. Raises ValueError for a wrong number of receipts."""
+        if (bus := self._bus) is None:
+            return
+        index = {link: i for i, link in enumerate(bus.tallies)}
+        rows, loads, sent = chunk.rows(self._ticks.start, self._ticks.stop), [], []
+        for record, frames in zip(chunk.records.ticks[rows], chunk.answers[rows], strict=True):
+            answers = [None if frame is NO_FRAME else frame for frame in frames]
+            for answer, near in zip(answers, bus.layout.near, strict=True):
+                if answer and len(answer.links) != len(near):
+                    raise ValueError(f"expected {len(near)} receipts, got {len(answer.links)}")
+            _, transmissions, load = bus.step(record.tick, answers)
+            loads.append(load)
+            for _, start_ns, end_ns, frame in transmissions:
+                link = BACKGROUND if frame is None else index[frame.sender, frame.receiver]
+                tick = BACKGROUND if frame is None else frame.ready_ns // bus.tick_ns
+                sent.append((start_ns, end_ns, link, tick))
+        self._load.append(loads)
+        self._transmissions.append(sorted(sent))
+
+    def finish(self, ticks: int) -> BusHistory | None:
+        """Return the history; None without a bus."""
+        load, transmissions = self._load.finish(ticks), self._transmissions.finish()
+        if (bus := self._bus) is None:
+            return None
+        return BusHistory(bus.layout, bus.tallies, bus.busy_ns / 1e9, load, transmissions)

@@ -1,0 +1,50 @@
+"""A body as it was at each time of a run: loads may have come and gone, and links been exchanged.
+
+The links of a tick are those with which the plant has integrated it.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+
+from msgspec.structs import replace
+
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import Floats, Integers, blockwise
+from protocol.robot.body_changes import Refit, heard_of
+from protocol.robot.scenario import BoardSettings
+
+Boards = Sequence[BoardSettings]
+Measure = Callable[[Boards, Floats], Floats]
+"""Of boards, and of orientations of their links in some states, (P, N): a value of each, (P, ...).
+"""
+
+
+def bodies(run: Trajectory) -> Iterator[tuple[int, Boards]]:
+    """Yield each version of the body with the row from which it applies, starting at row 0."""
+    since, boards = 0, list(run.scenario.boards)
+    for tick, event in run.events:
+        if isinstance(event, Refit) and tick <= run.end_tick:
+            if tick - run.start_tick > since:
+                yield since, tuple(boards)
+                since = tick - run.start_tick
+            link = heard_of(event.sheet, run.scenario.boards[event.link].link)
+            boards[event.link] = replace(boards[event.link], link=link)
+    yield since, tuple(boards)
+
+
+def as_it_was(
+    run: Trajectory,
+    states: Integers,
+    orientations_rad: Floats,
+    measure: Measure,
+) -> Floats:
+    """Measure the body in the rows `states`, (S,), with the segments that it had in each."""
+    (_, first), *later = bodies(run)
+
+    def measured(block: slice) -> Floats:
+        values = measure(first, orientations_rad[block])
+        for since, boards in later:
+            then = states[block] >= since
+            values[then] = measure(boards, orientations_rad[block][then])
+        return values
+
+    return blockwise(len(states), measured)

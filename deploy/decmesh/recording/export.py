@@ -1,0 +1,154 @@
+"""A recording as three tables: one row per tick, per election and per event.
+
+A column's name ends in its unit. States are those at the start of a tick, so the final state is
+not included. The events of a whole run include those of the warm-up.
+"""
+
+import json
+from collections.abc import Callable, Iterator
+from enum import IntEnum
+from math import nan
+from typing import Any
+
+import numpy as np
+
+from decmesh.recording.arrays import Recording
+from decmesh.recording.changing_body import as_it_was
+from decmesh.recording.epochs import Epochs
+from decmesh.recording.frame_fate import FrameFate
+from decmesh.recording.mcap.channels import EVENT
+from decmesh.recording.posture import com_m
+from decmesh.recording.support_motion import SupportState
+from decmesh.recording.table_files import Column, Table, sparse
+from decmesh.tabular.columns import Integers, blocks
+from plant_server.body.foot_state import FootState
+from protocol.robot.events import LinkParameters, tag_of, values_of
+from protocol.robot.named_events import PAIRS, SIDE, SIDES, STIMULUS, named
+from protocol.robot.states import State
+
+CELLS_PER_BLOCK = 24_576
+"""Rows times joints."""
+CHANGES = "changes"
+"""The one field of events that has a column for each of its parts."""
+NOTHING: dict[str, Any] = {"boolean": -1, "integer": -1, "number": nan}
+"""What stands for nothing in numpy's file, by type of a field; of all others an empty text."""
+EVENT_COLUMNS = {
+    name: NOTHING.get(schema["type"], "")
+    for name, schema in EVENT.fields.items()
+    if name not in ("tick", "what", CHANGES)
+} | dict.fromkeys(LinkParameters._fields, nan)
+"""Columns of events, each with what stands there for nothing."""
+ABSENT = "absent"
+"""The state of a board that is not there."""
+
+
+def tables(
+    recording: Recording, on_tick: Callable[[int], None] = lambda _tick: None
+) -> dict[str, Iterator[Table]]:
+    """Return the tables `ticks`, `epochs` and `events`, each as an iterator over blocks of rows."""
+    run, found = recording.trajectory, recording.epochs
+    size = max(1, CELLS_PER_BLOCK // len(run.joints))
+
+    def ticks() -> Iterator[Table]:
+        for rows in blocks(run.ticks, size):
+            yield dict(_ticks(recording, rows))
+            on_tick(run.start_tick + rows.stop)
+
+    def epochs() -> Iterator[Table]:
+        if found is not None:
+            for rows in blocks(len(found.number), size):
+                yield dict(_epochs(found, run.joints, rows))
+
+    return {"ticks": ticks(), "epochs": epochs(), "events": iter([_events(recording)])}
+
+
+def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
+    run = recording.trajectory.rows(rows)
+    yield "tick", np.arange(run.start_tick, run.end_tick)
+    yield "time_s", run.times_s[:-1]
+    orientations_rad = run.orientations_rad
+    for board, joint in enumerate(run.joints):
+        yield f"{joint}_angle_rad", run.angles_rad[:-1, board]
+        yield f"{joint}_rate_rad_s", run.rates_rad_s[:-1, board]
+        yield f"{joint}_torque_nm", run.torques_nm[:, board]
+        yield f"{joint}_controlled_rad", run.controlled_rad[:, board]
+        yield f"{joint}_state", _words(run.state[:, board], State)
+        yield f"{joint}_enabled", run.enabled[:, board]
+        yield f"{joint}_epoch", run.epoch[:, board]
+        yield f"{joint}_round", run.round[:, board]
+        yield f"{joint}_urgency_rad", run.urgency[:, board]
+        yield f"{joint}_candidate", run.candidate[:, board]
+        yield f"{joint}_answered_ns", recording.answered_ns[rows, board]
+        yield f"{joint}_taken_up_ns", recording.taken_up_ns[rows, board]
+        yield f"{joint}_decided_ns", recording.decided_ns[rows, board]
+        yield f"{joint}_said_ns", recording.said_ns[rows, board]
+    if run.support is not None:
+        for name, values in zip(SupportState._fields, run.support[:-1].T, strict=True):
+            yield f"support_{name}", values
+    if run.foot is not None:
+        for name, values in zip(FootState._fields, run.foot[:-1].T, strict=True):
+            yield f"foot_{name}", values
+    com_x_m, com_y_m = as_it_was(run, np.arange(run.ticks), orientations_rad[:-1], com_m).T
+    yield "com_x_m", com_x_m
+    yield "com_y_m", com_y_m
+    for link, name in enumerate(run.scenario.link_names):
+        yield f"{name}_orientation_rad", orientations_rad[:-1, link]
+    yield "plant_opened_ns", recording.opened_ns[rows]
+    yield "plant_closed_ns", recording.closed_ns[rows]
+    for (sender, receiver), frames in recording.links.items():
+        link_name = f"{run.joints[sender]}_to_{run.joints[receiver]}"
+        yield f"{link_name}_fate", _words(frames.fate[rows], FrameFate)
+        yield f"{link_name}_heard_tick", frames.heard_tick[rows]
+        yield f"{link_name}_size_bytes", frames.frame_bytes[rows]
+        yield f"{link_name}_sent_ns", frames.sent_ns[rows]
+        yield f"{link_name}_arrived_ns", frames.arrived_ns[rows]
+
+
+def _epochs(found: Epochs, joints: list[str], rows: slice) -> Iterator[tuple[str, Column]]:
+    yield "epoch", found.number[rows]
+    yield "first_tick", found.first_tick[rows]
+    yield "latch_tick", found.latch_tick[rows]
+    yield "agreed_after_rounds", found.agreed_after[rows]
+    yield "enabled_boards", found.enabled[rows].sum(axis=1)
+    for board, joint in enumerate(joints):
+        yield f"{joint}_member", found.members[rows, board].astype(np.int64)
+        yield f"{joint}_w_rad", found.w_rad[rows, board]
+        yield f"{joint}_known_after_rounds", found.known_after[rows, board]
+        yield f"{joint}_enabled", found.enabled[rows, board].astype(np.int64)
+
+
+def _events(recording: Recording) -> Table:
+    """A column for each field that an event can have, empty where this one has none."""
+    run = recording.trajectory
+    events = [entry for entry in run.events if max(entry[0], 0) >= run.start_tick]
+    ticks = np.array([tick for tick, _ in events], np.int64)
+    named_fields = [_flat(named(event, run.scenario)) for _, event in events]
+    return {
+        "tick": ticks,
+        "time_s": ticks * run.tick_s,
+        "what": np.array([tag_of(event) for _, event in events], np.str_),
+        **{
+            name: sparse([fields.get(name) for fields in named_fields], fill)
+            for name, fill in EVENT_COLUMNS.items()
+        },
+        "event_json": np.array([json.dumps(values_of(event)) for _, event in events], np.str_),
+    }
+
+
+def _flat(fields: dict[str, Any]) -> dict[str, Any]:
+    """Fields of an event with a value for each column."""
+    changes = fields.pop(CHANGES, {})
+    if PAIRS in fields:
+        fields[PAIRS] = " ".join("_to_".join(pair.values()) for pair in fields[PAIRS])
+    if SIDES in fields:
+        fields[SIDES] = " | ".join(" ".join(side[SIDE]) for side in fields[SIDES])
+    if STIMULUS in fields:
+        fields[STIMULUS] = json.dumps(fields[STIMULUS])
+    fields.update(changes)
+    return fields
+
+
+def _words(numbers: Integers, kind: type[IntEnum]) -> Column:
+    """In place of numbers, what they stand for."""
+    words = {0: ABSENT, **{member.value: member.name.lower() for member in kind}}
+    return np.array([words[number] for number in range(len(words))], np.str_)[numbers]

@@ -1,0 +1,50 @@
+"""Late boards in a lockstep election: their membership, and when their decision shows.
+
+A board that overruns a tick repeats its last output. If it is late when an epoch opens, it still
+reports the previous epoch; if it is always late, it reports that it is syncing for ever. A
+board that drives its joint without ever reporting an epoch implements no election and is no member.
+"""
+
+import numpy as np
+
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import BLOCK_ROWS, Flags, Integers
+from protocol.robot.events import Admission
+from protocol.robot.modules import Attach, decode_module
+from protocol.robot.states import State
+from protocol.wire.frames import NO_EPOCH
+
+LATE_TICKS_MAX = BLOCK_ROWS
+"""A board that has not decided this long after the last round counts as undecided, as it does at
+the end of the epoch. The limit bounds memory, and exceeds any overrun that a scenario can list."""
+
+
+def round_rows(run: Trajectory, number: Integers) -> Integers:
+    """Return the row with each board's output after each round of some epochs, (E, R + 1, N).
+
+    The decision of a board that is late at the latch appears in its next tick that is on time.
+    """
+    election = run.scenario.election
+    rounds, first = election.rounds, number * election.period_ticks - run.start_tick
+    rows = first[:, None, None] + np.arange(rounds + 1)[:, None] + np.zeros(len(run.joints), int)
+    waited = np.arange(min(LATE_TICKS_MAX, election.period_ticks - rounds))
+    later = np.minimum(first[:, None] + rounds + waited, run.ticks - 1)
+    decided = (run.epoch[later] == number[:, None, None]) & (run.round[later] == rounds)
+    rows[:, -1] += np.where(run.state[first + rounds] > 0, decided.argmax(axis=1), 0)
+    return rows
+
+
+def due_boards(run: Trajectory, rows: Integers) -> Flags:
+    """Mark the boards that are present and past their start-up in some rows, (len(rows), N)."""
+    state, ticks = run.state[rows], run.start_tick + rows
+    delays = [board.lumped_delay_ticks for board in run.scenario.boards]
+    overdue = np.zeros(state.shape, bool)
+    for tick, event in run.events:
+        if isinstance(event, Attach):
+            delays[event.board] = decode_module(event.module).lumped_delay_ticks
+        elif isinstance(event, Admission):
+            later = ticks >= tick
+            overdue[later, event.board] = ticks[later] >= tick + delays[event.board]
+    elects = (run.epoch[rows] != NO_EPOCH) | (state == State.SYNCING)
+    due: Flags = overdue & elects
+    return due

@@ -1,0 +1,57 @@
+"""`logical_sha256`: one digest of all that is the same in processes and twin (S20).
+
+What is digested, in order, each as one msgpack array:
+
+    scenario   the resolved scenario without its rig, as canonical JSON
+    ticks      of each, warm-up included: tick, angles, rates, applied torques, torque frames as
+               lists of their fields (nil: none), events
+    foot       after each tick and within the outcome, only if the foot is free
+    outcome    ticks, last angles, last rates, ending, 0.0, undriven joints; nil if cut off
+
+Rule 1: no wall time, no fact of a machine, and no count of refused frames, which is what a network
+        happened to bring. It stands as 0.
+Rule 2: observations and link frames follow from these: a link frame is there as its CRC-32.
+"""
+
+from hashlib import sha256
+from typing import Any
+
+import msgspec
+
+from decmesh.recording.chunk import NO_FRAME, RecordChunk
+from decmesh.recording.replay.answers import REFUSED
+from plant_server.session.record import Outcome
+from protocol.robot.scenario import Scenario, meaning
+from protocol.wire.frames import TorqueFrame
+
+_pack = msgspec.msgpack.Encoder().encode
+
+
+class LogicalDigest:
+    """Hashes a recording chunk by chunk."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self._hash = sha256(_pack([meaning(scenario)]))
+        self._outcome: Outcome | None = None
+
+    def add(self, chunk: RecordChunk) -> None:
+        """Include the next chunk."""
+        for record, frames in zip(chunk.records.ticks, chunk.answers, strict=True):
+            self._hash.update(_pack([*record[:4], [*map(_frame, frames)], record.events]))
+            if record.foot is not None:
+                self._hash.update(_pack(record.foot))
+        self._outcome = chunk.records.outcome or self._outcome
+
+    def finish(self) -> str:
+        """Return the digest in hex."""
+        self._hash.update(_pack(self._outcome and self._outcome._replace(wall_s=0.0).stored))
+        return self._hash.hexdigest()
+
+
+def _frame(frame: TorqueFrame) -> tuple[Any, ...] | None:
+    """Return the fields as on the wire. Unused optional ones would change earlier digests."""
+    if frame is NO_FRAME:
+        return None
+    counted = 0 if frame.counter in REFUSED else frame.counted
+    receipts: Any = [one if one.sent_bytes else one[:-1] for one in frame.links]
+    return frame._replace(counted=counted, links=receipts).sent_fields()

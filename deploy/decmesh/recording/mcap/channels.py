@@ -1,0 +1,316 @@
+"""The definition of every channel of `run.mcap` that decmesh reads back.
+
+To add a channel, define its message here, list its topic in `channels`, and produce it in
+`messages`. Messages that mirror a wire frame take their fields and descriptions from that frame.
+"""
+
+from collections.abc import Container, Iterator
+from dataclasses import replace
+from typing import Annotated, Any, get_args, get_type_hints
+
+from decmesh.recording.frame_fate import FrameFate
+from decmesh.recording.mcap import topics, viewer_schema
+from decmesh.recording.mcap.channel import (
+    ChannelKind,
+    ChannelMessage,
+    FieldSpec,
+    M,
+    doc,
+    message_type,
+    mirror,
+    wire_fields,
+)
+from protocol.robot.events import EVENTS, meaning_of
+from protocol.robot.named_events import OF_A_BOARD, OF_A_LINK, PAIRS, SIDES, STIMULUS
+from protocol.robot.structure import Near
+from protocol.wire import frames
+from protocol.wire.frames import (
+    NO_TICK,
+    TORQUE_REQUIRED,
+    LinkFrame,
+    Observation,
+    Reason,
+    TorqueFrame,
+)
+from protocol.wire.trace import HeardFrame, TickTrace, Trace
+
+Tick = Annotated[int, doc("negative during warm-up; tick 0 releases the body")]
+RawFrame = Annotated[str | None, doc("the frame in hex, if it was encoded in a non-canonical way")]
+
+
+class ScenarioMessage(ChannelMessage):
+    """The scenario of the run."""
+
+    name: Annotated[str, doc("name of the scenario")]
+    seed: Annotated[int, doc("random seed")]
+    joints: Annotated[list[str], doc("from the ground up")]
+    tick_s: Annotated[float, doc("duration of a tick")]
+    digest: Annotated[str, doc("SHA-256 of the resolved scenario without its rig, in hex")]
+    resolved: Annotated[dict[str, Any], doc("every value of the scenario")]
+
+
+class FactsMessage(ChannelMessage):
+    """The host, time and versions of the run."""
+
+    mode: Annotated[str, doc("processes or twin")]
+    started: Annotated[str, doc("start time in UTC")]
+    fingerprint: Annotated[str, doc("fingerprint of the plant's arithmetic")]
+    all: Annotated[dict[str, Any], doc("all facts, including versions, host and clock")]
+
+
+class SupportMessage(ChannelMessage):
+    """The state of a moving support."""
+
+    tilt_rad: Annotated[float, doc("from the horizontal, positive with the toes down")]
+    tilt_rad_s: Annotated[float, doc("tilt rate")]
+    translation_m: Annotated[float, doc("forward displacement of the ankle")]
+    translation_m_s: Annotated[float, doc("forward velocity")]
+
+
+MovingSupport = Annotated[SupportMessage | None, doc("present if the support moves in this run")]
+
+
+class FootMessage(ChannelMessage):
+    """The pose of a free foot in space, and its contact with the support."""
+
+    tilt_rad: Annotated[float, doc("from the horizontal, positive with the toes down")]
+    tilt_rad_s: Annotated[float, doc("tilt rate")]
+    forward_m: Annotated[float, doc("forward displacement of the ankle")]
+    up_m: Annotated[float, doc("upward displacement of the ankle")]
+    slip_m: Annotated[float, doc("displacement of the ankle along the support")]
+    force_n: Annotated[float, doc("ground reaction normal to the support")]
+    shear_n: Annotated[float, doc("ground reaction along the support, forward positive")]
+    cop_m: Annotated[float, doc("centre of pressure, forward of the ankle; 0 without contact")]
+
+
+FreeFoot = Annotated[FootMessage | None, doc("present with the mujoco engine")]
+
+
+class TickMessage(ChannelMessage):
+    """The state of the body in one tick."""
+
+    tick: Tick
+    angles_rad: Annotated[dict[str, float], doc("joint angles at the start", joints="all")]
+    rates_rad_s: Annotated[dict[str, float], doc("joint rates at the start", joints="all")]
+    torques_nm: Annotated[dict[str, float], doc("applied joint torques", joints="all")]
+    support: MovingSupport = None
+    foot: FreeFoot = None
+
+
+class EpochMessage(ChannelMessage):
+    """The result of one election."""
+
+    epoch: Annotated[int, doc("number of the epoch, from 0")]
+    tick: Annotated[int, doc("tick of the decision; in realtime, a tick near the epoch's end")]
+    began_tick: Annotated[int, doc("first tick of the epoch")]
+    members: Annotated[list[str], doc("joints whose boards took part")]
+    w_rad: Annotated[dict[str, float], doc("initial urgency w; NaN if unknown", joints="some")]
+    rounds_to_agreement: Annotated[int, doc("rounds until all members agreed; -1: never")]
+    known_after_rounds: Annotated[
+        dict[str, int], doc("rounds until each held the agreed value; -1: never", joints="some")
+    ]
+    y: Annotated[dict[str, int], doc("enabling variable: 1 moves, 0 holds", joints="some")]
+
+
+class WallTimeMessage(ChannelMessage):
+    """Timestamps of one tick on the plant's monotonic clock."""
+
+    tick: Tick
+    opened_ns: Annotated[int, doc("before the observations were sent")]
+    answered_ns: Annotated[dict[str, int], doc("arrival of each torque; 0: none", joints="all")]
+    closed_ns: Annotated[int, doc("after the last torque, before the integration step")]
+
+
+class UndrivenMessage(ChannelMessage):
+    """A joint that no board drove at the end."""
+
+    joint: Annotated[str, doc("name of the joint")]
+    since_tick: Annotated[int, doc("first tick without a driving board")]
+    how: Annotated[str, doc("limp, braked or passive")]
+    has_board: Annotated[int, doc("1 if a board was admitted but had not driven yet")]
+
+
+class OutcomeMessage(ChannelMessage):
+    """The final state and the termination reason."""
+
+    tick: Annotated[int, doc("number of ticks after warm-up")]
+    angles_rad: Annotated[dict[str, float], doc("final joint angles", joints="all")]
+    rates_rad_s: Annotated[dict[str, float], doc("final joint rates", joints="all")]
+    ending: Annotated[str, doc("complete, fell, diverged, or why the run was cut short")]
+    wall_s: Annotated[float, doc("wall time from the release to the end")]
+    undriven: Annotated[list[UndrivenMessage], doc("joints without a driving board")]
+    support: MovingSupport = None
+    foot: FreeFoot = None
+
+
+class LinkEnds(ChannelMessage):
+    """A directed link."""
+
+    sender: Annotated[str, doc("joint of the sending board")]
+    receiver: Annotated[str, doc("joint of the receiving board")]
+
+
+class LinkRejections(LinkEnds):
+    """Frames of one link that were rejected for one reason."""
+
+    reason: Annotated[str, doc(", ".join(Reason))]
+    frames: Annotated[int, doc("number of frames")]
+
+
+class NetworkRejections(ChannelMessage):
+    """Frames that one board rejected for one reason."""
+
+    joint: Annotated[str, doc("joint of the receiving board")]
+    reason: Annotated[str, doc(", ".join(Reason))]
+    frames: Annotated[int, doc("number of frames")]
+
+
+class RejectionsMessage(ChannelMessage):
+    """Counts of rejected frames over the whole run, including warm-up."""
+
+    by_link: Annotated[list[LinkRejections], doc("corrupted by the link model, or void")]
+    by_network: Annotated[list[NetworkRejections], doc("not caused by the link model")]
+
+
+class PaceMessage(ChannelMessage):
+    """How well the plant kept up with the wall clock."""
+
+    behind_ms_max: Annotated[float, doc("largest lateness of a tick, in ms")]
+    slipped_s: Annotated[float, doc("wall time skipped because the plant was too late")]
+
+
+class PartitionSide(ChannelMessage):
+    """One side of a network partition."""
+
+    joints: Annotated[list[str], doc("joints whose boards can reach each other")]
+
+
+_NAMED: dict[str, tuple[Any, str]] = {
+    **dict.fromkeys(OF_A_BOARD, (str, "the joint of a board")),
+    OF_A_LINK: (str, "the name of a segment"),
+    PAIRS: (list[LinkEnds], "directed links; empty means all"),
+    SIDES: (list[PartitionSide], "the boards present, grouped by connectivity"),
+    STIMULUS: (dict[str, Any], "the waveform from this tick on, for an amplitude of 1"),
+}
+"""Event fields that hold names in a recording but numbers on the wire."""
+
+
+def _event_fields() -> Iterator[FieldSpec]:
+    """Yield the fields of all events. Each event has only some of them."""
+    types: dict[str, Any] = {}
+    meanings: dict[str, dict[str, list[str]]] = {}
+    for tag, kind in EVENTS.items():
+        for name, hint in get_type_hints(kind, include_extras=True).items():
+            types[name], meaning = _NAMED.get(name) or (get_args(hint)[0], meaning_of(hint))
+            meanings.setdefault(name, {}).setdefault(meaning, []).append(tag)
+    for name, uses in meanings.items():
+        about = "; ".join(f"{', '.join(tags)}: {meaning}" for meaning, tags in uses.items())
+        yield name, Annotated[types[name], doc(about)], None
+
+
+def _channel(name: str, message: type[M]) -> ChannelKind[M]:
+    return ChannelKind(f"decmesh.{name}", message.__doc__ or "", message)
+
+
+def _derived(name: str, about: str, *specs: FieldSpec) -> ChannelKind[Any]:
+    return ChannelKind(f"decmesh.{name}", about, message_type(name, *specs))
+
+
+SCENARIO = _channel("Scenario", ScenarioMessage)
+FACTS = _channel("Facts", FactsMessage)
+PLANT_TICK = _channel("PlantTick", TickMessage)
+EPOCH = _channel("Epoch", EpochMessage)
+TIMING = _channel("Timing", WallTimeMessage)
+OUTCOME = _channel("Outcome", OutcomeMessage)
+REFUSED = _channel("Refused", RejectionsMessage)
+PACE = _channel("Pace", PaceMessage)
+EVENT = _derived(
+    "Event",
+    "A command, a board joining or leaving, or a decision of the plant.",
+    ("tick", Tick),
+    ("what", Annotated[str, doc(", ".join(EVENTS))]),
+    *_event_fields(),
+)
+OBSERVATION = _derived(
+    "Observation",
+    "The observation that the plant sent to a board, regenerated by simulation.",
+    *wire_fields(Observation),
+)
+_COUNTER: FieldSpec = "counter", Annotated[str, doc("name of the counter that this frame reports")]
+_TORQUE_FIELDS = list(wire_fields(TorqueFrame))
+TORQUE = _derived(
+    "Torque",
+    "The torque frame of a board, as recorded.",
+    *(_COUNTER if spec[0] == "counter" else spec for spec in _TORQUE_FIELDS[:TORQUE_REQUIRED]),
+    *((spec[0], spec[1], None) for spec in _TORQUE_FIELDS[TORQUE_REQUIRED:]),
+    ("frame_hex", RawFrame, None),
+)
+IN_FORCE = replace(TORQUE, about="The board's latest torque frame at each tick of the plant.")
+LINK = _derived(
+    "LinkFrame",
+    "A frame between neighbours and its delivery status. The content is regenerated by simulation"
+    " and included only if it matches the checksum that the sender reported.",
+    ("tick", Tick),
+    ("fate", Annotated[str, doc(", ".join(fate.name.lower() for fate in FrameFate))]),
+    ("heard_tick", Annotated[int, doc(f"tick in which it was first consumed; {NO_TICK}: never")]),
+    ("frame_bytes", Annotated[int, doc("size on the wire; 0 if unknown")]),
+    ("sent_crc", Annotated[int, doc("CRC-32 that the sender reported")], None),
+    *(
+        ("echo_tick" if spec[0] == "heard_tick" else spec[0], spec[1], None)
+        for spec in wire_fields(LinkFrame, without={"tick"})
+    ),
+)
+_REPORT_FRAMES: tuple[Any, ...] = frames.REPORTS
+REPORTS: dict[Any, ChannelKind[Any]] = {
+    kind: ChannelKind(f"decmesh.Board{kind.__name__}", (kind.__doc__ or "").strip(), mirror(kind))
+    for kind in _REPORT_FRAMES
+}
+TURN = _derived(
+    "Turn",
+    "One loop iteration of a board: its inputs, and timestamps on its own monotonic clock.",
+    *wire_fields(Trace, without={"lived"}),
+    ("tick", Annotated[int, doc("first tick of the slot; the frames sent in it carry this tick")]),
+    *wire_fields(TickTrace),
+    ("follow", Annotated[int, doc("number of later iterations in the same trace frame")]),
+    ("frame_hex", RawFrame, None),
+)
+HEARD_FRAME = _derived(
+    "HeardFrame",
+    "A link frame forwarded by its receiver because the sender died or is an external program.",
+    *wire_fields(HeardFrame, without={"frame"}),
+    ("frame_hex", Annotated[str, doc("the wire frame of kind 9 that holds the link frame")]),
+)
+
+
+def channels(
+    joints: list[str],
+    near: Near,
+    *,
+    in_realtime: bool = False,
+    foreign: Container[int] = (),
+    emulated: Container[int] = (),
+) -> dict[str, ChannelKind[Any]]:
+    """Return the channels of a robot by topic. `foreign` are the external boards."""
+    found: dict[str, ChannelKind[Any]] = {
+        topics.SCENARIO: SCENARIO,
+        topics.FACTS: FACTS,
+        topics.PLANT_TICK: PLANT_TICK,
+        topics.EPOCH: EPOCH,
+        topics.EVENT: EVENT,
+        topics.TIMING: TIMING,
+        topics.REFUSED: REFUSED,
+        topics.OUTCOME: OUTCOME,
+        **viewer_schema.CHANNELS,
+    }
+    for board, joint in enumerate(joints):
+        found[topics.observation(joint)] = OBSERVATION
+        found[topics.torque(joint)] = IN_FORCE if in_realtime else TORQUE
+        reports = frames.reports_of(emulated=board in emulated)
+        found |= {topics.report(joint, frame): REPORTS[frame] for frame in reports}
+        if in_realtime or any(other in foreign for other in near[board]):
+            found[topics.heard(joint)] = HEARD_FRAME
+        if in_realtime:
+            found[topics.turn(joint)] = TURN
+        else:
+            found |= {topics.link(joint, joints[other]): LINK for other in near[board]}
+    return found | ({topics.PACE: PACE} if in_realtime else {})

@@ -1,0 +1,216 @@
+"""Reads the messages of an MCAP file in file order, selected by channel and time range.
+
+No length in the file is trusted: a record cannot exceed the rest of the file, and a chunk cannot
+decompress to more than `CHUNK_BYTES_MAX`. The library's reader has no such bounds and is four
+times slower.
+"""
+
+import os
+import re
+import struct
+from collections.abc import Container, Iterator
+from io import BytesIO
+from typing import IO
+from zlib import crc32
+
+from lz4.frame import LZ4FrameDecompressor  # type: ignore[import-untyped]
+from mcap.data_stream import ReadDataStream
+from mcap.exceptions import McapError
+from mcap.opcode import Opcode
+from mcap.records import Channel, Chunk, Header, Metadata, Schema
+from zstandard import ZstdDecompressor, ZstdError, frame_content_size
+
+from decmesh.recording.files import MCAP_MAGIC
+from decmesh.recording.mcap.non_finite import SUFFIX
+from protocol.robot.scenario import SCENARIO_BYTES_MAX
+
+CHUNK_BYTES_MAX = 2 * SCENARIO_BYTES_MAX
+"""The scenario is the largest message. It grows by up to a third: 1e-05 is written as 0.00001."""
+BOMB_BYTES_MIN, BOMB_RATIO_MIN = 8 << 20, 1000
+"""A chunk beyond both is a decompression bomb: recordings compress about tenfold.
+
+One such chunk per file is accepted, because a scenario may repeat a long stimulus.
+"""
+_RECORD = struct.Struct("<BQ")
+"""Opcode and length."""
+_MESSAGE = struct.Struct("<BQH4xQ8x")
+"""Opcode, length, channel and log time."""
+_TIME_SPAN = struct.Struct("<QQ")
+_MESSAGE_OPCODE = int(Opcode.MESSAGE)
+
+StoredMessage = tuple[str, int, bytes]
+"""Topic, log time in nanoseconds, and data."""
+
+
+class DamagedError(ValueError):
+    """The container is truncated or corrupt."""
+
+
+class CompressionError(ValueError):
+    """A chunk uses an unsupported compression."""
+
+
+class McapContainer:
+    """One pass over a file.
+
+    Messages of the schemas in `skipped` are left out. With `span_ns`, so are messages outside
+    that time range, unless their topic is in `timeless`; other chunks are not even read.
+    """
+
+    def __init__(
+        self,
+        file: IO[bytes],
+        skipped: Container[str] = (),
+        span_ns: range | None = None,
+        timeless: Container[str] = (),
+    ) -> None:
+        self.metadata: dict[str, dict[str, str]] = {}
+        self.schemas: dict[str, str] = {}
+        """The schema name of each topic seen so far."""
+        self._file, self._size = file, os.fstat(file.fileno()).st_size
+        self._skipped, self._span_ns, self._timeless = skipped, span_ns, timeless
+        self._schema_names = {0: ""}
+        self._topics: dict[int, str] = {}
+        """By channel number; empty for a channel that is skipped."""
+        self._had_dense_chunk = False
+
+    def batches(self) -> Iterator[list[StoredMessage]]:
+        """Yield the messages of each chunk. Raises `DamagedError` or `CompressionError`."""
+        try:
+            for opcode, content in self._records():
+                if opcode == Opcode.HEADER:
+                    Header.read(_stream(content))
+                elif opcode == Opcode.METADATA:
+                    record = Metadata.read(_stream(content))
+                    self.metadata[record.name] = record.metadata
+                elif opcode == Opcode.CHUNK:
+                    yield self._messages(self._content(Chunk.read(_stream(content))))
+                elif opcode in (Opcode.SCHEMA, Opcode.CHANNEL, Opcode.MESSAGE):
+                    yield self._messages(_RECORD.pack(opcode, len(content)) + content)
+        except CompressionError:
+            raise
+        except (McapError, ZstdError, struct.error, KeyError, OverflowError, ValueError) as error:
+            raise DamagedError(error) from error
+
+    def _content(self, chunk: Chunk) -> bytes:
+        size, packed = chunk.uncompressed_size, len(chunk.data)
+        dense = size > max(BOMB_BYTES_MIN, BOMB_RATIO_MIN * packed)
+        if size > CHUNK_BYTES_MAX or (dense and self._had_dense_chunk):
+            raise ValueError(f"a chunk of {packed} bytes claims to hold {size}")
+        self._had_dense_chunk |= dense
+        return _decompressed(chunk)
+
+    def _records(self) -> Iterator[tuple[int, bytes]]:
+        """Yield the records of the data section, then check the checksum and the file's end."""
+        file = self._file
+        checksum = crc32(file.read(len(MCAP_MAGIC)))
+        while True:
+            opcode, length = self._header()
+            if opcode == Opcode.CHUNK and self._skip_chunk(length):
+                continue
+            content = file.read(length)
+            if opcode == Opcode.DATA_END:
+                break
+            checksum = crc32(content, crc32(_RECORD.pack(opcode, length), checksum))
+            yield opcode, content
+        if self._span_ns is None and int.from_bytes(content, "little") not in (0, checksum):
+            raise ValueError("checksum mismatch in the data section")
+        file.seek(-len(MCAP_MAGIC), os.SEEK_END)
+        if file.read() != MCAP_MAGIC:
+            raise ValueError("the end of the file is missing")
+
+    def _header(self) -> tuple[int, int]:
+        opcode, length = _RECORD.unpack(self._file.read(_RECORD.size))
+        if length > self._size - self._file.tell():
+            raise ValueError(f"a record of {length} bytes exceeds the file")
+        return opcode, length
+
+    def _skip_chunk(self, length: int) -> bool:
+        """Seek past a chunk and its indexes if they show that it holds no selected message."""
+        file, span_ns = self._file, self._span_ns
+        if span_ns is None:
+            return False
+        start = file.tell()
+        first_ns, last_ns = _TIME_SPAN.unpack(file.read(_TIME_SPAN.size))
+        end, held = file.seek(start + length), []
+        while (index := self._header())[0] == Opcode.MESSAGE_INDEX:
+            held.append(self._topics.get(int.from_bytes(file.read(2), "little")))
+            end = file.seek(end + _RECORD.size + index[1])
+        overlaps = first_ns < span_ns.stop and last_ns >= span_ns.start
+        needed = overlaps or not held or any(one is None or one in self._timeless for one in held)
+        file.seek(start if needed else end)
+        return not needed
+
+    def _messages(self, chunk: bytes) -> list[StoredMessage]:
+        found, at, size = [], 0, len(chunk)
+        unpack, topics, head, fields = (
+            _MESSAGE.unpack_from,
+            self._topics,
+            _RECORD.size,
+            _MESSAGE.size,
+        )
+        while at < size:
+            if chunk[at] == _MESSAGE_OPCODE:
+                _, length, number, time_ns = unpack(chunk, at)
+                if topic := topics[number]:
+                    found.append((topic, time_ns, chunk[at + fields : at + head + length]))
+            else:
+                opcode, length = _RECORD.unpack_from(chunk, at)
+                self._register(opcode, chunk[at + head : at + head + length])
+            at += head + length
+        if at > size:
+            raise ValueError("a record exceeds its chunk")
+        if self._span_ns is None:
+            return found
+        return [one for one in found if one[1] in self._span_ns or one[0] in self._timeless]
+
+    def _register(self, opcode: int, content: bytes) -> None:
+        if opcode == Opcode.SCHEMA:
+            schema = Schema.read(_stream(content))
+            self._schema_names[schema.id] = schema.name.removesuffix(SUFFIX)
+        elif opcode == Opcode.CHANNEL:
+            channel = Channel.read(_stream(content))
+            name = self.schemas[channel.topic] = self._schema_names[channel.schema_id]
+            self._topics[channel.id] = "" if name in self._skipped else channel.topic
+
+
+def _stream(content: bytes) -> ReadDataStream:
+    return ReadDataStream(BytesIO(content))
+
+
+def _decompressed(chunk: Chunk) -> bytes:
+    size, packed = chunk.uncompressed_size, chunk.data
+    match chunk.compression:
+        case "":
+            data = packed
+        case "zstd":
+            if frame_content_size(packed) not in (size, -1):
+                raise ValueError("a chunk has two different sizes")
+            data = ZstdDecompressor().decompress(packed, max_output_size=size)
+        case "lz4":
+            data = _from_lz4(packed, size)
+        case other if _is_name(other):
+            raise CompressionError(
+                f"unsupported compression {other!r}; recompress it with zstd or lz4"
+            )
+        case _:
+            raise ValueError("a chunk has an invalid compression name")
+    if chunk.uncompressed_crc not in (0, crc32(data)):
+        raise ValueError("checksum mismatch in a chunk")
+    return data
+
+
+def _is_name(compression: str) -> bool:
+    return re.fullmatch(r"[\w.+-]{1,32}", compression, re.ASCII) is not None
+
+
+def _from_lz4(packed: bytes, size: int) -> bytes:
+    """Decompress one frame, stopping as soon as it exceeds its declared size."""
+    decompressor = LZ4FrameDecompressor()
+    try:
+        data: bytes = decompressor.decompress(packed, max_length=size + 1)
+    except RuntimeError as error:
+        raise ValueError(error) from error
+    if len(data) != size or not decompressor.eof:
+        raise ValueError("a chunk has two different sizes")
+    return data

@@ -1,0 +1,169 @@
+"""Messages to records: the inverse of `messages`, down to the bytes of every frame."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+from msgspec import to_builtins
+from msgspec.structs import asdict, astuple
+
+from decmesh.recording.chunk import RecordChunk
+from decmesh.recording.mcap import channels, topics
+from decmesh.recording.mcap.container import StoredMessage
+from decmesh.recording.mcap.reader import Batch
+from plant_server.body.foot_state import FootState
+from plant_server.session.record import Outcome, TickRecord, TickWallTimes, UndrivenJoint
+from plant_server.spool.spool import PLANT, Spool, recorded_scenario
+from protocol.robot.canonical_json import canonical_json
+from protocol.robot.events import Event
+from protocol.robot.named_events import event_from
+from protocol.robot.states import COUNTERS
+from protocol.wire.fields import fields
+from protocol.wire.frames import Report, encode_torque
+from protocol.wire.trace import TickTrace, Trace
+from protocol.wire.trace_differences import encode_trace
+
+_COUNTER_NUMBERS = {name: number for number, name in enumerate(COUNTERS)}
+
+
+def decode_chunks(batches: Iterable[Batch]) -> Iterator[RecordChunk]:
+    """Decode the batches of one file. An absent channel counts as one without messages."""
+    decoder = None
+    for metadata, messages in batches:
+        decoder = decoder or _ChunkDecoder(messages)
+        yield decoder.decode(metadata, messages)
+
+
+class _ChunkDecoder:
+    def __init__(self, first: list[StoredMessage]) -> None:
+        head = {topic: [data] for topic, _, data in first}
+        if topics.SCENARIO not in head:
+            raise ValueError("it contains no scenario")
+        (scenario,) = channels.SCENARIO.decode(head[topics.SCENARIO], "resolved")
+        facts = channels.FACTS.decode(head.get(topics.FACTS, []), "all")
+        self._scenario = recorded_scenario(canonical_json(scenario.resolved))
+        self._facts = facts[0].all if facts else {}
+        self._joints = joints = self._scenario.joints
+        self._report_topics = {
+            topics.report(joint, kind): (board, kind)
+            for board, joint in enumerate(joints)
+            for kind in channels.REPORTS
+        }
+        self._turn_topics = {topics.turn(joint): board for board, joint in enumerate(joints)}
+        self._heard_topics = {topics.heard(joint): board for board, joint in enumerate(joints)}
+        self._realtime_topics = {*self._turn_topics, *self._heard_topics, topics.PACE}
+        self._open_traces: defaultdict[str, list[TickTrace]] = defaultdict(list)
+
+    def decode(self, metadata: dict[str, str], messages: list[StoredMessage]) -> RecordChunk:
+        stored: defaultdict[str, list[bytes]] = defaultdict(list)
+        rows: defaultdict[str, list[int]] = defaultdict(list)
+        plant_ticks = stored[topics.PLANT_TICK]
+        for topic, _, data in messages:
+            rows[topic].append(len(plant_ticks))  # Torque frames precede their plant tick.
+            stored[topic].append(data)
+        states = channels.PLANT_TICK.decode(plant_ticks)
+        ends = channels.OUTCOME.decode(stored[topics.OUTCOME])
+        answers = [
+            _torque_frames(stored[topic], rows[topic], len(states))
+            for topic in map(topics.torque, self._joints)
+        ]
+        events, walls = self._events(stored[topics.EVENT]), self._walls(stored[topics.TIMING])
+        ticks = [
+            TickRecord(
+                state.tick,
+                self._by_joint(state.angles_rad),
+                self._by_joint(state.rates_rad_s),
+                self._by_joint(state.torques_nm),
+                frames,
+                events.pop(state.tick, ()),
+                _foot(state.foot),
+            )
+            for state, frames in zip(states, zip(*answers, strict=True), strict=True)
+        ]
+        records = Spool(
+            self._scenario,
+            self._facts,
+            ticks,
+            [walls.get(state.tick) for state in states],
+            [self._report(one) for one in messages if one[0] in self._report_topics],
+            self._outcome(ends[-1]) if ends else None,
+            complete=metadata["complete"] == "true",
+            realtime=tuple(self._realtime([m for m in messages if m[0] in self._realtime_topics])),
+        )
+        others = [(tick, event) for tick, of_tick in events.items() for event in of_tick]
+        support = {one.tick: astuple(one.support) for one in states + ends if one.support}
+        return RecordChunk(records, stored, metadata, others, support)
+
+    def _by_joint(self, values: Mapping[str, Any]) -> tuple[Any, ...]:
+        if len(values) != len(self._joints):
+            raise ValueError(f"expected values for {len(self._joints)} joints, got {len(values)}")
+        return tuple(map(values.__getitem__, self._joints))
+
+    def _events(self, messages: Sequence[bytes]) -> dict[int, tuple[Event, ...]]:
+        found: defaultdict[int, tuple[Event, ...]] = defaultdict(tuple)
+        for one in channels.EVENT.decode(messages):
+            found[one.tick] += (event_from(one.what, to_builtins(one), self._scenario),)
+        return found
+
+    def _walls(self, messages: Sequence[bytes]) -> dict[int, TickWallTimes]:
+        return {
+            one.tick: TickWallTimes(one.opened_ns, self._by_joint(one.answered_ns), one.closed_ns)
+            for one in channels.TIMING.decode(messages)
+        }
+
+    def _report(self, message: StoredMessage) -> tuple[int, Report]:
+        topic, _, data = message
+        board, kind = self._report_topics[topic]
+        return board, _wire_form(kind, *channels.REPORTS[kind].decode([data]))
+
+    def _outcome(self, end: channels.OutcomeMessage) -> Outcome:
+        undriven = tuple(
+            UndrivenJoint(one.joint, one.since_tick, one.how, bool(one.has_board))
+            for one in end.undriven
+        )
+        state = self._by_joint(end.angles_rad), self._by_joint(end.rates_rad_s)
+        return Outcome(end.tick, *state, end.ending, end.wall_s, undriven, _foot(end.foot))
+
+    def _realtime(self, messages: list[StoredMessage]) -> Iterator[tuple[int, Any]]:
+        for topic, _, data in messages:
+            if topic == topics.PACE:
+                yield PLANT, asdict(channels.PACE.decode([data])[0])
+            elif topic in self._heard_topics:
+                (heard,) = channels.HEARD_FRAME.decode([data])
+                yield self._heard_topics[topic], bytes.fromhex(heard.frame_hex)
+            else:
+                (turn,) = channels.TURN.decode([data])
+                self._open_traces[topic].append(_wire_form(TickTrace, turn))
+                if not turn.follow:
+                    trace = Trace(turn.run_id, turn.incarnation, (*self._open_traces.pop(topic),))
+                    frame = bytes.fromhex(turn.frame_hex or "") or encode_trace(trace)
+                    yield self._turn_topics[topic], frame
+
+
+def _foot(message: channels.FootMessage | None) -> FootState | None:
+    return None if message is None else FootState._make(astuple(message))
+
+
+def _torque_frames(messages: Sequence[bytes], rows: Sequence[int], ticks: int) -> list[bytes]:
+    """Return one board's frame for each tick; empty where there is none."""
+    frames = [b""] * (ticks + 1)
+    for row, message in zip(rows, channels.TORQUE.decode(messages), strict=True):
+        *head, counter, counted, links, payload, silent, estimate, tolerance, raw = astuple(message)
+        values = (*head, _COUNTER_NUMBERS[counter], counted, [*map(astuple, links)])
+        if payload is not None:
+            values += tuple(
+                one for one in (payload, silent, estimate, tolerance) if one is not None
+            )
+        frames[row] = bytes.fromhex(raw) if raw else encode_torque(values)
+    return frames[:ticks]
+
+
+def _wire_form(kind: Any, message: Any) -> Any:
+    """Convert a message to the wire frame, or frame entry, that it mirrors."""
+    values = []
+    for field in fields(kind):
+        value = getattr(message, field.name)
+        if field.repeats and issubclass(field.type, tuple):
+            value = tuple(map(field.type._make, map(astuple, value)))
+        values.append(value)
+    return kind._make(values)

@@ -1,0 +1,220 @@
+"""Records to messages: the producer of each channel in `channels`."""
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import starmap
+from typing import Any
+
+import msgspec
+
+from decmesh.recording.chunk import NO_FRAME, RecordChunk
+from decmesh.recording.epochs import Epochs
+from decmesh.recording.frame_fate import FrameFate, FrameOutcome
+from decmesh.recording.mcap import channels, topics
+from decmesh.recording.mcap.channel import encode_all, mirror
+from decmesh.recording.mcap.channels import EpochMessage, SupportMessage
+from plant_server.body.foot_state import FootState
+from plant_server.session.record import Outcome
+from plant_server.spool.spool import PLANT
+from protocol.robot.events import Event, tag_of
+from protocol.robot.host_paths import without_host_paths
+from protocol.robot.named_events import named
+from protocol.robot.scenario import Scenario, canonical
+from protocol.robot.states import COUNTERS
+from protocol.wire.compact import is_compact
+from protocol.wire.fields import fields
+from protocol.wire.frames import (
+    CRC_BYTES,
+    LinkFrame,
+    LinkUse,
+    Neighbour,
+    TorqueFrame,
+    encode,
+    receive,
+)
+from protocol.wire.trace import HeardFrame, Trace
+from protocol.wire.trace_differences import encode_trace
+
+Series = tuple[str, list[int], list[bytes]]
+"""Messages of one topic: the topic, their ticks and their JSON. Plain types cross a pipe fast."""
+_FATES = [fate.name.lower() for fate in FrameFate]
+_Neighbour, _Receipt = mirror(Neighbour), mirror(LinkUse)
+_unpack = msgspec.msgpack.Decoder().decode
+
+
+def series(topic: str, messages: Sequence[Any]) -> Series:
+    """Encode messages that are logged at the tick in their field `tick`."""
+    return topic, [message.tick for message in messages], encode_all(messages)
+
+
+def single(topic: str, tick: int, message: Any) -> Series:
+    """Encode one message."""
+    return topic, [tick], encode_all([message])
+
+
+def opening(scenario: Scenario, facts: dict[str, Any], tick: int) -> list[Series]:
+    """Return the messages that start a recording."""
+    run, resolved = scenario.run, json.loads(canonical(without_host_paths(scenario)))
+    about = scenario.name, run.seed, scenario.joints, run.tick_s, scenario.digest.hex(), resolved
+    known = {name: str(facts.get(name, "")) for name in ("mode", "started", "fingerprint")}
+    return [
+        single(topics.SCENARIO, tick, channels.ScenarioMessage(*about)),
+        single(topics.FACTS, tick, channels.FactsMessage(**known, all=facts)),
+    ]
+
+
+def of_ticks(chunk: RecordChunk, regenerated: Sequence[Series]) -> Iterator[Series]:
+    """Yield the per-tick messages. The reader needs `/plant/tick` after the torque frames."""
+    records, joints = chunk.records, chunk.records.scenario.joints
+    yield series(topics.EVENT, [of_event(*entry, records.scenario) for entry in chunk.events])
+    yield from regenerated
+    for board, joint in enumerate(joints):
+        sent = {
+            record.tick: _torque(frames[board], record.answers[board])
+            for record, frames in zip(records.ticks, chunk.answers, strict=True)
+            if frames[board] is not NO_FRAME
+        }
+        yield topics.torque(joint), [*sent], encode_all([*sent.values()])
+    states = [
+        channels.TickMessage(
+            record.tick,
+            _named(joints, record.angles_rad),
+            _named(joints, record.rates_rad_s),
+            _named(joints, record.torques_nm),
+            support_at(chunk, record.tick),
+            _foot(record.foot),
+        )
+        for record in records.ticks
+    ]
+    yield series(topics.PLANT_TICK, states)
+    times = [
+        channels.WallTimeMessage(
+            record.tick, walls.opened_ns, _named(joints, walls.answered_ns), walls.closed_ns
+        )
+        for record, walls in zip(records.ticks, records.walls, strict=True)
+        if walls
+    ]
+    yield series(topics.TIMING, times)
+
+
+def after_ticks(chunk: RecordChunk, last_tick: int) -> Iterator[Series]:
+    """Yield the reports and traces of a chunk in their order of arrival, then the outcome."""
+    records, joints = chunk.records, chunk.records.scenario.joints
+    for board, report in records.reports:
+        message = channels.REPORTS[type(report)].message(*_mirrored(report))
+        yield series(topics.report(joints[board], type(report)), [message])
+    decoded = iter(chunk.traces)
+    for board, payload in records.realtime:
+        if board == PLANT:
+            yield single(topics.PACE, last_tick, channels.PaceMessage(**payload))
+            continue
+        _, frame = next(decoded)
+        if isinstance(frame, HeardFrame):
+            message = channels.HEARD_FRAME.message(*frame[:-1], payload.hex())
+            yield single(topics.heard(joints[board]), last_tick, message)
+        else:
+            period = records.scenario.boards[board].ticks_per_period or 1
+            yield series(topics.turn(joints[board]), _turns(frame, payload, period))
+    if (outcome := records.outcome) is not None:
+        yield series(topics.OUTCOME, [_outcome(outcome, joints, support_at(chunk, outcome.tick))])
+
+
+def support_at(chunk: RecordChunk, tick: int) -> SupportMessage | None:
+    """Return the state of the support, or None if it never moves."""
+    return SupportMessage(*chunk.support[tick]) if chunk.support else None
+
+
+def of_event(tick: int, event: Event, scenario: Scenario) -> Any:
+    """Return the message of an event."""
+    return channels.EVENT.message(tick, tag_of(event), **named(event, scenario))
+
+
+def of_observation(payload: bytes) -> Any:
+    """Return the message of a valid observation frame."""
+    _, _, (run_id, incarnation, tick, readings, command, near) = _unpack(payload[:-CRC_BYTES])
+    return channels.OBSERVATION.message(
+        run_id, incarnation, tick, *readings, command.hex(), [*starmap(_Neighbour, near)]
+    )
+
+
+def of_link(frame: FrameOutcome, sent_crc: int | None, payload: bytes | None, size: int) -> Any:
+    """Return the message of a link frame; `payload` is None if its content is unknown."""
+    content: list[Any] = []
+    if payload:
+        if is_compact(payload):
+            *content, numbers, silent = receive(LinkFrame, payload)[0]
+            content += [numbers or None, silent or None]
+        else:
+            _, _, content = _unpack(payload[:-CRC_BYTES])
+        del content[2]  # The tick.
+    return channels.LINK.message(
+        frame.said_tick, _FATES[frame.fate], frame.heard_tick, size, sent_crc, *content
+    )
+
+
+def of_rejections(
+    by_link: Mapping[tuple[str, str], Mapping[str, int]], by_joint: Mapping[str, Mapping[str, int]]
+) -> channels.RejectionsMessage:
+    """Return the message of the counts of rejected frames, given by reason."""
+    return channels.RejectionsMessage(
+        [channels.LinkRejections(*ends, *n) for ends in by_link for n in by_link[ends].items()],
+        [channels.NetworkRejections(at, *n) for at in by_joint for n in by_joint[at].items()],
+    )
+
+
+def of_epoch(epochs: Epochs, row: int, joints: Sequence[str]) -> EpochMessage:
+    """Return the message of one election."""
+    present = epochs.members[row]
+    members = [joint for joint, member in zip(joints, present, strict=True) if member]
+    return EpochMessage(
+        epoch=int(epochs.number[row]),
+        tick=int(epochs.latch_tick[row]),
+        began_tick=int(epochs.first_tick[row]),
+        members=members,
+        w_rad=_named(members, epochs.w_rad[row, present].tolist()),
+        rounds_to_agreement=int(epochs.agreed_after[row]),
+        known_after_rounds=_named(members, epochs.known_after[row, present].tolist()),
+        y=_named(members, epochs.enabled[row, present].astype(int).tolist()),
+    )
+
+
+def _torque(frame: TorqueFrame, payload: bytes) -> Any:
+    message = channels.TORQUE.message(*frame.sent_fields())
+    message.counter, message.links = COUNTERS[frame.counter], [*starmap(_Receipt, frame.links)]
+    if encode(frame) != payload:  # msgpack has several encodings of a number.
+        message.frame_hex = payload.hex()
+    return message
+
+
+def _turns(trace: Trace, payload: bytes, ticks_per_period: int) -> list[Any]:
+    sender, last = (trace.run_id, trace.incarnation), len(trace.lived) - 1
+    turns = [
+        channels.TURN.message(*sender, turn.slot * ticks_per_period, *_mirrored(turn), last - i)
+        for i, turn in enumerate(trace.lived)
+    ]
+    if encode_trace(trace) != payload:
+        turns[-1].frame_hex = payload.hex()
+    return turns
+
+
+def _outcome(outcome: Outcome, joints: Sequence[str], support: SupportMessage | None) -> Any:
+    state = _named(joints, outcome.angles_rad), _named(joints, outcome.rates_rad_s)
+    undriven = [channels.UndrivenMessage(*one[:-1], int(one.has_board)) for one in outcome.undriven]
+    return channels.OutcomeMessage(
+        outcome.tick, *state, outcome.ending, outcome.wall_s, undriven, support, _foot(outcome.foot)
+    )
+
+
+def _foot(foot: FootState | None) -> channels.FootMessage | None:
+    return None if foot is None else channels.FootMessage(*foot)
+
+
+def _mirrored(frame: Any) -> Iterator[Any]:
+    """Yield the values of a wire frame, with its entries converted to messages."""
+    for field, value in zip(fields(frame.__class__), frame, strict=True):
+        entries = field.repeats and issubclass(field.type, tuple)
+        yield [*starmap(mirror(field.type), value)] if entries else value
+
+
+def _named(joints: Sequence[str], values: Sequence[Any]) -> dict[str, Any]:
+    return dict(zip(joints, values, strict=True))

@@ -1,0 +1,40 @@
+"""Agreement as a protocol defines it, from the `estimate` and `tolerance` of its votes.
+
+The members of an epoch agree after a round if each has an estimate and the estimates differ by no
+more than the smallest tolerance. Agreement counts only if it lasts until the last round.
+"""
+
+import numpy as np
+
+from decmesh.tabular.columns import Flags, Floats, Integers
+
+NEVER = -1
+
+
+def rounds_to_agree(
+    estimate: Floats, tolerance: Floats, members: Flags
+) -> tuple[Integers, Integers]:
+    """Return the rounds until each member was settled, (E, N), and until all agreed, (E,).
+
+    `estimate` (NaN: none) and `tolerance` have shape (E, R + 1, N), `members` (E, N). A member is
+    settled once all agree, or once it stays within tolerance of every member's final estimate.
+    """
+    absent = ~members[:, None]
+    # A missing estimate propagates as NaN, which fails every comparison.
+    high = np.where(absent, -np.inf, estimate).max(axis=2, keepdims=True)
+    low = np.where(absent, np.inf, estimate).min(axis=2, keepdims=True)
+    allowed = np.where(absent, np.inf, tolerance).min(axis=2, keepdims=True)
+    with np.errstate(over="ignore"):
+        agreed = _lasting(high - low <= allowed)
+        distance = np.maximum(high[:, -1:] - estimate, estimate - low[:, -1:])
+    settled = (_lasting(distance <= tolerance) | agreed) & ~absent
+    return _first(settled), _first(agreed)[:, 0]
+
+
+def _lasting(holds: Flags) -> Flags:
+    """Whether a condition holds in a round and in all later ones (axis 1)."""
+    return np.logical_and.accumulate(holds[:, ::-1], axis=1)[:, ::-1]
+
+
+def _first(lasting: Flags) -> Integers:
+    return np.where(lasting[:, -1], lasting.argmax(axis=1), NEVER)

@@ -1,0 +1,49 @@
+"""Where a body is in space: joints and centre of mass, from the orientations of its links."""
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from decmesh.tabular.columns import Floats
+from protocol.robot.hardware import FootSheet
+from protocol.robot.scenario import BoardSettings, structure_of
+
+
+def joint_positions_m(boards: Sequence[BoardSettings], orientations_rad: Floats) -> Floats:
+    """The lowest joint, then the upper end of each link, on which the next ones stand.
+
+    (S, N + 1, 2), forward and up from that joint.
+    """
+    lengths_m = np.array([board.link.length_m for board in boards])
+    steps_m = lengths_m[:, None] * _directions(orientations_rad)
+    ends_m = structure_of(boards).in_space([steps_m[:, link] for link in range(len(boards))])
+    return np.stack([np.zeros_like(ends_m[0]), *ends_m], axis=1)
+
+
+def com_m(boards: Sequence[BoardSettings], orientations_rad: Floats, joint: int = 0) -> Floats:
+    """Centre of mass of all that a joint carries, seen from it, (S, 2)."""
+    structure = structure_of(boards)
+    carried = structure.carried(joint)
+    masses_kg = np.array([boards[link].link.mass_kg for link in carried])
+    coms_m = np.array([boards[link].link.com_m for link in carried])
+    ends_m = joint_positions_m(boards, orientations_rad)
+    lower_m = ends_m[:, [structure.parents[link] + 1 for link in carried]]
+    if joint:
+        lower_m = lower_m - lower_m[:, :1]
+    centres_m = lower_m + coms_m[:, None] * _directions(orientations_rad[:, carried])
+    ahead_m = np.array([boards[link].link.com_forward_m for link in carried])
+    if ahead_m.any():
+        across = _directions(orientations_rad[:, carried])[..., ::-1] * [1.0, -1.0]
+        centres_m = centres_m + ahead_m[:, None] * across
+    centre: Floats = (masses_kg[:, None] * centres_m).sum(axis=1) / masses_kg.sum()
+    return centre
+
+
+def sole_ends_m(sole: FootSheet, tilt_rad: Floats) -> Floats:
+    """Return heel and toes relative to the ankle for each tilt of the foot, (S, 2, 2)."""
+    forward = np.stack([np.cos(tilt_rad), -np.sin(tilt_rad)], axis=-1)
+    return np.stack([-sole.behind_m * forward, sole.ahead_m * forward], axis=1)
+
+
+def _directions(orientations_rad: Floats) -> Floats:
+    return np.stack([np.sin(orientations_rad), np.cos(orientations_rad)], axis=-1)

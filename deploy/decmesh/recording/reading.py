@@ -1,0 +1,183 @@
+"""Chunks to columns: builds the `Recording` that summaries, reports and exports use.
+
+An MCAP file is read without simulation; `replay` verifies that its messages are consistent.
+"""
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import numpy as np
+
+from decmesh.failure import FailedError
+from decmesh.launch.twin import no_collector
+from decmesh.progress import ticks_shown
+from decmesh.recording.arrays import NOT_HEARD, LinkHistory, Recording
+from decmesh.recording.chunk import RecordChunk
+from decmesh.recording.epochs import epochs
+from decmesh.recording.frame_fate import NEVER, FrameFate
+from decmesh.recording.logical_digest import LogicalDigest
+from decmesh.recording.mcap import channels, topics, viewer_schema
+from decmesh.recording.realtime_times import RealtimeBuilder
+from decmesh.recording.replay.regenerated import regenerate
+from decmesh.recording.source import RecordSource
+from decmesh.recording.time_range import ALL_TICKS, WHOLE_RUN, TimeRange
+from decmesh.recording.trajectory import Trajectory, TrajectoryBuilder
+from decmesh.recording.wall_times import WallTimeBuilder, clocks_shared, efforts
+from decmesh.tabular.columns import ColumnBuffer, Integers, blockwise
+from protocol.process.exit_codes import ExitCode
+from protocol.robot.scenario import Scenario
+
+FATES = {fate.name.lower(): int(fate) for fate in FrameFate}
+UNUSED = frozenset(
+    kind.name for kind in (channels.OBSERVATION, channels.EPOCH, *viewer_schema.CHANNELS.values())
+)
+"""Schemas that no column is made from."""
+
+
+def read_recording(path: Path, time_range: TimeRange = WHOLE_RUN) -> Recording:
+    """Read a run folder, an MCAP file or a spool, showing progress. Raises `FailedError`."""
+    source = RecordSource(path)
+    with ticks_shown("reading", source.scenario) as on_tick:
+        return collect(source, time_range, on_tick, links=True)
+
+
+def collect(
+    source: RecordSource,
+    time_range: TimeRange = WHOLE_RUN,
+    on_tick: Callable[[int], None] = lambda _tick: None,
+    *,
+    links: bool = False,
+) -> Recording:
+    """Read a source into columns. Raises `FailedError`, or OSError for temporary files.
+
+    The link histories are included only with `links`, because a spool needs a replay for them.
+    """
+    ticks = time_range.ticks(source.scenario.run.tick_s)
+    links = links and source.scenario.realtime is None
+    if links and source.mcap is None:
+        chunks = _with_regenerated_links(source)
+    else:
+        chunks = source.chunks(ticks, UNUSED if links else UNUSED | {channels.LINK.name})
+    with source.validating(), no_collector():
+        builder = RecordingBuilder(source.scenario, ticks, links=links)
+        for chunk in chunks:
+            builder.add(chunk)
+            on_tick(builder.next_tick)
+        if ticks.start and builder.next_tick <= ticks.start:
+            line = f"{source.name} ends before {time_range.start_s:g} s; choose an earlier start"
+            raise FailedError(ExitCode.BAD_INPUT, line)
+        return builder.finish()
+
+
+def _with_regenerated_links(source: RecordSource) -> Iterator[RecordChunk]:
+    for chunk, regenerated in regenerate(source):
+        chunk.stored = {topic: data for topic, _, data in regenerated}
+        yield chunk
+
+
+class RecordingBuilder:
+    """Collects all columns for the ticks in a range from consecutive chunks."""
+
+    _last: RecordChunk
+
+    def __init__(
+        self, scenario: Scenario, ticks: range = ALL_TICKS, *, links: bool = False
+    ) -> None:
+        self.next_tick = 0
+        self._motion = TrajectoryBuilder(scenario, ticks)
+        self._times = WallTimeBuilder(scenario, ticks)
+        self._digest = LogicalDigest(scenario)
+        self._links = _LinkBuilder(scenario, ticks) if links else None
+        self._realtime = RealtimeBuilder(scenario, ticks) if scenario.realtime else None
+        self._rejections = channels.RejectionsMessage([], [])
+        self._whole = ticks == ALL_TICKS
+
+    def add(self, chunk: RecordChunk) -> None:
+        """Take the next chunk."""
+        for part in (self._motion, self._times, self._digest, self._links, self._realtime):
+            if part is not None:
+                part.add(chunk)
+        if stored := chunk.stored.get(topics.REFUSED):
+            self._rejections = channels.REFUSED.decode(stored)[-1]
+        self._last = chunk
+        if chunk.records.ticks:
+            self.next_tick = chunk.records.ticks[-1].tick + 1
+
+    def finish(self) -> Recording:
+        """Return the recording."""
+        run, last, rejections = self._motion.finish(), self._last, self._rejections
+        plant_ns = self._times.plant.finish(run.ticks)
+        boards_ns = self._times.boards.finish(run.ticks + 1)
+        digest = None if self._whole else last.metadata.get("logical_sha256")
+        return Recording(
+            trajectory=run,
+            facts=last.records.facts,
+            complete=last.records.complete,
+            logical_sha256=digest or self._digest.finish(),
+            opened_ns=plant_ns[:, 0],
+            closed_ns=plant_ns[:, 1],
+            answered_ns=plant_ns[:, 2:],
+            taken_up_ns=boards_ns[:-1, :, 0],
+            decided_ns=boards_ns[:-1, :, 1],
+            said_ns=boards_ns[:-1, :, 2],
+            epochs=epochs(run),
+            links=self._links.finish(run, boards_ns, rejections) if self._links else {},
+            refused_by_network=[
+                {one.reason: one.frames for one in rejections.by_network if one.joint == joint}
+                for joint in run.joints
+            ],
+            processes=efforts(run.joints, last.records.facts, self._times.latest),
+            clocks_shared=clocks_shared(last.records.facts, self._times.latest),
+            next_tick=self.next_tick,
+            realtime=self._realtime.finish(run) if self._realtime else None,
+        )
+
+
+class _LinkBuilder:
+    """Collects the delivery status of every link frame."""
+
+    def __init__(self, scenario: Scenario, ticks: range) -> None:
+        self._joints, self._ticks = scenario.joints, ticks
+        self._pairs = [(other, board) for board, near in enumerate(scenario.near) for other in near]
+        self._columns = [
+            ColumnBuffer(np.int64, len(self._pairs), fill=fill)
+            for fill in (FrameFate.UNSAID, NOT_HEARD, 0)
+        ]
+
+    def add(self, chunk: RecordChunk) -> None:
+        first, rows = self._ticks.start, []
+        ticks = {one.tick for one in chunk.records.ticks[chunk.rows(first, self._ticks.stop)]}
+        for link, (sender, receiver) in enumerate(self._pairs):
+            stored = chunk.stored.get(topics.link(self._joints[sender], self._joints[receiver]), [])
+            rows += [
+                (one.tick - first, link, FATES[one.fate], one.heard_tick, one.frame_bytes)
+                for one in channels.LINK.decode(stored, "tick", "fate", "heard_tick", "frame_bytes")
+                if one.tick in ticks
+            ]
+        if rows:
+            row, links, fate, heard_tick, size = np.array(rows, np.int64).T
+            heard_tick[heard_tick == NEVER] = NOT_HEARD
+            for column, values in zip(self._columns, (fate, heard_tick, size), strict=True):
+                column.put(row, links, values)
+
+    def finish(
+        self, run: Trajectory, boards_ns: Integers, rejections: channels.RejectionsMessage
+    ) -> dict[tuple[int, int], LinkHistory]:
+        fate, heard_tick, size = (column.finish(run.ticks) for column in self._columns)
+        present, joints = blockwise(run.ticks, lambda rows: run.state[rows] > 0), run.joints
+        return {
+            (sender, receiver): LinkHistory(
+                sent=present[:, sender],
+                fate=fate[:, link],
+                heard_tick=heard_tick[:, link],
+                frame_bytes=size[:, link],
+                sent_ns=boards_ns[:-1, sender, 1],
+                arrived_ns=boards_ns[1:, receiver, 3 + run.scenario.near[receiver].index(sender)],
+                refused={
+                    one.reason: one.frames
+                    for one in rejections.by_link
+                    if (one.sender, one.receiver) == (joints[sender], joints[receiver])
+                },
+            )
+            for link, (sender, receiver) in enumerate(self._pairs)
+        }

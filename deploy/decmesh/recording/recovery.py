@@ -1,0 +1,38 @@
+"""The input and output files of `decmesh recover`. The input is never changed or deleted."""
+
+from pathlib import Path
+
+from decmesh.failure import FailedError
+from decmesh.launch.processes import SPOOL
+from decmesh.launch.run import SUMMARY
+from decmesh.recording.files import MCAP, recording_file
+from protocol.process.exit_codes import ExitCode
+
+ENDING = ".mcap"
+RECOVERED_ENDING = ".recovered.mcap"
+"""A damaged file is not written over."""
+
+
+def places(path: Path, folder: Path | None = None) -> tuple[Path, Path]:
+    """What to recover, and where to: beside it, or into a folder, which is then a run's.
+
+    Raises `UnreadableError`, or `FailedError` if that folder is one already.
+    """
+    spool = path / SPOOL
+    source = spool if spool.exists() else recording_file(path)
+    damaged = source.suffix == ENDING
+    if folder is None or folder.resolve() == source.parent.resolve():
+        return source, source.with_suffix(RECOVERED_ENDING if damaged else ENDING)
+    target = folder / MCAP
+    if target.exists():
+        line = f"{folder} already contains a recording; choose another --out"
+        raise FailedError(ExitCode.NO_OUTPUT, line)
+    return source, target
+
+
+def summary_place(recording: Path) -> Path:
+    """Choose the summary file for a recovered recording; another recording's summary is kept."""
+    usual = recording.with_name(SUMMARY)
+    if recording.name == MCAP or not usual.exists():
+        return usual
+    return recording.with_name(f"{recording.stem}.{SUMMARY}")

@@ -1,0 +1,274 @@
+"""Controllers from outside in a recording: what they answered, without executing them.
+
+Rule 1: opening a recording executes no code that it names. A file is executed if it is one of ours,
+        byte for byte, or if the user has named the folder that it is in.
+Rule 2: in place of any other, what its board has said stands in: its torques, its votes, and its
+        failure. All around it, hearing, sensing, link frames, is computed again as ever.
+Rule 3: what stood in is not proved by a replay, and who tells of one says so.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from hashlib import sha256
+from itertools import islice
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from decmesh.recording.chunk import RecordChunk
+from decmesh.recording.files import UnreadableError
+from decmesh.recording.replay.window import history_ticks
+from decmesh.upgrade.origin import RELEASED_CONTROLLERS
+from module_agent.assembly import ExecutedParts
+from module_agent.custom.sandbox import IN_MEMORY
+from module_agent.firmware.config import BoardConfig, Source
+from module_agent.firmware.controller import (
+    Candidate,
+    Controller,
+    ElectionRule,
+    FaultError,
+    Round,
+    ServoInput,
+    Vote,
+)
+from plant_server.session.record import TickRecord
+from plant_server.spool.spool import Spool
+from protocol.robot.events import Admission, BoardFault
+from protocol.robot.scenario import OutsideClass, Scenario
+from protocol.robot.states import FaultCode, State
+from protocol.wire.frames import ProtocolError, TorqueFrame, decode
+
+SHIPPED = Path(__file__).parents[2] / "scenarios"
+CONTROLLER_BYTES_MAX = 10_000_000
+"""No larger file is looked at."""
+ELECTION = "the election"
+_OF_THE_RULE = (FaultCode.ELECTION_RAISED, FaultCode.ELECTION_NO_VOTE)
+
+
+class NotRecordedError(Exception):
+    """What a controller from outside answered is not in the recording."""
+
+
+class NamedController(NamedTuple):
+    """A class from outside that a scenario names."""
+
+    user: str
+    """The joint that it serves, or `ELECTION`."""
+    reference: str
+    sha256: str
+
+    @property
+    def has_file(self) -> bool:
+        """False for a class object that existed only in the recording's Python process."""
+        return not self.reference.startswith(f"{IN_MEMORY}:")
+
+    def __str__(self) -> str:
+        return f"{self.reference} of {self.user} (sha256 {self.sha256})"
+
+
+class RecordedFault(NamedTuple):
+    """The failure of a board."""
+
+    tick: int
+    """Of the plant, in which it came to know."""
+    code: FaultCode
+    text: str
+
+
+Boot = tuple[int, int]
+"""A board, and its incarnation."""
+Files = Mapping[str, Path]
+"""Of controllers that may be executed, by the SHA-256 of what is in them."""
+
+
+def named_controllers(scenario: Scenario) -> list[NamedController]:
+    """Every class from outside that a scenario names, and what it is for."""
+    named: list[tuple[str, OutsideClass | None]] = [
+        *((board.joint, board.controller) for board in scenario.boards),
+        (ELECTION, scenario.election.rule),
+    ]
+    return [NamedController(user, one.reference, one.sha256) for user, one in named if one]
+
+
+def shipped_files() -> Files:
+    """The controllers that come with decmesh."""
+    released = {digest: SHIPPED / name for digest, name in RELEASED_CONTROLLERS.items()}
+    return released | dict(_hashed(SHIPPED.glob("*.py")))
+
+
+def permitted_files(scenario: Scenario, folder: Path | None) -> Files:
+    """What may be executed of the controllers that a recording names.
+
+    Those are ours, and of a folder that the user has named, files with the bytes that are meant.
+    Raises `UnreadableError` if one that is meant is neither.
+    """
+    files = shipped_files()
+    if folder is None:
+        return files
+    if not folder.is_dir():
+        raise UnreadableError(f"{folder}: no such folder; check the value of --controllers")
+    files = {**files, **dict(_hashed(folder.rglob("*.py")))}
+    for named in named_controllers(scenario):
+        if named.has_file and named.sha256 not in files:
+            raise UnreadableError(f"{folder} contains no file with the hash of {named}")
+    return files
+
+
+def _hashed(paths: Iterator[Path]) -> Iterator[tuple[str, Path]]:
+    for path in sorted(paths):
+        if path.is_file() and path.stat().st_size <= CONTROLLER_BYTES_MAX:
+            yield sha256(path.read_bytes()).hexdigest(), path.resolve()
+
+
+def _located(source: Source, file: Path) -> Source:
+    """Point a source at its file. A built-in file may be newer than the recorded hash."""
+    digest = sha256(file.read_bytes()).hexdigest() if file.parent == SHIPPED else source.sha256
+    return source._replace(path=str(file), sha256=digest)
+
+
+class RecordedParts:
+    """Makes a board's parts from outside: executed where they may be, else as recorded."""
+
+    def __init__(self, spool: Spool, files: Files | None = None) -> None:
+        named = named_controllers(spool.scenario)
+        self._files = shipped_files() if named and files is None else files or {}
+        self.standing_in = [one for one in named if one.sha256 not in self._files]
+        """Whose answers are taken from the recording."""
+        self._executed = ExecutedParts()
+        self._answers = RecordedAnswers(spool.scenario)
+
+    def preview(self, chunk: RecordChunk) -> None:
+        """Take the recorded output of a chunk, some time before the chunk is replayed."""
+        if self.standing_in:
+            self._answers.add(chunk.records.ticks)
+
+    def servo(self, source: Source, config: BoardConfig, incarnation: int) -> Controller:
+        """The servo of a board."""
+        file = self._files.get(source.sha256)
+        if file is not None:
+            return self._executed.servo(_located(source, file), config, incarnation)
+        return RecordedServo(self._answers, config, incarnation)
+
+    def rule(self, source: Source, config: BoardConfig, incarnation: int) -> ElectionRule:
+        """The rule of a board's election."""
+        file = self._files.get(source.sha256)
+        if file is not None:
+            return self._executed.rule(_located(source, file), config, incarnation)
+        return RecordedRule(self._answers, config, incarnation)
+
+
+class RecordedAnswers:
+    """What boards have said in a recording, for whoever asks for it by tick or by round."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self.in_realtime = scenario.realtime is not None
+        self._entries_max = 2 * history_ticks(scenario) * len(scenario.boards)
+        self.torques_nm: dict[tuple[Boot, int], float] = {}
+        """By the tick of the frame."""
+        self.votes: dict[tuple[Boot, int, int], Vote] = {}
+        """By epoch and round."""
+        self.last_votes: dict[tuple[Boot, int, int], Vote] = {}
+        """The same, of boards that had failed: their rule had its say if it was not what failed."""
+        self.faults: dict[Boot, RecordedFault] = {}
+        self.failed_ticks: dict[Boot, int] = {}
+        """Of the first frame of each board that says that it has failed."""
+        self._incarnations: dict[int, int] = {}
+
+    def add(self, records: Sequence[TickRecord]) -> None:
+        """Take the next ticks, and drop entries that are too old to be requested."""
+        tables: list[dict[Any, Any]] = [self.torques_nm, self.votes, self.last_votes]
+        for table in tables:
+            for key in list(islice(table, max(0, len(table) - self._entries_max))):
+                del table[key]
+        incarnations = self._incarnations
+        for record in records:
+            for event in record.events:
+                if isinstance(event, Admission):
+                    incarnations[event.board] = event.incarnation
+                elif isinstance(event, BoardFault):
+                    boot = event.board, incarnations.get(event.board, 0)
+                    fault = RecordedFault(record.tick, FaultCode(event.code), event.text)
+                    self.faults.setdefault(boot, fault)
+            for board, payload in enumerate(record.answers):
+                if payload:
+                    self._take(board, payload)
+
+    def fault(self, boot: Boot) -> RecordedFault | None:
+        """How a board failed; None if it did not."""
+        report, tick = self.faults.get(boot), self.failed_ticks.get(boot)
+        if tick is not None and report is None:  # Its report has not come through.
+            return RecordedFault(tick, FaultCode.CONTROLLER_RAISED, "")
+        if tick is not None and report is not None and self.in_realtime:
+            return report._replace(tick=tick)  # There the plant learns of it some time later.
+        return report
+
+    def _take(self, board: int, payload: bytes) -> None:
+        try:
+            frame = decode(TorqueFrame, payload)
+        except ProtocolError:  # No board of ours has said it, and who plays it again will tell.
+            return
+        boot = board, frame.incarnation
+        vote = _recorded_vote(frame)
+        if frame.state == State.FAULT:
+            self.failed_ticks.setdefault(boot, frame.tick)
+            self.last_votes.setdefault((boot, frame.epoch, frame.round), vote)
+            return
+        self.torques_nm[boot, frame.tick] = frame.torque_nm
+        self.votes.setdefault((boot, frame.epoch, frame.round), vote)
+
+
+def _recorded_vote(frame: TorqueFrame) -> Vote:
+    best = Candidate(frame.urgency, frame.candidate)
+    vote = Vote(best, bool(frame.enabled), not frame.silent, frame.payload)
+    if frame.tolerance < 0.0:
+        return vote
+    return vote._replace(estimate=frame.estimate, tolerance=frame.tolerance)
+
+
+class _FromRecording:
+    """A part of a board that has failed when it failed in the recording."""
+
+    def __init__(self, answers: RecordedAnswers, config: BoardConfig, incarnation: int) -> None:
+        self._answers = answers
+        self._boot = config.index, incarnation
+        cadence = config.cadence
+        self._ticks_per_period = 1 if cadence is None else cadence.ticks_per_period[config.index]
+
+    @property
+    def _fault(self) -> RecordedFault | None:
+        return self._answers.fault(self._boot)
+
+    def _fail(self) -> FaultError:
+        assert self._fault is not None
+        return FaultError(self._fault.code, summary=self._fault.text, trace="")
+
+
+class RecordedServo(_FromRecording):
+    """A servo that answers what the recording says that its board asked for."""
+
+    def torque_nm(self, seen: ServoInput) -> float:
+        """The torque of this tick. Raises `FaultError`.
+
+        One that reached nobody, of a turn in realtime for one, is 0: nobody can compare it.
+        """
+        tick, fault = seen.tick * self._ticks_per_period, self._fault
+        if fault is not None and fault.code not in _OF_THE_RULE and tick >= fault.tick:
+            raise self._fail()
+        return self._answers.torques_nm.get((self._boot, tick), 0.0)
+
+
+class RecordedRule(_FromRecording):
+    """A rule that answers what the recording says that its board claimed."""
+
+    def vote(self, now: Round) -> Vote:
+        """The vote of this round. Raises `FaultError`, or `NotRecordedError` in realtime."""
+        answers, fault = self._answers, self._fault
+        key = self._boot, now.epoch, now.number
+        vote = answers.votes.get(key)
+        if vote is not None:
+            return vote
+        if fault is not None and fault.code in _OF_THE_RULE:
+            raise self._fail()
+        vote = answers.last_votes.get(key)
+        if vote is None and answers.in_realtime:
+            raise NotRecordedError
+        # In lockstep, a board that was late all through a round has reported it to nobody.
+        return vote or Vote(Candidate(0.0, self._boot[0]), enabled=False)

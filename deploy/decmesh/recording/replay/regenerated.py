@@ -1,0 +1,87 @@
+"""The messages that only a replay can produce: observations, link frames and rejection counts.
+
+A link frame is logged at the tick in which it was sent, but its delivery status is known later.
+A chunk is therefore held back until the status of all its frames is known.
+"""
+
+from collections import defaultdict, deque
+from collections.abc import Iterator
+
+from decmesh.recording.chunk import RecordChunk
+from decmesh.recording.frame_fate import FrameFate, FrameOutcome
+from decmesh.recording.mcap import messages, topics
+from decmesh.recording.mcap.messages import Series
+from decmesh.recording.replay.reconstruction import (
+    RealtimeReconstruction,
+    ReconstructedTick,
+    Reconstruction,
+)
+from decmesh.recording.replay.window import previewed
+from decmesh.recording.source import RecordSource
+from decmesh.upgrade.origin import Origin
+from plant_server.spool.spool import Spool
+
+AnyReconstruction = Reconstruction | RealtimeReconstruction
+Fates = defaultdict[int, list[FrameOutcome]]
+"""Frames of known delivery status, by the tick in which they were sent."""
+
+
+def regenerated_messages(source: RecordSource) -> Iterator[list[Series]]:
+    """Yield the regenerated messages of each chunk of a source."""
+    return (found for _, found in regenerate(source))
+
+
+def regenerate(
+    source: RecordSource, replay: AnyReconstruction | None = None
+) -> Iterator[tuple[RecordChunk, list[Series]]]:
+    """Yield each chunk with its regenerated messages. Raises as `Reconstruction.tick`."""
+    head, chunks = source.head, source.chunks()
+    replay = replay or (RealtimeReconstruction if head.in_realtime else Reconstruction)(head)
+    held: deque[tuple[RecordChunk, list[ReconstructedTick]]] = deque()
+    fates: Fates = defaultdict(list)
+    links, last_tick = len(replay.links), 0
+    for chunk in previewed(chunks, replay.preview) if replay.needs_preview else chunks:
+        held.append((chunk, replay.play(chunk)))
+        for tick in held[-1][1]:
+            last_tick = tick.recorded.tick
+            for frame in tick.settled:
+                fates[frame.said_tick].append(frame)
+        while len(held) > 1 and all(len(fates[one.recorded.tick]) == links for one in held[0][1]):
+            oldest, ticks = held.popleft()
+            yield oldest, _frames(head, ticks, fates)
+    for frame in replay.end():
+        fates[frame.said_tick].append(frame)
+    while held:
+        oldest, ticks = held.popleft()
+        closing = [] if held else [_rejections(replay, head.scenario.joints, last_tick)]
+        yield oldest, _frames(head, ticks, fates) + closing
+
+
+def _frames(head: Spool, ticks: list[ReconstructedTick], fates: Fates) -> list[Series]:
+    joints, near, origin = head.scenario.joints, head.scenario.near, Origin(head.facts)
+    observations, links = defaultdict(list), defaultdict(list)
+    unsent = FrameFate.UNSAID
+    for tick in ticks:
+        for board, observation in tick.observations.items():
+            observations[board].append(messages.of_observation(observation))
+        for frame in fates.pop(tick.recorded.tick, ()):
+            if frame.fate is unsent:
+                continue
+            sender, receiver = link = frame.link
+            answer, payload = tick.answers[sender], tick.links.get(link)
+            sent_crc = answer and answer.links[near[sender].index(receiver)].sent_crc
+            size = len(origin.link_frame(payload)) if payload else 0
+            size = 0 if frame.fate is FrameFate.SKIPPED else size
+            links[link].append(messages.of_link(frame, sent_crc, payload, size))
+    return [
+        *(messages.series(topics.observation(joints[i]), m) for i, m in observations.items()),
+        *(messages.series(topics.link(joints[a], joints[b]), m) for (a, b), m in links.items()),
+    ]
+
+
+def _rejections(replay: AnyReconstruction, joints: list[str], tick: int) -> Series:
+    counts = messages.of_rejections(
+        {(joints[a], joints[b]): replay.refused((a, b)) for a, b in replay.links},
+        {joint: replay.refused_by_network(board) for board, joint in enumerate(joints)},
+    )
+    return messages.single(topics.REFUSED, tick, counts)

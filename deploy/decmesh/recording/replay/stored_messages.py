@@ -1,0 +1,130 @@
+"""Checks that the messages and metadata of an MCAP file follow from its own records.
+
+Messages are produced again and compared in order on each topic. A topic that is absent from the
+file is not a mismatch. The channels for viewers are not compared: their wording and last bits
+depend on the version and the machine.
+"""
+
+from collections.abc import Iterator
+from itertools import zip_longest
+from typing import Any
+
+import msgspec
+
+from decmesh.recording.chunk import RecordChunk
+from decmesh.recording.mcap import messages, topics
+from decmesh.recording.mcap.messages import Series
+from decmesh.recording.mcap.viewer_schema import CHANNELS
+from decmesh.recording.reading import RecordingBuilder
+from decmesh.recording.replay.answers import NOTHING
+from decmesh.recording.replay.differences import Difference
+from decmesh.recording.support_motion import support_motion
+from decmesh.recording.trajectory import Trajectory
+from decmesh.recording.writing import description
+from decmesh.tabular.columns import blocks
+from decmesh.upgrade.origin import Origin
+from plant_server.spool.spool import Spool
+
+EPOCHS_AT_ONCE = 1024
+_canonical = msgspec.json.Encoder(order="sorted").encode
+
+
+class MessageComparison:
+    """Finds the first stored message that differs from the one that the replay produces."""
+
+    def __init__(self, head: Spool) -> None:
+        self.first: Difference | None = None
+        self._head, self._upgraded = head, Origin(head.facts).upgraded
+        self._columns = RecordingBuilder(head.scenario)
+        self._metadata: dict[str, str] = {}
+        self._stored: dict[str, list[bytes]] = {}
+        """Messages that still wait for their counterpart, by topic."""
+        self._opening = messages.opening(head.scenario, head.facts, head.ticks[0].tick)
+        # An upgrade estimates the counts, and a recovered file may have those of more ticks.
+        exact_counts = head.complete and not self._upgraded
+        self._ignored = {*CHANNELS, *([] if exact_counts else [topics.REFUSED])}
+
+    def add(self, chunk: RecordChunk, regenerated: list[Series]) -> None:
+        """Compare the messages of the next chunk."""
+        if self.first:
+            return
+        self._columns.add(chunk)
+        self._metadata = chunk.metadata
+        for topic, data in chunk.stored.items():
+            if data and topic not in self._ignored:
+                self._stored.setdefault(topic, []).extend(data)
+        later = messages.after_ticks(chunk, self._columns.next_tick - 1)
+        for series in (*self._opening, *messages.of_ticks(chunk, regenerated), *later):
+            self._compare(*series)
+        self._opening = []
+
+    def finish(self) -> Difference | None:
+        """Compare what depends on the whole run, and return the first difference."""
+        if self.first:
+            return self.first
+        recording = self._columns.finish()
+        run, epochs = recording.trajectory, recording.epochs
+        for name, value in description(recording).items():
+            if (stored := self._metadata.get(name, NOTHING)) != value:
+                return Difference(
+                    self._head.ticks[0].tick, f"{name} in the metadata", stored, value
+                )
+        if epochs is not None:
+            for block in blocks(len(epochs.number), EPOCHS_AT_ONCE):
+                rows = range(block.start, block.stop)
+                elections = [messages.of_epoch(epochs, row, run.joints) for row in rows]
+                self._compare(*messages.series(topics.EPOCH, elections))
+        return self.first or next(self._unmatched(run.ticks), None) or _support_difference(run)
+
+    def _compare(self, topic: str, ticks: list[int], data: list[bytes]) -> None:
+        stored = self._stored.get(topic)
+        if stored is None:
+            return
+        if stored[: len(data)] != data:
+            for tick, now, past in zip_longest(ticks, data, stored[: len(data)]):
+                if past != now and self.first is None:
+                    self.first = self._difference(topic, tick, past, now)
+        del stored[: len(data)]
+
+    def _difference(
+        self, topic: str, tick: int, past: bytes | None, now: bytes
+    ) -> Difference | None:
+        """Compare by value, since spacing and field order are free."""
+        cut_off = not self._head.complete
+        if past is None:
+            return None if cut_off else Difference(tick, topic, NOTHING, now)
+        stored, expected = (msgspec.json.decode(one, type=dict[str, Any]) for one in (past, now))
+        if topic == topics.REFUSED:  # In 0.1.0 the order of the counts depended on the backend.
+            for counts in (*stored.values(), *expected.values()):
+                counts.sort(key=_canonical)
+        if _canonical(stored) == _canonical(expected):
+            return None
+        if cut_off and expected.get("fate") == "pending":  # It arrived in the part that is lost.
+            return None
+        for name in stored if self._upgraded else stored | expected:
+            values = stored.get(name, NOTHING), expected.get(name, NOTHING)
+            # The scenario is read from `resolved`, which had host paths in earlier versions.
+            if name != "resolved" and _canonical(values[0]) != _canonical(values[1]):
+                return Difference(tick, f"{name} on {topic}", *values)
+        return None
+
+    def _unmatched(self, tick: int) -> Iterator[Difference]:
+        for topic, stored in self._stored.items():
+            if stored and self._head.complete:
+                yield Difference(tick, topic, stored[0], NOTHING)
+
+
+def _support_difference(run: Trajectory) -> Difference | None:
+    """Compare the stored motion of the support with the commanded one."""
+    if run.support is None:
+        return None
+    expected = support_motion(
+        run.events, ticks=run.ticks, tick_s=run.tick_s, arithmetic=run.scenario.run.math
+    )
+    if expected is None:
+        return Difference(0, "support", run.support[0].tolist(), NOTHING)
+    for rows in blocks(len(expected)):
+        if (wrong := (run.support[rows] != expected[rows]).any(axis=1)).any():
+            tick = rows.start + int(wrong.argmax())
+            return Difference(tick, "support", run.support[tick].tolist(), expected[tick].tolist())
+    return None

@@ -1,0 +1,208 @@
+"""The result of `decmesh replay`: whether a recording is reproduced and, if not, why."""
+
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import asdict, dataclass, field
+from typing import Any
+
+from decmesh.launch.twin import no_collector
+from decmesh.recording.chunk import RecordChunk
+from decmesh.recording.replay.custom import NamedController, RecordedParts
+from decmesh.recording.replay.deviation import Deviation
+from decmesh.recording.replay.differences import Difference, MismatchError, TickComparison
+from decmesh.recording.replay.foreign import ForeignAccount, played_back
+from decmesh.recording.replay.realtime import RealtimeReplay
+from decmesh.recording.replay.reconstruction import RealtimeReconstruction, Reconstruction
+from decmesh.recording.replay.regenerated import AnyReconstruction, regenerate
+from decmesh.recording.replay.stored_messages import MessageComparison
+from decmesh.recording.source import RecordSource
+from decmesh.upgrade.origin import Origin
+from plant_server.spool.facts import installed
+from plant_server.spool.spool import Spool
+from protocol.process.exit_codes import ExitCode
+from protocol.process.fingerprint import other_arithmetic
+from protocol.robot.events import Event
+from protocol.wire.frames import ProtocolError
+
+
+@dataclass(kw_only=True)
+class Verification:
+    """The findings of one replay."""
+
+    ticks: int
+    complete: bool
+    other_arithmetic: list[str]
+    """The processes whose arithmetic fingerprint differs from this machine's."""
+    not_executed: list[NamedController]
+    foreign: list[ForeignAccount]
+    difference: Difference | None = None
+    realtime: RealtimeReplay | None = None
+    deviation: Deviation = field(default_factory=Deviation)
+    fixes: list[str] = field(default_factory=list)
+    """Bug fixes since the recording was made that can explain the mismatch."""
+    other_engine: str | None = None
+    """The recorded and the installed MuJoCo version in words, if they differ."""
+    emulated: list[str] = field(default_factory=list)
+    """The joints of emulated boards, whose instruction counts are not verified."""
+
+    @property
+    def mismatches(self) -> list[str]:
+        """One line for each kind of mismatch."""
+        found = [*self.realtime.differences] if self.realtime else []
+        return [*found, str(self.difference)] if self.difference else found
+
+    @property
+    def exit_code(self) -> ExitCode:
+        """Success only if every value was recomputed and is identical."""
+        if self.mismatches:
+            return ExitCode.FAILED
+        unverified = self.not_executed or not all(board.proved for board in self.foreign)
+        return ExitCode.PARTLY_PROVED if unverified or self._skipped else ExitCode.OK
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the output of `--json`."""
+        common = {
+            "identical": not self.mismatches and not self._skipped,
+            "ticks": self.ticks,
+            "complete": self.complete,
+            "same_arithmetic": not self.other_arithmetic,
+            "other_arithmetic": self.other_arithmetic,
+            "not_executed": self.not_executed,
+            "foreign": self.foreign,
+            "largest_deviation": asdict(self.deviation),
+            "fixes": self.fixes,
+            "other_engine": self.other_engine,
+            "emulated": self.emulated,
+        }
+        if self.realtime is None:
+            return {**common, "difference": self.difference and self.difference.facts}
+        return {
+            **common,
+            "turns": self.realtime.periods,
+            "torque_frames": self.realtime.torques,
+            "unplayed_turns": self.realtime.unplayed,
+            "differences": self.mismatches,
+        }
+
+    def lines(self) -> Iterator[str]:
+        """Yield the result as text."""
+        if self.mismatches:
+            yield from self.mismatches
+            for fix in self.fixes:
+                yield f"the recording predates a bug fix that affects this run: {fix}"
+            if self.other_engine:
+                yield self.other_engine
+            if self.fixes or self.other_arithmetic or self.other_engine:
+                yield f"largest deviation: {self.deviation}"
+            return
+        yield self._headline()
+        yield from map(str, self.foreign)
+        if self.emulated:
+            yield (
+                f"no ELF was executed: the CPU load and late ticks of {', '.join(self.emulated)}"
+                " are taken from the recording"
+            )
+        for controller in self.not_executed:
+            yield f"not verified: the output of {controller} is taken from the recording"
+        if any(controller.has_file for controller in self.not_executed):
+            yield "to execute and verify custom code, pass its folder with --controllers FOLDER"
+
+    @property
+    def _skipped(self) -> int:
+        return self.realtime.unplayed if self.realtime else 0
+
+    def _headline(self) -> str:
+        ticks = f"{self.ticks} ticks" + ("" if self.complete else "; the recording is incomplete")
+        if self.realtime is None:
+            return f"identical: {ticks}"
+        done, frames = self.realtime.periods, f"{self.realtime.torques} torque frames"
+        if not self._skipped:
+            return f"identical: {ticks}, {done} loop iterations, {frames}"
+        return (
+            f"partly verified, no mismatch: {ticks}, {done} of {done + self._skipped} loop"
+            f" iterations, {frames}; the inputs of the other iterations were not recorded"
+        )
+
+
+def verify(
+    source: RecordSource,
+    custom: RecordedParts,
+    on_tick: Callable[[int], None] = lambda _tick: None,
+    *,
+    python_boards: bool = False,
+) -> Verification:
+    """Replay a recording in one pass and compare every value. Raises `UnreadableError`.
+
+    Boards run in C where they can, unless `python_boards` is set.
+    """
+    head = source.head
+    with source.validating(), no_collector():
+        ticks, stored = TickComparison(), MessageComparison(head) if source.mcap else None
+        replay: AnyReconstruction = (
+            RealtimeReconstruction(head, custom)
+            if head.in_realtime
+            else Reconstruction(head, custom, ticks, quick=not python_boards)
+        )
+        seen = _RunOverview(head)
+        try:
+            for chunk, regenerated in regenerate(source, replay):
+                on_tick(seen.add(chunk))
+                if stored and not ticks.first:
+                    stored.add(chunk, regenerated)
+        except (MismatchError, ProtocolError):
+            if not ticks.first:
+                raise
+            seen = _RunOverview(head)
+            for chunk in source.chunks():
+                seen.add(chunk)
+        result = Verification(
+            ticks=seen.ticks,
+            complete=seen.last.complete,
+            other_arithmetic=other_arithmetic(seen.last.facts),
+            other_engine=_other_engine(head),
+            emulated=[head.scenario.joints[board] for board in sorted(head.scenario.emulated)],
+            not_executed=custom.standing_in,
+            foreign=played_back(head),
+            difference=ticks.first,
+            deviation=ticks.deviation,
+        )
+        if isinstance(replay, Reconstruction):
+            result.foreign = replay.foreign.accounts()
+        elif replay.boards:
+            result.realtime = replay.boards.finish()
+            result.deviation = result.realtime.deviation
+        if result.mismatches:
+            until = ticks.first.tick if ticks.first else seen.ticks
+            events = [event for tick, event in seen.events if tick <= until]
+            result.fixes = Origin(head.facts).fixes(head.scenario, events)
+        elif stored:
+            result.difference = stored.finish()
+    return result
+
+
+def _other_engine(head: Spool) -> str | None:
+    versions = head.facts.get("versions")
+    if not head.scenario.run.free_foot or not isinstance(versions, dict):
+        return None
+    recorded, here = versions.get("mujoco"), installed("mujoco")
+    if recorded == here or not re.fullmatch(r"[\w.+]{1,40}", str(recorded or "")):
+        return None
+    return (
+        f"the run used MuJoCo {recorded}, but {here} is installed, and results differ between"
+        f" versions; to verify it: pip install 'mujoco=={recorded}'"
+    )
+
+
+@dataclass
+class _RunOverview:
+    """The length, events and final facts of a run."""
+
+    last: Spool
+    ticks: int = 0
+    events: list[tuple[int, Event]] = field(default_factory=list)
+
+    def add(self, chunk: RecordChunk) -> int:
+        self.last = chunk.records
+        self.events += chunk.events
+        self.ticks = self.last.ticks[-1].tick + 1 if self.last.ticks else self.ticks
+        return self.ticks

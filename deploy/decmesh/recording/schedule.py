@@ -1,0 +1,163 @@
+"""The scheduled commands that repeat what happened in a lockstep run.
+
+A board that exited becomes an `Unplug`, one that arrived by itself a `Plug`, and a `Plug` that
+failed is dropped. The plant applies one command per tick and schedules the end of each start-up
+itself, so the result is played through its agenda and compared with the recording.
+"""
+
+from collections.abc import Iterator, Sequence
+from itertools import groupby, zip_longest
+from typing import NamedTuple, assert_never
+
+from decmesh.recording.words import Wording
+from plant_server.session.agenda import Agenda, StartUp
+from plant_server.session.config import plant_config
+from protocol.robot.clocks import Clock
+from protocol.robot.events import (
+    Admission,
+    Command,
+    Departure,
+    Event,
+    Excuse,
+    MidwayDeparture,
+    Plug,
+    Plugging,
+    Ready,
+    Unplug,
+)
+from protocol.robot.modules import Attach, ModuleRejection
+from protocol.robot.scenario import Scenario
+
+Timed = tuple[int, Command]
+ONE_PER_TICK = "a scenario applies one command per tick, none during warm-up, so this comes later"
+
+
+class Schedule(NamedTuple):
+    """Commands with their ticks, and the first reason why they do not repeat the run, if any."""
+
+    commands: list[Timed]
+    deviation: str | None
+
+
+def schedule_of(events: Sequence[tuple[int, Event]], scenario: Scenario, end_tick: int) -> Schedule:
+    """Derive the schedule from the recorded events of a run that ended at `end_tick`."""
+    first_tick = -plant_config(scenario).warm_up_ticks
+    events = [
+        (tick, event)
+        for tick, event in events
+        if not (tick == first_tick and isinstance(event, Admission))
+    ]
+    commands = [(max(tick, 0), command) for tick, command in _commands(events, scenario)]
+    recorded = [(tick, event) for tick, event in events if _effect(event)]
+    found = [
+        (tick, event, why) for tick, event in events if (why := _unschedulable(event, scenario))
+    ]
+    for wanted, played in zip_longest(recorded, _played(commands, scenario, end_tick)):
+        if wanted is None or (wanted[0], _effect(wanted[1])) != played:
+            found.append((*(wanted or played), ONE_PER_TICK))
+            break
+    if not found:
+        return Schedule(commands, None)
+    tick, event, why = min(found, key=lambda entry: entry[0])
+    at_s, words = tick * scenario.run.tick_s, Wording.of(scenario).event(event)
+    return Schedule(commands, f"not exact from {at_s:.10g} s ({words}): {why}")
+
+
+def _unschedulable(event: Event, scenario: Scenario) -> str | None:
+    if isinstance(event, MidwayDeparture):
+        return "the board left in the middle of a tick, and the file unplugs it earlier"
+    if isinstance(event, Excuse):
+        return "the frame was lost on the real network, and the file delivers it"
+    if isinstance(event, Departure) and event.why != "unplugged":
+        detached = "the module stayed attached without its board, and the file detaches it"
+        return detached if event.board in scenario.sockets else None
+    return None
+
+
+def _commands(events: Sequence[tuple[int, Event]], scenario: Scenario) -> list[Timed]:
+    commands: list[Timed] = []
+    present, ready_ticks = set(scenario.built_in), dict[int, int]()
+    for tick, group in groupby(events, key=lambda entry: entry[0]):
+        happened = [event for _, event in group]
+        admitted = {event.board for event in happened if isinstance(event, Admission)}
+        rejected = any(isinstance(event, ModuleRejection) for event in happened)
+        for event in happened:
+            if isinstance(event, Plug) and event.board not in present | admitted:
+                if wait := _start_up_ticks(scenario, event.board, tick):
+                    ready_ticks.setdefault(event.board, tick + wait)
+                    commands.append((tick, event))
+            elif isinstance(event, Ready):
+                _bring_forward(commands, ready_ticks.pop(event.board, tick))
+            elif isinstance(event, Command) and not rejected:
+                commands.append((tick, event))
+                if isinstance(event, Unplug):
+                    ready_ticks.pop(event.board, None)
+            elif isinstance(event, Admission | Departure | MidwayDeparture):
+                (present.add if isinstance(event, Admission) else present.discard)(event.board)
+                commands += ((tick, command) for command in _uncommanded(event, happened))
+    return commands
+
+
+def _uncommanded(
+    event: Admission | Departure | MidwayDeparture, same_tick: Sequence[Event]
+) -> Iterator[Command]:
+    """Yield the command for a board that came or went without one."""
+    if not isinstance(event, Admission):
+        if Unplug(event.board) not in same_tick:
+            yield Unplug(event.board)
+    elif all(
+        one.board != event.board for one in same_tick if isinstance(one, Plug | Ready | Attach)
+    ):
+        yield Plug(event.board)
+
+
+def _start_up_ticks(scenario: Scenario, board: int, tick: int) -> int:
+    run, sheet = scenario.run, scenario.boards[board].clock
+    return Clock(sheet, seed=run.seed, board=board, tick_s=run.tick_s).start_up_ticks(tick)
+
+
+def _bring_forward(commands: list[Timed], ready_tick: int) -> None:
+    """Make the commands that delayed the end of a start-up due with it, so that they precede it."""
+    for place in reversed(range(len(commands))):
+        if commands[place][0] <= ready_tick:
+            return
+        commands[place] = ready_tick, commands[place][1]
+
+
+def _effect(event: Event) -> Event | None:
+    """Return an event in the form that `_played` yields; None if it has no effect of its own."""
+    if isinstance(event, Admission):
+        return Plug(event.board)
+    if isinstance(event, Departure | MidwayDeparture):
+        return Unplug(event.board)
+    if isinstance(event, Command) and not isinstance(event, Plugging | Attach):
+        return event
+    return None
+
+
+def _played(
+    commands: list[Timed], scenario: Scenario, end_tick: int
+) -> Iterator[tuple[int, Event]]:
+    """Yield the effects of a schedule as the plant would apply it."""
+    agenda = Agenda(list(commands))
+    start_up, present = StartUp(plant_config(scenario), agenda), set(scenario.built_in)
+    for tick in range(end_tick):
+        if (command := agenda.due(tick)) is None:
+            continue
+        if not isinstance(command, Plugging | Ready | Attach):
+            yield tick, command
+            continue
+        match command:
+            case Plug(board) if not start_up.plug(board, tick, present=board in present):
+                pass
+            case Plug(board) | Ready(board) | Attach(board):
+                if board not in present:
+                    present.add(board)
+                    yield tick, Plug(board)
+            case Unplug(board):
+                start_up.unplug(board)
+                if board in present:
+                    present.remove(board)
+                    yield tick, command
+            case _:
+                assert_never(command)

@@ -1,0 +1,332 @@
+"""The motion of a run as arrays: the basis of every index, figure and table."""
+
+import hashlib
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import chain
+from typing import Any, Self
+
+import numpy as np
+from numpy.typing import NDArray
+
+from decmesh.launch.twin import run_twin
+from decmesh.recording.bus_history import BusHistory, BusHistoryBuilder
+from decmesh.recording.chunk import NO_FRAME, RecordChunk, chunked
+from decmesh.recording.election_traffic import ElectionTrafficBuilder
+from decmesh.recording.mcu_load import McuLoad, McuLoadBuilder
+from decmesh.recording.receipts import RECEIPT_FIELDS, receipt_columns
+from decmesh.recording.support_motion import SupportState, support_motion
+from decmesh.recording.time_range import ALL_TICKS, EXCERPT
+from decmesh.tabular.columns import ColumnBuffer, Floats, Integers, blocks
+from plant_server.body.foot_state import FootState
+from plant_server.session.endings import BoardLosses, losses
+from plant_server.session.record import CUT_OFF, Outcome, TickRecord
+from plant_server.spool.spool import Spool
+from protocol.robot.events import Event
+from protocol.robot.scenario import Scenario
+from protocol.wire.frames import Report, TorqueFrame
+
+STATES = ("angles_rad", "rates_rad_s")
+FRAME_FIELDS = {
+    "asked_nm": "torque_nm",
+    **{name: name for name in ("controlled_rad", "state", "enabled", "epoch", "round")},
+    **{name: name for name in ("urgency", "candidate")},
+}
+"""The arrays that come from torque frames, and the field of each."""
+PER_TICK = ("torques_nm", *FRAME_FIELDS)
+VOTE_FIELDS = ("silent", "estimate", "tolerance")
+"""Torque frame fields that are collected only for a custom rule or a non-default protocol."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Trajectory:
+    """A run of T ticks with N joints, from the ground up; warm-up excluded.
+
+    States are those at the start of a tick, and one more after the last; the rest is per tick.
+    """
+
+    scenario: Scenario
+    """The resolved scenario."""
+    events: list[tuple[int, Event]]
+    """Events with their ticks, which are negative during warm-up."""
+    ending: str
+    wall_s: float
+    angles_rad: Floats
+    """Joint angles, (T + 1, N)."""
+    rates_rad_s: Floats
+    """Joint rates, (T + 1, N)."""
+    torques_nm: Floats
+    """Torques applied to the joints, (T, N)."""
+    asked_nm: Floats
+    """Commanded torques, which may be non-finite; 0 where there is no board, (T, N)."""
+    controlled_rad: Floats
+    """Each board's controlled variable, one lumped delay old, (T, N)."""
+    state: Integers
+    """Each board's `protocol.robot.states.State`; 0 where there is no board, (T, N)."""
+    enabled: Integers
+    """The enabling variables y, (T, N)."""
+    epoch: Integers
+    """Epoch that each board is in, -1 before the first or without elections, (T, N)."""
+    round: Integers
+    """Consensus round that each board has completed in that epoch, (T, N)."""
+    urgency: Floats
+    """Largest urgency that each board knows of; at round 0 its own w, (T, N)."""
+    candidate: Integers
+    """Index of the board whose urgency that is, (T, N)."""
+    support: Floats | None = None
+    """Tilt, tilt rate, translation and velocity of the support, (T + 1, 4); None if at rest."""
+    foot: Floats | None = None
+    """The fields of `FootState`, (T + 1, 8); None unless the foot is free."""
+    start_tick: int = 0
+    """The tick of row 0. It is positive only for a time range; events keep absolute ticks."""
+    mcu: dict[str, McuLoad] = field(default_factory=dict)
+    """The load of the emulated boards, by joint."""
+    silent: Integers | None = None
+    """Whether each board's latest vote was silent, (T, N); None with built-in max-consensus."""
+    estimate: Floats | None = None
+    """`Vote.estimate` of each board, NaN where it has none, (T, N); None like `silent`."""
+    tolerance: Floats | None = None
+    """`Vote.tolerance` of each board, negative without an estimate, (T, N); None like `silent`."""
+    election_traffic: Integers = field(default_factory=lambda: np.zeros((0, 2), np.int64))
+    """Messages and bytes of each election, by epoch number."""
+    bus: BusHistory | None = None
+    """The traffic on the bus; None without one. Views made by `rows` keep all of it."""
+    mcu_load: Floats | None = None
+    """CPU load of each tick, NaN where none was reported, (T, N); None without emulated boards."""
+    fresh: Integers | None = None
+    """Whether each board's torque frame is new in a tick, (T, N); None in lockstep."""
+    receipts: Integers | None = None
+    """Bit i: that frame reports a link frame from neighbour i, (T, N); None in lockstep."""
+
+    def rows(self, block: slice) -> Self:
+        """Return a view of consecutive rows, with the state after the last and all events."""
+        states = slice(block.start, block.stop + 1)
+        optional = (*VOTE_FIELDS, *RECEIPT_FIELDS, "mcu_load")
+        present = [name for name in optional if getattr(self, name) is not None]
+        return replace(
+            self,
+            **{name: getattr(self, name)[block] for name in (*PER_TICK, *present)},
+            angles_rad=self.angles_rad[states],
+            rates_rad_s=self.rates_rad_s[states],
+            support=None if self.support is None else self.support[states],
+            foot=None if self.foot is None else self.foot[states],
+            start_tick=self.start_tick + block.start,
+        )
+
+    def blocks(self) -> Iterator[Self]:
+        """Iterate over the run in views that are short enough to be processed in memory."""
+        return map(self.rows, blocks(self.ticks))
+
+    @property
+    def end_tick(self) -> int:
+        """The tick after the last row."""
+        return self.start_tick + self.ticks
+
+    @property
+    def ticks(self) -> int:
+        """T: the number of ticks, excluding warm-up."""
+        return len(self.torques_nm)
+
+    @property
+    def joints(self) -> list[str]:
+        """Names of the joints."""
+        return self.scenario.joints
+
+    @property
+    def tick_s(self) -> float:
+        """Length of a tick."""
+        return float(self.scenario.run.tick_s)
+
+    @property
+    def times_s(self) -> Floats:
+        """Time of each state since the release, (T + 1,)."""
+        return np.arange(self.start_tick, self.end_tick + 1, dtype=np.float64) * self.tick_s
+
+    @property
+    def orientations_rad(self) -> Floats:
+        """Segment angles from the vertical, forward positive, (T + 1, N)."""
+        from_foot_rad, base = self._in_space(self.angles_rad), self._base
+        return from_foot_rad if base is None else from_foot_rad + base[:, :1]
+
+    @property
+    def orientation_rates_rad_s(self) -> Floats:
+        """Angular rates of the segments, (T + 1, N)."""
+        from_foot, base = self._in_space(self.rates_rad_s), self._base
+        return from_foot if base is None else from_foot + base[:, 1:2]
+
+    @property
+    def _base(self) -> Floats | None:
+        """States that begin with the foot's tilt and tilt rate; None if it stays level."""
+        return self.support if self.foot is None else self.foot
+
+    def foot_column(self, name: str) -> Floats:
+        """Return one field of `FootState` of a run with a free foot, (T + 1,)."""
+        assert self.foot is not None
+        return self.foot[:, FootState._fields.index(name)]
+
+    def _in_space(self, joints: Floats) -> Floats:
+        """Of each link, the sum over the joints below it, (T + 1, N)."""
+        return np.stack(self.scenario.structure.in_space([*joints.T]), axis=1)
+
+    @property
+    def lost(self) -> BoardLosses:
+        """Boards that died or failed."""
+        return losses(self.events, self.joints)
+
+    @property
+    def state_sha256(self) -> str:
+        """Digest of the motion: per tick angles, rates, torques; then the last state (S20)."""
+        digest = hashlib.sha256()
+        for part in self.blocks():
+            ticks = np.hstack([part.angles_rad[:-1], part.rates_rad_s[:-1], part.torques_nm])
+            digest.update(ticks.astype("<f8").tobytes())
+        last = np.hstack([self.angles_rad[-1], self.rates_rad_s[-1]])
+        digest.update(last.astype("<f8").tobytes())
+        return digest.hexdigest()
+
+
+class TrajectoryBuilder:
+    """Collects the ticks in a range from consecutive chunks."""
+
+    def __init__(self, scenario: Scenario, ticks: range = ALL_TICKS) -> None:
+        self._scenario, self._ticks, joints = scenario, ticks, len(scenario.boards)
+        self._motion = {name: ColumnBuffer(float, joints) for name in (*STATES, "torques_nm")}
+        self._sources = frame_sources(scenario)
+        self._telemetry = {
+            name: ColumnBuffer(type(getattr(NO_FRAME, source)), joints)
+            for name, source in self._sources.items()
+        }
+        if scenario.realtime is not None:
+            self._telemetry |= {name: ColumnBuffer(np.int64, joints) for name in RECEIPT_FIELDS}
+        self._previous = [NO_FRAME] * joints
+        self._support = ColumnBuffer(float, len(SupportState._fields))
+        if scenario.run.free_foot:
+            self._motion["foot"] = ColumnBuffer(float, len(FootState._fields))
+        self._states = [name for name in self._motion if name not in PER_TICK]
+        self._events: list[tuple[int, Event]] = []
+        self._bus = BusHistoryBuilder(scenario, ticks)
+        self._mcu = McuLoadBuilder(scenario, ticks)
+        self._traffic = ElectionTrafficBuilder(scenario, ticks)
+        self._opened_ns = 0
+        self.end: Outcome | None = None
+        """The final state. Without an outcome it is that at the start of the last known tick."""
+
+    def add(self, chunk: RecordChunk) -> None:
+        """Take the next chunk. Raises ValueError or `ProtocolError` for an invalid frame."""
+        records, first, stop = chunk.records, self._ticks.start, self._ticks.stop
+        self._events += [entry for entry in chunk.events if entry[0] < stop]
+        self._mcu.add(chunk)
+        self._bus.add(chunk)
+        self._traffic.add(chunk)
+        self._support.append([state for at, state in chunk.support.items() if first <= at <= stop])
+        if self._scenario.run.free_foot:
+            _check_foot(records)
+        rows = chunk.rows(first, stop + 1)
+        if ticks := records.ticks[rows]:
+            self._append(ticks, chunk.answers[rows])
+        if known := records.ticks[: rows.stop]:
+            opened_ns = [walls.opened_ns for walls in records.walls[rows] if walls] or [0]
+            self._opened_ns = self._opened_ns or opened_ns[0]
+            last, wall_s = known[-1], max(0, opened_ns[-1] - self._opened_ns) / 1e9
+            ending = EXCERPT if last.tick == stop else CUT_OFF
+            state = last.angles_rad, last.rates_rad_s
+            self.end = Outcome(last.tick, *state, ending, wall_s, foot=last.foot)
+        if (outcome := records.outcome) and outcome.tick <= stop:
+            self.end = outcome._replace(wall_s=self.end.wall_s) if first and self.end else outcome
+
+    def _append(self, ticks: Sequence[TickRecord], answers: list[list[TorqueFrame]]) -> None:
+        for name, column in self._motion.items():
+            column.append([getattr(record, name) for record in ticks])
+        columns = frame_columns(answers, self._sources, len(self._scenario.boards))
+        if self._scenario.realtime is not None:
+            columns |= receipt_columns(answers, self._previous)
+            self._previous = answers[-1]
+        for name, values in columns.items():
+            self._telemetry[name].append(values)
+
+    def finish(self) -> Trajectory:
+        """Return the trajectory."""
+        end, first, run = self.end, self._ticks.start, self._scenario.run
+        assert end is not None, "a chunk had a tick or the outcome"
+        ticks = max(0, end.tick - first)
+        for name in self._states:
+            self._motion[name].put(np.array([ticks]), slice(None), getattr(end, name))
+        if self._support.rows not in (0, ticks + 1):
+            raise ValueError("the state of the support is missing in some ticks")
+        support: Floats | None
+        if self._support.rows:
+            support = self._support.finish()
+        else:
+            support = support_motion(
+                self._events, ticks=ticks, tick_s=run.tick_s, arithmetic=run.math, start_tick=first
+            )
+        columns = self._motion | self._telemetry
+        return Trajectory(
+            scenario=self._scenario,
+            events=self._events,
+            ending=end.ending,
+            wall_s=end.wall_s,
+            support=support,
+            start_tick=first,
+            mcu=self._mcu.finish(),
+            mcu_load=self._mcu.per_tick(ticks),
+            bus=self._bus.finish(ticks),
+            election_traffic=self._traffic.finish(),
+            **{
+                name: column.finish(ticks + (name in self._states))
+                for name, column in columns.items()
+            },
+        )
+
+
+def frame_sources(scenario: Scenario) -> dict[str, str]:
+    """Return the arrays of a scenario that come from torque frames, and the field of each."""
+    if scenario.election.rule is None and scenario.election.protocol == "max-consensus":
+        return FRAME_FIELDS
+    return FRAME_FIELDS | {name: name for name in VOTE_FIELDS}
+
+
+def frame_columns(
+    answers: list[list[TorqueFrame]], sources: dict[str, str], boards: int
+) -> dict[str, NDArray[Any]]:
+    """Convert the torque frames of some ticks to arrays, (T, N). Raises ValueError."""
+    values = dict(zip(TorqueFrame._fields, zip(*chain(*answers), strict=True), strict=True))
+    if (candidate := max(values["candidate"])) >= boards:
+        raise ValueError(f"candidate {candidate} is not a board of this robot")
+    if "estimate" in sources:
+        values["estimate"] = tuple(
+            one.estimate if one.tolerance >= 0.0 else np.nan for one in chain(*answers)
+        )
+    return {name: np.reshape(values[field], (len(answers), -1)) for name, field in sources.items()}
+
+
+def _check_foot(records: Spool) -> None:
+    missing_at_end = records.outcome is not None and records.outcome.foot is None
+    if missing_at_end or any(record.foot is None for record in records.ticks):
+        raise ValueError("the state of the foot is missing in some ticks")
+
+
+def trajectory(
+    scenario: Scenario,
+    records: Sequence[TickRecord],
+    outcome: Outcome,
+    reports: Sequence[tuple[int, Report]] = (),
+) -> Trajectory:
+    """Convert the records of an in-process run, including warm-up, to arrays."""
+    builder = TrajectoryBuilder(scenario)
+    run = Spool(scenario, {}, [*records], [None] * len(records), [*reports], outcome, complete=True)
+    for chunk in chunked([run]):
+        builder.add(chunk)
+    return builder.finish()
+
+
+def simulated(scenario: Scenario) -> Trajectory:
+    """Run a scenario in this process and return its trajectory."""
+    reports: list[tuple[int, Report]] = []
+    return trajectory(scenario, *run_twin(scenario, reports), reports)
+
+
+def spans(true: NDArray[np.bool_]) -> Iterator[tuple[int, int]]:
+    """Find where a condition holds of ticks, (T,): from each first tick to each last and one."""
+    edges = np.flatnonzero(np.diff(true.astype(np.int8), prepend=0, append=0))
+    yield from zip(edges[::2].tolist(), edges[1::2].tolist(), strict=True)

@@ -1,0 +1,114 @@
+"""Charts of a bus: its load over time, and the transmissions during one election."""
+
+from bisect import bisect_left
+
+import numpy as np
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
+from matplotlib.patches import Patch
+from matplotlib.ticker import PercentFormatter
+
+from decmesh.metrics.link_counts import MISSED
+from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
+from decmesh.plots.legends import add_legend
+from decmesh.recording.arrays import Recording
+from decmesh.recording.bus_history import BACKGROUND, END_NS, LINK, SENT_TICK, START_NS, BusHistory
+from decmesh.recording.frame_fate import FrameFate
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import Integers, blocks
+
+BINS_MAX = 500
+TICKS_SHOWN_MAX, LINKS_SHOWN_MAX = 60, 24
+ROW_IN, BAR = 0.22, 0.66
+NS_PER_MS = 1e6
+INK, VOTE, OTHER, FAULTY, FOREIGN = "#222222", "#4477aa", "#c3ced6", "#882255", "#ddcc77"
+
+
+def bus_load(run: Trajectory, bus: BusHistory) -> Figure:
+    """Draw the mean load of short intervals, and that of their busiest tick."""
+    every = bus.layout.settings.every_ticks
+    ticks = every * max(1, -(-run.ticks // (BINS_MAX * every)))
+    means, peaks = _means_and_peaks(bus, run.ticks, ticks)
+    edges_s = (run.start_tick + np.array([*range(0, run.ticks, ticks), run.ticks])) * run.tick_s
+    figure = Figure((WIDTH_IN, 1.7), DOTS_PER_INCH, layout="constrained")
+    axes = figure.subplots()
+    axes.stairs(means, edges_s, fill=True, color=OTHER, label="mean")
+    axes.stairs(peaks, edges_s, baseline=None, color=VOTE, linewidth=0.7, label="busiest tick")
+    axes.set(xlabel="Time (s)", ylabel="Bus load", ylim=(0.0, 1.03), xlim=edges_s[[0, -1]])
+    axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
+    add_legend(figure, loc="outside upper right", ncols=2)
+    return figure
+
+
+def _means_and_peaks(bus: BusHistory, rows: int, size: int) -> tuple[list[float], list[float]]:
+    means, peaks = [], []
+    for block in blocks(rows, size):
+        means.append(float(bus.load[block].mean()))
+        peaks.append(float(bus.load[block].max()))
+    return means, peaks
+
+
+def bus_timeline(recording: Recording, bus: BusHistory, votes: range) -> Figure:
+    """Draw each link's transmissions around the ticks whose frames carry votes."""
+    run, tick_ms = recording.trajectory, 1e3 * recording.trajectory.tick_s
+    first = max(votes.start - 1, run.start_tick)
+    ticks = range(first, min(votes.stop + 1, first + TICKS_SHOWN_MAX, run.end_tick))
+    sent = _transmissions(bus, ticks, round(tick_ms * NS_PER_MS))
+    links = list(bus.tallies)[:LINKS_SHOWN_MAX]
+    names = [f"{run.joints[sender]} → {run.joints[receiver]}" for sender, receiver in links]
+    figure = Figure((WIDTH_IN, 1.1 + ROW_IN * len(links)), DOTS_PER_INCH, layout="constrained")
+    axes, zero_ms = figure.subplots(), votes.start * tick_ms
+    for row, link in enumerate(links):
+        own, history = sent[sent[:, LINK] == row], recording.links[link]
+        fates = history.fate[np.maximum(own[:, SENT_TICK] - run.start_tick, 0)]
+        colours = [
+            FAULTY if fate in MISSED else VOTE if tick in votes else OTHER
+            for fate, tick in zip(fates.tolist(), own[:, SENT_TICK].tolist(), strict=True)
+        ]
+        _bars(axes, own, row, colours, zero_ms)
+        for tick in ticks:
+            ready_ms = tick * tick_ms + 1e3 * bus.layout.settings.ready_s - zero_ms
+            fate = history.fate[tick - run.start_tick]
+            if fate == FrameFate.DROPPED:
+                axes.plot(ready_ms, row, "x", color=FAULTY, markersize=4)
+            elif fate not in (FrameFate.SKIPPED, FrameFate.UNSAID, FrameFate.NOBODY):
+                axes.plot(ready_ms, row, ".", color=INK, markersize=3)
+    if len(other := sent[sent[:, LINK] == BACKGROUND]):
+        _bars(axes, other, len(names), [FOREIGN] * len(other), zero_ms)
+        names.append("background")
+    for tick in ticks:
+        axes.axvline(tick * tick_ms - zero_ms, color="0.88", linewidth=0.5, zorder=0)
+    for tick in (votes.start, votes.stop):
+        axes.axvline(tick * tick_ms - zero_ms, color=INK, linewidth=0.7, linestyle="--")
+    axes.set_yticks(range(len(names)), names)
+    axes.set_ylim(len(names) - 0.5, -0.5)
+    axes.set_xlim(ticks.start * tick_ms - zero_ms, ticks.stop * tick_ms - zero_ms)
+    axes.set_xlabel(f"Time since {zero_ms / 1e3:.10g} s (ms)")
+    add_legend(figure, handles=_legend(), loc="outside upper right", ncols=5)
+    return figure
+
+
+def _transmissions(bus: BusHistory, ticks: range, tick_ns: int) -> Integers:
+    """Return those that start within the ticks, and the last ones before, which may reach in."""
+    starts_ns = bus.transmissions[:, START_NS]
+    first, end = (bisect_left(starts_ns, tick * tick_ns) for tick in (ticks.start, ticks.stop))
+    return np.array(bus.transmissions[max(first - 2 * len(bus.tallies), 0) : end])
+
+
+def _bars(axes: Axes, sent: Integers, row: int, colours: list[str], zero_ms: float) -> None:
+    starts_ms, ends_ms = sent[:, START_NS] / NS_PER_MS, sent[:, END_NS] / NS_PER_MS
+    spans = list(zip(starts_ms - zero_ms, ends_ms - starts_ms, strict=True))
+    axes.broken_barh(
+        spans, (row - BAR / 2, BAR), facecolors=colours, edgecolor="white", linewidth=0.3
+    )
+
+
+def _legend() -> list[Line2D | Patch]:
+    return [
+        Line2D([], [], color=INK, marker=".", linestyle="none", markersize=3, label="queued"),
+        Line2D([], [], color=FAULTY, marker="x", linestyle="none", markersize=4, label="dropped"),
+        Patch(color=VOTE, label="sent during the election"),
+        Patch(color=OTHER, label="other frame"),
+        Patch(color=FAULTY, label="not received"),
+    ]

@@ -1,0 +1,327 @@
+"""A round of max-consensus to be seen: boards as lines, ticks from left to right, frames as arrows.
+
+Rule 1: a knot is what a board knew at the end of a tick, in the colour of the board whose w is the
+        largest that it knew of. So the maximum is seen to spread in its colour.
+Rule 2: an arrow is one frame, from the tick it was said in to the tick it was first used in, in
+        the colour of what it said. One that was not used breaks off, with a mark for the reason.
+Rule 3: what a board learned is drawn heavier than what it knew already.
+"""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import numpy as np
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
+
+from decmesh.metrics.link_counts import MISSED
+from decmesh.plots.drawing import INK, PALE, board_colour
+from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
+from decmesh.plots.legends import add_legend
+from decmesh.plots.lettering import legend_columns, names_in, rows_of, width_in, wrapped
+from decmesh.recording.arrays import LinkHistory, Recording
+from decmesh.recording.epochs import NOT_KNOWN, Epochs
+from decmesh.recording.frame_fate import FrameFate
+from decmesh.report.delivery import delivery_label
+from decmesh.tabular.columns import (
+    Floats,
+    blocks,
+)
+
+LEFT_IN, RIGHT_IN, TOP_IN, BOTTOM_IN = 0.98, 0.78, 0.3, 0.62
+HEIGHT_IN_MAX = 11.0
+NAME_SIZE, TITLE_SIZE, LABEL_SIZE = 6.5, 7.5, 6.0
+TITLE_ROW_IN, LEGEND_ROW_IN = 0.14, 0.14
+BROKEN_AT = 0.4
+"""Where a lost frame ends on its way: not half way, where those of both directions meet."""
+BEYOND_MAX = 0.55
+"""How far past the last round the picture goes, in ticks; less where there are few rounds."""
+MARKS = {
+    FrameFate.LOST: "x",
+    FrameFate.CORRUPT: "s",
+    FrameFate.CUT: "|",
+    FrameFate.DROPPED: "v",
+    FrameFate.NOBODY: "o",
+    FrameFate.VOID: "D",
+    FrameFate.PENDING: ">",
+}
+BLOCK_EPOCHS = 256
+GREY = "0.6"
+
+
+class Scene(NamedTuple):
+    """One epoch of one run, as it is drawn."""
+
+    recording: Recording
+    epochs: Epochs
+    row: int
+    """Which of the epochs, as an index into their arrays."""
+
+    @property
+    def first_tick(self) -> int:
+        """The tick in which the epoch began."""
+        return int(self.epochs.first_tick[self.row])
+
+    @property
+    def first_row(self) -> int:
+        """The row of that tick in the recording's arrays."""
+        return self.first_tick - self.recording.trajectory.start_tick
+
+    @property
+    def rounds(self) -> int:
+        """How many rounds were played."""
+        return int(self.epochs.latch_tick[self.row]) - self.first_tick
+
+    @property
+    def right(self) -> float:
+        """Where the picture ends, in rounds."""
+        return self.rounds + min(BEYOND_MAX, 0.12 * self.rounds)
+
+    @property
+    def joints(self) -> list[str]:
+        """Names of the boards."""
+        return self.recording.trajectory.scenario.joints
+
+
+def telling_epoch(recording: Recording, epochs: Epochs) -> int:
+    """The first epoch in which a frame was lost on its way; if none was, the first.
+
+    Returns the index into the arrays of `epochs`.
+    """
+    start, links = recording.trajectory.start_tick, recording.links.values()
+    for block in blocks(len(epochs.number), BLOCK_EPOCHS):
+        for row in range(block.start, block.stop):
+            rounds = slice(epochs.first_tick[row] - start, epochs.latch_tick[row] - start)
+            if np.isin([link.fate[rounds] for link in links], MISSED).any():
+                return row
+    return 0
+
+
+def outcome(scene: Scene) -> str:
+    """What came of the epoch, in words."""
+    epochs, row = scene.epochs, scene.row
+    rounds = int(epochs.rounds_to_agreement[row])
+    agreed = (
+        "no agreement"
+        if rounds == NOT_KNOWN
+        else f"agreement after {rounds} round{'s' * (rounds != 1)}"
+    )
+    enabled = [scene.joints[board] for board in np.flatnonzero(epochs.enabled[row])]
+    return f"{agreed}; enabled: {', '.join(enabled) or 'none'}"
+
+
+def spacetime(scene: Scene) -> Figure:
+    """Draw the rounds of one epoch."""
+    boards = len(scene.joints)
+    left_in = names_in(_names(scene), NAME_SIZE, LEFT_IN)
+    plot_in = WIDTH_IN - left_in - RIGHT_IN
+    number = f"Epoch {int(scene.epochs.number[scene.row])}  "
+    title = wrapped(number + outcome(scene), TITLE_SIZE, WIDTH_IN - 0.3).removeprefix(
+        number.strip()
+    )
+    legend = _legend(scene)
+    labels = [str(line.get_label()) for line in legend]
+    columns = legend_columns(labels, LABEL_SIZE, plot_in + RIGHT_IN)
+    top_in = TOP_IN + TITLE_ROW_IN * title.count("\n")
+    bottom_in = BOTTOM_IN + LEGEND_ROW_IN * (rows_of(labels, columns) - 1)
+    row_in = min(0.62, (HEIGHT_IN_MAX - top_in - bottom_in) / boards)
+    height_in = top_in + bottom_in + row_in * boards
+    figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
+    axes = figure.add_axes(
+        (
+            left_in / WIDTH_IN,
+            bottom_in / height_in,
+            plot_in / WIDTH_IN,
+            row_in * boards / height_in,
+        )
+    )
+    axes.set(xlim=(-0.06 * scene.right, scene.right), ylim=(-0.5, boards - 0.5))
+    for board in range(boards):
+        _draw_board(axes, scene, board, scene.right / plot_in)
+    for (sender, receiver), link in sorted(scene.recording.links.items()):
+        _draw_frames(axes, scene, link, sender, receiver)
+    _name_axes(axes, scene)
+    _place_legend(axes, legend, columns)
+    axes.set_title(
+        rf"$\bf{{Epoch\ {int(scene.epochs.number[scene.row])}}}$  {title.lstrip()}",
+        loc="left",
+        x=-left_in / plot_in + 0.01,
+        parse_math=True,
+    )
+    return figure
+
+
+def _draw_board(axes: Axes, scene: Scene, board: int, rounds_per_in: float) -> None:
+    """Draw the line of a board and its knots, and write what it learned and when."""
+    trajectory, joints = scene.recording.trajectory, scene.joints
+    ticks = slice(scene.first_row, scene.first_row + scene.rounds + 1)
+    there = trajectory.state[ticks, board] > 0
+    playing = there & (trajectory.epoch[ticks, board] == scene.epochs.number[scene.row])
+    axes.axhline(board, color=PALE, linewidth=1.4 if there.all() else 0.7, zorder=0)
+    before = None
+    for round_ in range(scene.rounds + 1):
+        if not there[round_]:
+            continue
+        if not playing[round_]:
+            axes.plot(round_, board, "o", markersize=4.0, color=GREY, markerfacecolor="white")
+            continue
+        row = scene.first_row + round_
+        candidate = int(trajectory.candidate[row, board])
+        colour = board_colour(candidate, len(joints))
+        axes.plot(round_, board, "o", markersize=6.5, color=colour, zorder=4)
+        if round_ > 0 and candidate != before:
+            w_deg = np.degrees(trajectory.urgency[row, board])
+            axes.annotate(
+                _fitting([f"{joints[candidate]} {w_deg:.3g}°", joints[candidate]], rounds_per_in),
+                (round_, board),
+                (0.0, 6.0 if board else -11.5),  # Below the lowest line there are no arrows.
+                textcoords="offset points",
+                size=LABEL_SIZE,
+                color=INK,
+                ha="center",
+                zorder=5,
+                bbox={"facecolor": "white", "edgecolor": "none", "pad": 0.6, "alpha": 0.8},
+            )
+        before = candidate
+
+
+def _fitting(labels: Sequence[str], rounds_per_in: float) -> str:
+    """The first of some labels that is no wider than a round; none: the colour says it too."""
+    return next(
+        (label for label in labels if width_in(label, LABEL_SIZE) * rounds_per_in <= 1.0), ""
+    )
+
+
+def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, receiver: int) -> None:
+    """Draw what one board said to another in these rounds."""
+    for round_ in range(scene.rounds):
+        row = scene.first_row + round_
+        fate = FrameFate(int(link.fate[row]))
+        silent = scene.recording.trajectory.silent
+        unsent = fate in (FrameFate.UNSAID, FrameFate.SKIPPED)
+        if unsent or (silent is not None and silent[row, sender]):
+            continue
+        colour = _said_colour(scene, row, sender)
+        heard = int(link.heard_tick[row]) - scene.first_tick
+        start = np.array([round_, sender], dtype=np.float64)
+        if fate in MARKS:
+            way = np.array([1.0, receiver - sender])
+            x, y = start + BROKEN_AT * way
+            axes.plot([round_, x], [sender, y], color=colour, linewidth=0.9, zorder=2)
+            axes.plot(x, y, MARKS[fate], color=INK, markersize=4.2, markeredgewidth=1.1, zorder=3)
+            continue
+        learned = _learned(scene, row, sender, heard, receiver)
+        end = _clipped(start, np.array([heard, receiver], dtype=np.float64), scene.right)
+        axes.annotate(
+            "",
+            (float(end[0]), float(end[1])),
+            (float(start[0]), float(start[1])),
+            arrowprops={
+                "arrowstyle": "-|>" if end[0] == heard else "-",
+                "color": colour,
+                "linewidth": 1.7 if learned else 0.8,
+                "linestyle": "-" if fate is FrameFate.HEARD else (0, (4, 2)),
+                "mutation_scale": 7.0,
+                "shrinkA": 3.5,
+                "shrinkB": 4.0 if end[0] == heard else 0.0,
+            },
+            zorder=3 if learned else 2,
+        )
+
+
+def _said_colour(scene: Scene, row: int, sender: int) -> object:
+    """The colour of the board whose w the sender took for the largest."""
+    trajectory = scene.recording.trajectory
+    if trajectory.epoch[row, sender] != scene.epochs.number[scene.row]:
+        return GREY
+    return board_colour(int(trajectory.candidate[row, sender]), len(scene.joints))
+
+
+def _learned(scene: Scene, row: int, sender: int, heard: int, receiver: int) -> bool:
+    """Whether the receiver took over what it heard, and had not known it."""
+    trajectory, then = scene.recording.trajectory, scene.first_row + heard
+    if heard > scene.rounds or _said_colour(scene, row, sender) == GREY:
+        return False
+    said = trajectory.candidate[row, sender]
+    now, before = trajectory.candidate[then, receiver], trajectory.candidate[then - 1, receiver]
+    return bool(now == said != before)
+
+
+def _clipped(start: Floats, end: Floats, right: float) -> Floats:
+    """Where an arrow leaves the picture, if it does."""
+    if end[0] <= right:
+        return end
+    share = (right - start[0]) / (end[0] - start[0])
+    clipped: Floats = start + share * (end - start)
+    return clipped
+
+
+def _names(scene: Scene) -> list[str]:
+    """Boards, each with its own w below its name."""
+    epochs, row = scene.epochs, scene.row
+    return [
+        f"{joint}\nw = {np.degrees(epochs.w_rad[row, board]):.3g}°"
+        if epochs.members[row, board]
+        else f"{joint}\nnot voting"
+        for board, joint in enumerate(scene.joints)
+    ]
+
+
+def _name_axes(axes: Axes, scene: Scene) -> None:
+    """Name boards with their own w on the left, what became of them on the right, and rounds."""
+    epochs, row, names = scene.epochs, scene.row, _names(scene)
+    for board in np.flatnonzero(epochs.members[row]).tolist():
+        enabled = epochs.enabled[row, board]
+        axes.text(
+            1.01,
+            board,
+            "enabled" if enabled else "disabled",
+            va="center",
+            transform=axes.get_yaxis_transform(),
+            size=7.0,
+            weight="bold" if enabled else "normal",
+            color=board_colour(board, len(scene.joints)) if enabled else "0.45",
+        )
+    axes.set_yticks(range(len(names)), names)
+    axes.tick_params(axis="both", length=0.0)
+    for side in ("left", "bottom"):
+        axes.spines[side].set_visible(False)
+    rounds = range(scene.rounds + 1)
+    step = 1 + scene.rounds // 16
+    shown = list(rounds[::step])
+    labels = [f"{round_}\n{scene.first_tick + round_}" for round_ in shown]
+    labels[0] = f"round 0\ntick {scene.first_tick}"
+    axes.set_xticks(shown, labels)
+    for round_ in rounds:
+        axes.axvline(round_, color="0.93", linewidth=0.6, zorder=-1)
+
+
+def _legend(scene: Scene) -> list[Line2D]:
+    """What explains the arrows and marks that are there."""
+    rounds = slice(scene.first_row, scene.first_row + scene.rounds)
+    used = {int(fate) for link in scene.recording.links.values() for fate in link.fate[rounds]}
+    lines = [Line2D([], [], color=INK, linewidth=1.7, label="received, new maximum")]
+    lines.append(Line2D([], [], color=INK, linewidth=0.8, label="received, no change"))
+    if FrameFate.LATE in used:
+        lines.append(Line2D([], [], color=INK, linewidth=0.8, linestyle=(0, (4, 2)), label="late"))
+    for fate, marker in MARKS.items():
+        if fate in used:
+            lines.append(Line2D([], [], color=INK, linestyle="none", marker=marker, markersize=4.2))
+            lines[-1].set_label(delivery_label(fate))
+    return lines
+
+
+def _place_legend(axes: Axes, lines: list[Line2D], columns: int) -> None:
+    add_legend(
+        axes,
+        handles=lines,
+        loc="upper left",
+        bbox_to_anchor=(0.0, 0.0, 1.0, 0.0),
+        bbox_transform=axes.get_xaxis_transform(which="tick1"),
+        borderaxespad=3.6,
+        ncols=columns,
+        columnspacing=1.4,
+        handletextpad=0.5,
+        fontsize=LABEL_SIZE,
+    )

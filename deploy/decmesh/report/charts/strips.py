@@ -1,0 +1,314 @@
+"""The elections of a run over its time, in strips above each other, and what happened below them.
+
+Rule 1: all strips have one time axis; strips of several runs have the same one.
+Rule 2: a strip is as high as its rows need, so that ten boards can be read as well as three.
+Rule 3: what there is one of per tick or epoch, and there are many, is drawn as pixels.
+"""
+
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
+
+import numpy as np
+from matplotlib.axes import Axes
+from matplotlib.colors import LinearSegmentedColormap
+from matplotlib.figure import Figure
+from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullLocator
+
+from decmesh.metrics.link_counts import missed_share
+from decmesh.plots.decimation import (
+    distinct_markers,
+    min_max,
+    worst_cells,
+)
+from decmesh.plots.drawing import INK, PALE, board_colour, draw_bars, time_limits_s
+from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
+from decmesh.plots.legends import add_legend, legend_entries
+from decmesh.plots.lettering import KEY_IN, names_in, width_in
+from decmesh.recording.arrays import Recording
+from decmesh.recording.epochs import NOT_KNOWN, Epochs
+from decmesh.recording.trajectory import Trajectory
+from decmesh.report.charts.timeline import LOOKS, draw_timeline, lanes_of
+from decmesh.report.sections.happenings import HappeningKind, Span, absence
+from decmesh.tabular.columns import (
+    Floats,
+    blockwise,
+)
+
+LEFT_IN, RIGHT_IN, TOP_IN, BOTTOM_IN, GAP_IN = 0.98, 0.12, 0.2, 0.36, 0.2
+BOARD_ROW_IN, LINK_ROW_IN, LANE_IN = 0.16, 0.12, 0.17
+ROW_SIZE, TITLE_SIZE = 6.0, 7.0
+ROWS_IN_MIN = 0.3
+W_IN, ROUNDS_IN, SUPPORT_IN = 1.0, 0.62, 0.62
+MISSED_BIN_S = 0.1
+"""Without epochs, frames are counted in stretches of this length."""
+W_FLOOR_DEG = 1e-3
+"""An error of less is drawn as this much: the scale is logarithmic."""
+MARKS_MANY = 120
+"""More epochs than this have no markers."""
+MISSED = LinearSegmentedColormap.from_list("missed", ["#f4f4f2", "#b9b9b9", "#555555", "#000000"])
+
+
+class Strips(NamedTuple):
+    """What the strips of one run are drawn from."""
+
+    recording: Recording
+    epochs: Epochs | None
+    happened: Sequence[Span]
+
+
+class Limits(NamedTuple):
+    """What the strips of several runs have in common."""
+
+    time_s: tuple[float, float]
+    w_deg: tuple[float, float]
+    rounds: int
+
+
+def limits(runs: Sequence[Strips]) -> Limits:
+    """Find limits that hold everything in all runs."""
+    time_s = time_limits_s(*(run.recording.trajectory for run in runs))
+    every = [run.epochs for run in runs if run.epochs is not None]
+    w_deg = np.concatenate([[1.0], *(np.degrees(found.w_rad).ravel() for found in every)])
+    known = w_deg[np.isfinite(w_deg) & (w_deg > W_FLOOR_DEG)]
+    rounds = [run.recording.trajectory.scenario.election.rounds for run in runs]
+    low, high = float(known.min()), float(known.max())
+    return Limits(time_s, (max(0.6 * low, W_FLOOR_DEG), 1.7 * high), max(rounds))
+
+
+def strips(run: Strips, shared: Limits) -> Figure:
+    """Draw who was enabled, w, rounds, missed frames, the support, and what happened below."""
+    trajectory = run.recording.trajectory
+    boards = trajectory.torques_nm.shape[1]
+    lanes = lanes_of(run.happened)
+    heights = [max(ROWS_IN_MIN, BOARD_ROW_IN * (boards + 1))]
+    if run.epochs is not None:
+        heights += [W_IN, ROUNDS_IN]
+    if run.recording.links:
+        heights += [max(ROWS_IN_MIN, LINK_ROW_IN * len(run.recording.links))]
+    heights += [SUPPORT_IN] * (trajectory.support is not None)
+    heights += [LANE_IN * len(lanes)] * bool(lanes)
+    names = [*_joints(run), *lanes, *map(_link_name(run), run.recording.links)]
+    left_in = names_in(names, ROW_SIZE, LEFT_IN)
+    rows = iter(_stack(heights, shared.time_s, left_in))
+    axes = next(rows)
+    figure = axes.figure
+    assert isinstance(figure, Figure)
+    _draw_enabled(axes, run)
+    if run.epochs is not None:
+        _draw_w(next(rows), run, run.epochs, shared)
+        _draw_rounds(next(rows), run, run.epochs, shared)
+    if run.recording.links:
+        _draw_missed(next(rows), run, shared.time_s)
+    if trajectory.support is not None:
+        _draw_support(next(rows), trajectory.support, trajectory)
+    if lanes:
+        axes = next(rows)
+        plot_in = WIDTH_IN - left_in - RIGHT_IN
+        draw_timeline(axes, run.happened, _tick_s(run), shared.time_s, plot_in)
+        _name_rows(axes, lanes[::-1])
+        _title(axes, "Faults and commands")
+    figure.axes[-1].tick_params(labelbottom=True)
+    figure.axes[-1].set_xlabel("Time (s)")
+    return figure
+
+
+def _link_name(run: Strips) -> Callable[[tuple[int, int]], str]:
+    joints = _joints(run)
+    return lambda pair: f"{joints[pair[0]]} → {joints[pair[1]]}"
+
+
+def _stack(
+    heights_in: Sequence[float], limits_s: tuple[float, float], left_in: float
+) -> list[Axes]:
+    """Place axes below each other on one time axis."""
+    plot_in = WIDTH_IN - left_in - RIGHT_IN
+    whole_in = TOP_IN + sum(heights_in) + GAP_IN * (len(heights_in) - 1) + BOTTOM_IN
+    figure = Figure(figsize=(WIDTH_IN, whole_in), dpi=DOTS_PER_INCH)
+    found, top_in = [], whole_in - TOP_IN
+    for height_in in heights_in:
+        bottom = (top_in - height_in) / whole_in
+        axes = figure.add_axes(
+            (left_in / WIDTH_IN, bottom, plot_in / WIDTH_IN, height_in / whole_in)
+        )
+        axes.set_xlim(limits_s)
+        axes.xaxis.set_major_locator(MaxNLocator(10))
+        axes.tick_params(labelbottom=False)
+        found.append(axes)
+        top_in -= height_in + GAP_IN
+    return found
+
+
+def _title(axes: Axes, text: str, beside_in: float = 0.0) -> None:
+    """Write a title; it begins before the axes where what is beside it leaves it no room."""
+    room_in = axes.get_position().width * WIDTH_IN - beside_in
+    over_in = max(0.0, width_in(text, TITLE_SIZE, bold=True) - room_in)
+    left = -over_in / (room_in + beside_in)
+    axes.set_title(text, loc="left", pad=3.0, size=TITLE_SIZE, color="0.2", weight="bold", x=left)
+
+
+def _name_rows(axes: Axes, names: Sequence[str]) -> None:
+    """Name rows from the bottom up, without an axis."""
+    axes.set_yticks(range(len(names)), names)
+    axes.set_ylim(-0.6, len(names) - 0.4)
+    axes.tick_params(axis="y", length=0.0, labelsize=ROW_SIZE)
+    axes.spines["left"].set_visible(False)
+
+
+def _draw_enabled(axes: Axes, run: Strips) -> None:
+    """One row per board: filled while enabled, hatched without a board; wrong epochs on top."""
+    trajectory, tick_s = run.recording.trajectory, _tick_s(run)
+    joints = _joints(run)
+    active = blockwise(trajectory.ticks, lambda block: trajectory.enabled[block] > 0)
+    absent = blockwise(trajectory.ticks, lambda block: trajectory.state[block] == 0)
+    for board in range(len(joints)):
+        band, colour = (board - 0.38, 0.76), board_colour(board, len(joints))
+        draw_bars(axes, trajectory, active[:, board], band, facecolors=colour)
+        hatched = draw_bars(axes, trajectory, absent[:, board], band, **LOOKS[HappeningKind.AWAY])
+        if board == 0 and absent.any():
+            hatched.set_label(absence(trajectory.scenario))
+    top, names = len(joints), [*joints]
+    if run.epochs is not None:
+        names.append("winners ≠ 1")
+        times_s, enabled = run.epochs.latch_tick * tick_s, run.epochs.enabled_boards
+        for wrong, marker, label in ((enabled == 0, "o", "none"), (enabled > 1, "^", "several")):
+            marked = distinct_markers(wrong)
+            marked = marked[wrong[marked]]
+            axes.plot(
+                times_s[marked],
+                np.full(len(marked), float(top)),
+                marker,
+                markersize=3.2,
+                markerfacecolor="white" if marker == "o" else INK,
+                markeredgecolor=INK,
+                markeredgewidth=0.7,
+                label=f"{label} enabled: {int(wrong.sum())} of {len(wrong)} epochs",
+                clip_on=False,
+            )
+        add_legend(
+            axes,
+            loc="lower right",
+            bbox_to_anchor=(1.0, 1.0),
+            ncols=3,
+            borderaxespad=0.1,
+            columnspacing=1.2,
+            handletextpad=0.4,
+            handlelength=1.2,
+            fontsize=ROW_SIZE,
+        )
+    _name_rows(axes, names)
+    labels = legend_entries(axes)[1]
+    legend_in = sum(width_in(label, ROW_SIZE) + KEY_IN for label in labels)
+    _title(axes, "Enabled boards", beside_in=legend_in)
+
+
+def _draw_w(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> None:
+    """Each w over the epochs, on a logarithmic scale."""
+    joints, times_s = _joints(run), epochs.first_tick * _tick_s(run)
+    w_deg = np.maximum(np.degrees(epochs.w_rad), W_FLOOR_DEG)
+    few = len(times_s) <= MARKS_MANY
+    rows, kept_deg = min_max(len(w_deg), lambda block: w_deg[block])
+    for board in range(len(joints)):
+        axes.plot(
+            times_s[rows[:, board]],
+            kept_deg[:, board],
+            color=board_colour(board, len(joints)),
+            linewidth=0.8,
+            marker="o" if few else "",
+            markersize=1.6,
+        )
+    axes.set_yscale("log")
+    axes.set_ylim(shared.w_deg)
+    axes.yaxis.set_major_locator(LogLocator(10.0, numticks=6))
+    axes.yaxis.set_minor_locator(NullLocator())
+    axes.yaxis.set_major_formatter(FuncFormatter(lambda value, _position: f"{value:g}°"))
+    axes.grid(visible=True, axis="y", color=PALE, linewidth=0.4)
+    axes.set_axisbelow(True)
+    _title(
+        axes, "Urgency w: each board's error magnitude at the start of the epoch (colours as above)"
+    )
+
+
+def _draw_rounds(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> None:
+    """After how many rounds all knew the maximum, a dot for each epoch."""
+    marked = distinct_markers(epochs.rounds_to_agreement)
+    times_s, agreed = epochs.first_tick[marked] * _tick_s(run), epochs.rounds_to_agreement[marked]
+    never, top = agreed == NOT_KNOWN, 1.3 * shared.rounds
+    size = 2.0 if len(times_s) <= MARKS_MANY else 1.2
+    axes.plot(times_s[~never], agreed[~never], "o", color=INK, markersize=size, clip_on=False)
+    axes.plot(
+        times_s[never],
+        np.full(int(never.sum()), top),
+        "x",
+        color="#882255",
+        markersize=size + 1.2,
+        markeredgewidth=0.8,
+        clip_on=False,
+    )
+    step = 1 + shared.rounds // 5
+    every = range(0, shared.rounds + 1, step)
+    axes.set_yticks([*every, top], [*map(str, every), "never"])
+    axes.set_ylim(-0.06 * top, 1.06 * top)
+    axes.tick_params(axis="y", labelsize=6.0)
+    axes.grid(visible=True, axis="y", color=PALE, linewidth=0.4)
+    axes.set_axisbelow(True)
+    _title(axes, "Rounds to agreement")
+
+
+def _draw_missed(axes: Axes, run: Strips, limits_s: tuple[float, float]) -> None:
+    """One row per directed link: the darker, the more frames were lost or void."""
+    trajectory = run.recording.trajectory
+    election = trajectory.scenario.election
+    bin_ticks = election.period_ticks if run.epochs else max(1, round(MISSED_BIN_S / _tick_s(run)))
+    pairs = sorted(run.recording.links)
+    share = np.array([missed_share(run.recording.links[pair], bin_ticks) for pair in pairs])
+    share, cells = worst_cells(share)
+    start_s = trajectory.start_tick * trajectory.tick_s
+    end_s = start_s + share.shape[1] * cells * bin_ticks * _tick_s(run)
+    axes.imshow(
+        np.ma.masked_invalid(share),
+        aspect="auto",
+        interpolation="nearest",
+        origin="lower",
+        cmap=MISSED,
+        vmin=0.0,
+        vmax=1.0,
+        extent=(start_s, end_s, -0.5, len(pairs) - 0.5),
+    )
+    axes.set_xlim(limits_s)
+    _name_rows(axes, [*map(_link_name(run), pairs)])
+    axes.set_ylim(-0.5, len(pairs) - 0.5)
+    _title(axes, "Packet loss (light grey: 0 %, black: 100 %, white: board absent)")
+
+
+def _draw_support(axes: Axes, support: Floats, run: Trajectory) -> None:
+    """Draw the tilt and the translation of the support on one scale, unless they are zero."""
+    rows, kept = min_max(len(support), lambda block: support[block, ::2])
+    tilt_s, way_s = (run.start_tick + rows.T) * run.tick_s
+    for times_s, values, line, label in (
+        (tilt_s, np.degrees(kept[:, 0]), "-", "tilt (°)"),
+        (way_s, 100.0 * kept[:, 1], "--", "translation (cm)"),
+    ):
+        if values.any():
+            axes.plot(times_s, values, line, color=INK, linewidth=0.8, label=label)
+    axes.yaxis.set_major_locator(MaxNLocator(3))
+    axes.tick_params(axis="y", labelsize=6.0)
+    axes.grid(visible=True, axis="y", color=PALE, linewidth=0.4)
+    axes.set_axisbelow(True)
+    if axes.lines:
+        add_legend(
+            axes,
+            loc="lower right",
+            bbox_to_anchor=(1.0, 1.0),
+            ncols=2,
+            borderaxespad=0.1,
+            fontsize=ROW_SIZE,
+        )
+    _title(axes, "Support motion (positive: forward, toes down)")
+
+
+def _tick_s(run: Strips) -> float:
+    return run.recording.trajectory.tick_s
+
+
+def _joints(run: Strips) -> list[str]:
+    return run.recording.trajectory.scenario.joints

@@ -1,0 +1,111 @@
+"""What happened to a robot, drawn as a timeline: a lane for each thing that it happened to.
+
+Rule 1: a label is written where it has room, cut short where it has little, left out where it has
+        none: the table of happenings has them all.
+Rule 2: a delay line that is filled in no time has no label: it would be taken for that of the gap
+        before it.
+Rule 3: kinds differ in lightness and hatching, not in colour alone; colours are no board's.
+"""
+
+from collections.abc import Sequence
+from typing import Any
+
+from matplotlib.axes import Axes
+
+from decmesh.plots.decimation import (
+    MARKER_BINS,
+)
+from decmesh.plots.drawing import INK
+from decmesh.plots.lettering import shortened, width_in
+from decmesh.report.sections.happenings import HappeningKind, Span
+
+SIZE = 5.5
+"""Of the letters of a label, in points."""
+GAP_IN = 0.05
+"""Before and behind a label."""
+SHORTENED_LETTERS_MIN = 12
+HALO = {"facecolor": "white", "edgecolor": "none", "pad": 0.8}
+"""Behind a label on hatching."""
+LOOKS: dict[HappeningKind, dict[str, Any]] = {
+    HappeningKind.CUT: {"facecolor": "#222222", "edgecolor": "none"},
+    HappeningKind.FAULTS: {"facecolor": "#ddcc77", "edgecolor": "none"},
+    HappeningKind.AWAY: {"facecolor": "white", "edgecolor": "0.55", "hatch": "/////"},
+    HappeningKind.SYNCING: {"facecolor": "0.8", "edgecolor": "0.55"},
+    HappeningKind.SAFE: {"facecolor": "#ddaa99", "edgecolor": "none"},
+    HappeningKind.FAULT: {"facecolor": "#993322", "edgecolor": "none"},
+    HappeningKind.PUSH: {"facecolor": "#882255", "edgecolor": "none"},
+    HappeningKind.SUPPORT: {"facecolor": "#bbccdd", "edgecolor": "none"},
+    HappeningKind.APART: {"facecolor": "#bbbbbb", "edgecolor": "none"},
+}
+ON_DARK = {HappeningKind.CUT, HappeningKind.PUSH, HappeningKind.FAULT}
+
+
+def lanes_of(happened: Sequence[Span]) -> list[str]:
+    """Names of the lanes, from the top down."""
+    return list(dict.fromkeys(span.lane for span in happened))
+
+
+def draw_timeline(
+    axes: Axes,
+    happened: Sequence[Span],
+    tick_s: float,
+    limits_s: tuple[float, float],
+    plot_in: float,
+) -> None:
+    """Draw all spans on axes that are `plot_in` wide and cover `limits_s`; name no lanes."""
+    end_s, shown_s = limits_s[1], limits_s[1] - limits_s[0]
+    s_per_in = shown_s / plot_in
+    for row, lane in enumerate(reversed(lanes_of(happened))):
+        spans = [span for span in happened if span.lane == lane]
+        if len(spans) > MARKER_BINS:
+            spans = _merged(spans, shown_s / tick_s / MARKER_BINS)
+        for span in spans:
+            start_s, length_s = span.first_tick * tick_s, _ticks(span) * tick_s
+            if span.kind is HappeningKind.MOMENT:
+                axes.plot([start_s], [row], "D", color=INK, markersize=2.6, clip_on=False)
+            else:
+                drawn_s = max(length_s, 0.2 * GAP_IN * s_per_in)
+                axes.barh(row, drawn_s, 0.7, start_s, linewidth=0.3, **LOOKS[span.kind])
+        labelled = [
+            span
+            for span in spans
+            if span.kind is not HappeningKind.SYNCING or _ticks(span) * tick_s > GAP_IN * s_per_in
+        ]
+        afters = [*labelled[1:], None][: len(labelled)]
+        for span, after in zip(labelled, afters, strict=True):
+            start_s, length_s = span.first_tick * tick_s, _ticks(span) * tick_s
+            next_s = end_s if after is None else after.first_tick * tick_s
+            within_in = length_s / s_per_in - 2.0 * GAP_IN
+            behind_in = (next_s - start_s - length_s) / s_per_in - 2.0 * GAP_IN
+            inside = within_in >= min(width_in(span.label, SIZE), behind_in)
+            axes.text(
+                start_s + GAP_IN * s_per_in + (0.0 if inside else length_s),
+                row,
+                shortened(
+                    span.label,
+                    SIZE,
+                    within_in if inside else behind_in,
+                    letters_min=SHORTENED_LETTERS_MIN,
+                ),
+                size=SIZE,
+                va="center",
+                color="white" if inside and span.kind in ON_DARK else INK,
+                bbox=HALO if inside and span.kind is HappeningKind.AWAY else None,
+                zorder=3,
+            )
+
+
+def _merged(spans: Sequence[Span], gap_ticks: float) -> list[Span]:
+    """Join the spans of each kind that are too close to tell apart, and drop the labels."""
+    merged: list[Span] = []
+    for span in sorted(spans, key=lambda span: (span.kind, span.first_tick)):
+        last = merged[-1] if merged else None
+        if last is None or last.kind != span.kind or span.first_tick > last.end_tick + gap_ticks:
+            merged.append(span._replace(label=""))
+        elif span.kind is not HappeningKind.MOMENT:
+            merged[-1] = last._replace(end_tick=max(last.end_tick, span.end_tick))
+    return merged
+
+
+def _ticks(span: Span) -> int:
+    return span.end_tick - span.first_tick

@@ -1,0 +1,106 @@
+"""The top of a report: each run's verdict, its warnings and five headline figures."""
+
+import numpy as np
+
+from decmesh.metrics.latency import spread
+from decmesh.metrics.verdicts import VerdictKind, warning_lines
+from decmesh.recording.epochs import NOT_KNOWN
+from decmesh.report.page import Headline, Opening, Severity
+from decmesh.report.runs import ReportedRun
+from decmesh.report.sections.run_table import NONE
+from decmesh.text.abbreviations import spelled_out
+from decmesh.text.overview import MODES, key_coverage_text, leader_figures
+from plant_server.session.record import COMPLETE, DIVERGED, FELL
+
+ENDINGS = {FELL: "Fell", DIVERGED: "Diverged"}
+FAILURES = {
+    VerdictKind.BOARD_DEATH: "A board died",
+    VerdictKind.CONTROLLER_FAULT: "A controller failed",
+    VerdictKind.OFF_REFERENCE: "The posture was lost",
+    VerdictKind.SATURATION: "A motor stayed saturated",
+    VerdictKind.END_STOP: "A joint stayed on its end stop",
+}
+ROUNDS, LATENCY, FAILED = "Rounds to agreement", "Consensus latency", "Failed elections"
+LEADER = "Time to leader"
+
+
+def opening(run: ReportedRun, *, several: bool) -> Opening:
+    """Summarise one run; in a comparison, under its label."""
+    summary = run.summary
+    severity, verdict = _verdict(run)
+    settings = f"{summary['scenario']}, seed {summary['seed']}, {MODES.get(run.mode, run.mode)}"
+    return Opening(
+        label=run.label if several else "",
+        severity=severity,
+        verdict=verdict,
+        origin=f"Scenario {settings}; folder {run.folder}",
+        warnings=list(warning_lines(summary["verdicts"])),
+        headlines=[*_elections(run), _time_to_leader(run), _overshoot(run)],
+    )
+
+
+def _verdict(run: ReportedRun) -> tuple[Severity, str]:
+    ending, end = run.summary["ending"], f"{run.end_s:.10g} s"
+    kinds = [verdict["kind"] for verdict in run.summary["verdicts"]]
+    if ending in ENDINGS:
+        return "failure", f"{ENDINGS[ending]} at {end}"
+    for kind, words in FAILURES.items():
+        if kind in kinds:
+            return "failure", f"{words}; no fall in {end}"
+    warnings = f"{len(kinds) or 'no'} warning{'' if len(kinds) == 1 else 's'}"
+    if run.is_excerpt:
+        stood = f"Stood from {run.start_s:.10g} s to {end}"
+    elif ending == COMPLETE:
+        stood = f"Stood for {end}"
+    else:
+        return "caution", f"Ended early at {end} ({ending}), {warnings}"
+    return "caution" if kinds else "good", f"{stood}, {warnings}"
+
+
+def _elections(run: ReportedRun) -> list[Headline]:
+    epochs = run.epochs
+    if epochs is None or not len(epochs.number):
+        why = "elections disabled" if epochs is None else "no election completed"
+        return [Headline(name, NONE, why) for name in (ROUNDS, LATENCY, FAILED)]
+    needed = epochs.rounds_to_agreement
+    rounds = spread(needed[needed != NOT_KNOWN].astype(np.float64))
+    consensus = run.summary["consensus"]
+    latency, covered = consensus["latency_ms"], key_coverage_text(consensus, "latency_ms")
+    failed = int(epochs.failed(run.recording.trajectory.scenario.election).sum())
+    return [
+        Headline(ROUNDS, f"{rounds.p50:g}", f"median; max {rounds.most:g}\n{covered}")
+        if rounds
+        else Headline(ROUNDS, NONE, "never agreed"),
+        Headline(
+            LATENCY, f"{latency['p50']:.4g} ms", f"median; p99 {latency['p99']:.4g} ms\n{covered}"
+        )
+        if latency
+        else Headline(LATENCY, NONE, "not measured" if rounds else "never agreed"),
+        Headline(FAILED, f"{failed:,}", f"of {len(epochs.number):,}", alarming=failed > 0),
+    ]
+
+
+def _time_to_leader(run: ReportedRun) -> Headline:
+    consensus = run.summary["consensus"]
+    if consensus is None or consensus["time_to_leader_ms"] is None:
+        return Headline(
+            LEADER, NONE, "no election completed" if consensus else "elections disabled"
+        )
+    figures, bounds = leader_figures(consensus), consensus["time_to_leader_lower_bound"]
+    note = "\n≥: lower bound" if bounds["p99"] else ""
+    detail = f"median; p99 {figures['p99']} ms\nall epochs{note}"
+    return Headline(LEADER, f"{figures['p50']} ms", detail, alarming=bounds["p50"])
+
+
+def _overshoot(run: ReportedRun) -> Headline:
+    if run.summary["ending"] in ENDINGS:
+        return Headline("Overshoot", NONE, "not meaningful")
+    found = {
+        name: indices["overshoot_deg"]
+        for name, indices in run.summary["indices"].items()
+        if indices["overshoot_deg"] is not None
+    }
+    if not found:
+        return Headline("Overshoot", NONE, "no step crossed its reference")
+    name = max(found, key=found.__getitem__)
+    return Headline("Overshoot", f"{found[name]:.2f}°", f"largest: {spelled_out(name)}")

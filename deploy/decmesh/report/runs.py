@@ -1,0 +1,136 @@
+"""The runs of a report: each read once, with all that its sections are made from."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from decmesh.metrics.link_counts import LinkCounts, counts
+from decmesh.metrics.summary import Summary, summary
+from decmesh.recording.arrays import Recording
+from decmesh.recording.epochs import Epochs
+from decmesh.recording.reading import read_recording
+from decmesh.recording.time_range import EXCERPT, WHOLE_RUN, TimeRange
+from decmesh.report.differences import differences, names_of
+from decmesh.report.page import Remark
+from decmesh.report.sections.happenings import Happening, Span, happenings, timeline
+from decmesh.tabular.column_statistics import (
+    parts,
+)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class ReportedRun:
+    """One recording and what was found in it."""
+
+    number: int
+    """Its place in the report, from 1."""
+    label: str
+    """What it is called in the report; no two runs have the same."""
+    folder: str
+    """Its folder's name; no two runs of a report have the same."""
+    recording: Recording
+    summary: Summary
+    epochs: Epochs | None
+    links: Sequence[LinkCounts]
+    happened: Sequence[Span]
+    happenings: Sequence[Happening]
+
+    @property
+    def joints(self) -> list[str]:
+        """Names of the boards, from the ground up."""
+        return self.recording.trajectory.scenario.joints
+
+    @property
+    def in_realtime(self) -> bool:
+        """Whether nobody waited for anybody."""
+        return self.recording.realtime is not None
+
+    @property
+    def mode(self) -> str:
+        """How it was run: in processes, in the twin, or in realtime."""
+        return "realtime" if self.in_realtime else str(self.summary["mode"])
+
+    @property
+    def versions(self) -> dict[str, str | None]:
+        """With which versions it was run."""
+        found: dict[str, str | None] = self.recording.facts.get("versions", {})
+        return found
+
+    @property
+    def timed(self) -> bool:
+        """Whether there are wall times: a twin has none."""
+        return any(part.any() for part in parts(self.recording.opened_ns))
+
+    @property
+    def start_s(self) -> float:
+        """Start of the reported time range."""
+        return self.recording.trajectory.start_tick * self.recording.trajectory.tick_s
+
+    @property
+    def end_s(self) -> float:
+        """End of the reported time range."""
+        return self.recording.trajectory.end_tick * self.recording.trajectory.tick_s
+
+    @property
+    def is_excerpt(self) -> bool:
+        """Whether the time range omits part of the recording."""
+        return self.start_s > 0.0 or self.recording.trajectory.ending == EXCERPT
+
+    def link_name(self, sender: int, receiver: int) -> str:
+        """What a directed link is called."""
+        return f"{self.joints[sender]} → {self.joints[receiver]}"
+
+
+def read_runs(paths: Sequence[Path], time_range: TimeRange = WHOLE_RUN) -> list[ReportedRun]:
+    """Read recordings, folders or files. Raises `FailedError` with one line for the user."""
+    folders: list[str] = []
+    for path in paths:
+        name = (path.parent if path.is_file() else path).resolve().name
+        folders.append(name if name not in folders else f"{name} ({len(folders) + 1})")
+    recordings = [read_recording(path, time_range) for path in paths]
+    labels = names_of(differences(recordings), folders)
+    return [
+        look_at(recording, label, number, folder)
+        for number, (recording, label, folder) in enumerate(
+            zip(recordings, labels, folders, strict=True), 1
+        )
+    ]
+
+
+def look_at(
+    recording: Recording, label: str, number: int = 1, folder: str | None = None
+) -> ReportedRun:
+    """Find in a recording what the report shows; unless given, `label` is its folder's name."""
+    trajectory = recording.trajectory
+    return ReportedRun(
+        number,
+        label,
+        label if folder is None else folder,
+        recording,
+        summary(
+            trajectory,
+            mode=recording.facts.get("mode", "processes"),
+            realtime=recording.realtime,
+            epochs=recording.epochs,
+            recording=recording,
+        ),
+        recording.epochs,
+        counts(recording),
+        timeline(trajectory),
+        happenings(trajectory),
+    )
+
+
+def titled(title: str, run: ReportedRun, runs: Sequence[ReportedRun]) -> str:
+    """A title that says which run it is about, where there are several."""
+    return f"{title}: {run.label}" if len(runs) > 1 else title
+
+
+def remarks(
+    runs: Sequence[ReportedRun], concerned: Sequence[ReportedRun], text: str
+) -> list[Remark]:
+    """A line about some of the runs; it names them where there are several."""
+    if not concerned:
+        return []
+    names = ", ".join(run.label for run in concerned)
+    return [Remark(text if len(runs) == 1 else f"{names}: {text}")]

@@ -1,0 +1,193 @@
+"""The report's section on consensus: rounds, simulated and wall-clock latency, and traffic."""
+
+from collections.abc import Iterator, Sequence
+
+import numpy as np
+from matplotlib.figure import Figure as Drawing
+
+from decmesh.metrics.latency import decisions_ns
+from decmesh.plots.drawing import board_colour
+from decmesh.recording.epochs import NOT_KNOWN
+from decmesh.report.charts import spreads as charts
+from decmesh.report.charts.spreads import Group, log_limits
+from decmesh.report.page import Block, Figure, PageTable, Section
+from decmesh.report.pictures import Pictures
+from decmesh.report.runs import ReportedRun, remarks
+from decmesh.report.sections.plugs import heal_tables
+from decmesh.report.sections.run_table import (
+    NO_WALL_TIME,
+    NONE,
+    NS_PER_MS,
+    SPREAD_HEADER,
+    run_table,
+    spread_cells,
+)
+from decmesh.tabular.columns import Floats
+from decmesh.text.overview import leader_figures
+
+QUANTITIES = {
+    "latency_ms": ("time to agreement, simulated (ms)", "g"),
+    "decision_ms": ("time to decision, simulated (ms)", "g"),
+    "wall_latency_ms": ("time to agreement, wall clock (ms)", ".3f"),
+    "wall_decision_ms": ("time to decision, wall clock (ms)", ".3f"),
+    "messages_per_election": ("messages", ","),
+    "bytes_per_election": ("bytes", ","),
+}
+"""Label and number format of each key of the summary's `consensus`."""
+PER_BOARD_IN_REALTIME = "The Realtime section has the rounds and decision times of each board."
+
+
+def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
+    """Rounds and times, as figures and as numbers; or why there are none."""
+    ticking = [run for run in runs if not run.in_realtime]
+    electing = [run for run in ticking if run.epochs is not None and len(run.epochs.number)]
+    timed = [run for run in electing if run.timed]
+    blocks: list[Block] = [
+        *_leader_tables(runs),
+        *_latency_tables(runs),
+        *heal_tables(runs),
+        *pictures.each(
+            "rounds",
+            electing,
+            _rounds_matrix,
+            title="Consensus rounds per board",
+            reading=(
+                "Each cell counts the elections in which a board (row) held the agreed value "
+                "after that many rounds (column): the largest urgency w, unless the protocol "
+                "reports its own estimate. A round takes one tick."
+            ),
+        ),
+        *_decision_figures(timed, pictures),
+    ]
+    if electing:
+        blocks.append(_rounds_table(runs, electing))
+    if timed:
+        blocks.append(_decision_table(runs, timed))
+    blocks += remarks(runs, [run for run in electing if not run.timed], NO_WALL_TIME)
+    silent = [run for run in ticking if run not in electing]
+    blocks += remarks(runs, silent, "This run has no completed elections.")
+    blocks += remarks(runs, [run for run in runs if run.in_realtime], PER_BOARD_IN_REALTIME)
+    return Section("agreement", "Consensus rounds and latency", blocks)
+
+
+def _leader_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
+    rows = []
+    for run in runs:
+        consensus = run.summary["consensus"]
+        if consensus and consensus["time_to_leader_ms"]:
+            counts = (
+                consensus[f"time_to_leader_{key}"] for key in ("samples", "lower_bound_samples")
+            )
+            cells = [*leader_figures(consensus).values(), *(f"{count:,}" for count in counts)]
+            rows.append((run, ["time to leader, simulated (ms)", *cells]))
+    if rows:
+        yield run_table(
+            runs,
+            "Time to leader",
+            "Time from the start of each epoch to the first correct decision, in its election or "
+            "a later one, so failed elections count. If none follows, the sample is the time to "
+            "the end of the run, a lower bound; ≥ marks the figures that depend on one.",
+            ["quantity", "p50", "p99", "max", "epochs", "lower bounds"],
+            rows,
+        )
+
+
+def _latency_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
+    rows = []
+    for run in runs:
+        consensus = run.summary["consensus"]
+        for key, (label, digits) in QUANTITIES.items() if consensus and consensus["epochs"] else ():
+            covered = f"{consensus['elections_covered'][key]:,} of {consensus['epochs']:,}"
+            if values := consensus[key]:
+                cells = [format(value, digits) for value in values.values()]
+                rows.append((run, [label, *cells, covered]))
+            elif not key.startswith("wall_"):
+                rows.append((run, [label, NONE, NONE, NONE, covered]))
+    if rows:
+        yield run_table(
+            runs,
+            "Latency and traffic per election",
+            "Time from the start of an election until all boards agreed, and until the last had "
+            "decided. Elections without agreement have no time to agreement. Messages are link "
+            "frames that carried a vote, or wireless broadcasts.",
+            ["quantity", "p50", "p99", "max", "elections"],
+            rows,
+        )
+
+
+def _rounds_matrix(run: ReportedRun) -> Drawing:
+    assert run.epochs is not None
+    rounds = run.recording.trajectory.scenario.election.rounds
+    return charts.rounds_matrix(run.epochs, run.joints, rounds)
+
+
+def _decision_figures(timed: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:
+    taken_ms = {run.number: _decisions_ms(run) for run in timed}
+    shared = log_limits(list(taken_ms.values()))
+    if shared is None:
+        return []
+
+    def draw(run: ReportedRun) -> Drawing:
+        boards = len(run.joints)
+        groups = [
+            Group(joint, board_colour(board, boards), taken_ms[run.number][:, board])
+            for board, joint in enumerate(run.joints)
+        ]
+        return charts.histogram(groups, shared, "Wall time to decision (ms)")
+
+    return pictures.each(
+        "decisions",
+        timed,
+        draw,
+        title="Wall time to decision",
+        reading=(
+            "Histogram of the wall time from the start of an election to each board's decision "
+            "(log scale). Dashed lines mark percentiles."
+        ),
+    )
+
+
+def _decisions_ms(run: ReportedRun) -> Floats:
+    assert run.epochs is not None
+    taken_ms: Floats = decisions_ns(run.recording, run.epochs) / NS_PER_MS
+    return taken_ms
+
+
+def _rounds_table(runs: Sequence[ReportedRun], electing: Sequence[ReportedRun]) -> PageTable:
+    rows = []
+    for run in electing:
+        assert run.epochs is not None
+        after_each = [
+            (joint, run.epochs.known_after[run.epochs.members[:, board], board])
+            for board, joint in enumerate(run.joints)
+        ]
+        for name, after in [*after_each, ("all boards", run.epochs.rounds_to_agreement)]:
+            known = after[after != NOT_KNOWN].astype(np.float64)
+            cells = [name, *spread_cells(known, "g"), str(len(after) - len(known))]
+            rows.append((run, cells))
+    return run_table(
+        runs,
+        "Rounds to agreement",
+        "Rounds from the start of an election until a board, or every board, held the agreed "
+        "value. The last column counts elections in which it never did. These values are "
+        "deterministic for a given scenario and seed.",
+        ["board", *SPREAD_HEADER, "never"],
+        rows,
+    )
+
+
+def _decision_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> PageTable:
+    rows = []
+    for run in timed:
+        taken_ms = _decisions_ms(run)
+        by_board = [(joint, taken_ms[:, board]) for board, joint in enumerate(run.joints)]
+        for name, values in [*by_board, ("all boards", taken_ms)]:
+            rows.append((run, [name, *spread_cells(values, ".3f")]))
+    return run_table(
+        runs,
+        "Wall time to decision per board (ms)",
+        "Wall time from the start of an election to the board's decision. Without a shared "
+        "clock, it is measured until the plant received the board's response.",
+        ["board", *SPREAD_HEADER],
+        rows,
+    )

@@ -1,0 +1,76 @@
+"""The report's section on the bus."""
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from decmesh.metrics.bus import bus_lines
+from decmesh.recording.bus_history import BusHistory
+from decmesh.report.charts.bus import LINKS_SHOWN_MAX, TICKS_SHOWN_MAX, bus_load, bus_timeline
+from decmesh.report.page import Block, Section
+from decmesh.report.pictures import Pictures
+from decmesh.report.runs import ReportedRun, remarks
+from decmesh.report.sections.motion_and_elections import shown_epoch
+from decmesh.report.sections.run_table import NONE, run_table
+
+HEADER = ("link", "queued", "delivered", "late", "dropped", "mean delay", "max delay", "max gap")
+
+
+def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> Iterator[Section]:
+    """Yield the section if any of the runs had a bus; `epoch` selects the election to draw."""
+    shown = [run for run in runs if run.recording.trajectory.bus and run.summary["bus"]["sent"]]
+    if not shown:
+        return
+    blocks: list[Block] = [
+        remark for run in shown for remark in remarks(runs, [run], *bus_lines(run.summary["bus"]))
+    ]
+    blocks += pictures.each(
+        "bus-load",
+        shown,
+        lambda run: bus_load(run.recording.trajectory, _history(run)),
+        title="Bus load",
+        reading="Share of the time in which the bus was busy; with UARTs, the busiest line.",
+        wide=True,
+    )
+    votes = {
+        run.number: range(scene.first_tick, scene.first_tick + scene.rounds)
+        for run in shown
+        if (scene := shown_epoch(run, epoch)) is not None
+    }
+    blocks += pictures.each(
+        "bus-election",
+        [run for run in shown if run.number in votes],
+        lambda run: bus_timeline(run.recording, _history(run), votes[run.number]),
+        title="One election on the bus",
+        reading=(
+            "Each bar is a transmission; links are in order of priority. Grey lines separate the "
+            "ticks, and dashed lines mark the start of the election and the decision. At most "
+            f"{LINKS_SHOWN_MAX} links and {TICKS_SHOWN_MAX} ticks are shown."
+        ),
+        wide=True,
+    )
+    blocks.append(
+        run_table(
+            runs,
+            "Frames on the bus (times in ms)",
+            "Delay is the time from queuing to arrival, and a gap is a time without any arrival. "
+            "Link faults, such as loss, act after the bus and are not counted here.",
+            HEADER,
+            [(run, _cells(link)) for run in shown for link in run.summary["bus"]["links"]],
+        )
+    )
+    yield Section("bus", "Bus", blocks)
+
+
+def _history(run: ReportedRun) -> BusHistory:
+    assert run.recording.trajectory.bus is not None
+    return run.recording.trajectory.bus
+
+
+def _cells(link: dict[str, Any]) -> list[str]:
+    times_ms = link["delay_mean_ms"], link["delay_max_ms"]
+    return [
+        f"{link['sender']} → {link['receiver']}",
+        *(f"{link[key]:,}" for key in ("sent", "delivered", "late", "dropped")),
+        *(NONE if time_ms is None else f"{time_ms:.3f}" for time_ms in times_ms),
+        f"{link['gap_max_ms']:,g}",
+    ]

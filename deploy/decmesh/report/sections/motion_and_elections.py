@@ -1,0 +1,193 @@
+"""What a report tells of a run: its motion, its elections, one epoch, and what happened to it.
+
+Rule: a section takes all runs of the report, so that they stand beside each other by subject.
+"""
+
+from collections.abc import Sequence
+from functools import partial
+
+import numpy as np
+
+from decmesh.failure import FailedError
+from decmesh.metrics.indices import ABBREVIATIONS
+from decmesh.plots import figures
+from decmesh.report.charts.spacetime import Scene, spacetime, telling_epoch
+from decmesh.report.charts.strips import Strips, limits, strips
+from decmesh.report.page import Block, Figure, PageTable, Section
+from decmesh.report.pictures import Pictures
+from decmesh.report.runs import ReportedRun, remarks, titled
+from decmesh.report.sections.foot import foot
+from decmesh.report.sections.run_table import NO_BARRIER
+from decmesh.text import table_ii as table
+from decmesh.text.abbreviations import explained
+from protocol.process.exit_codes import ExitCode
+
+FOLDED_FROM = 25
+"""A table with more rows is shown when asked for."""
+EVENTS_MAX = 2000
+NOBODY_ELECTED = "Elections are disabled: all joints move at once."
+QUORUM = (
+    "This is a quorum election. After half of the rounds each board votes, and its dot keeps that "
+    "colour; the later frames collect the votes. A winner needs a majority, not agreement, so a "
+    "minority that is cut off enables no board."
+)
+
+
+def motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
+    """The paper's three panels and its table, and the foot of bodies that have one."""
+    motions = [(run.label if len(runs) > 1 else "", run.recording.trajectory) for run in runs]
+    strip = any(run.epochs is not None for run in runs)
+    segments = {name for _, trajectory in motions for name in trajectory.scenario.link_names}
+    names = [short for name, short in reversed(ABBREVIATIONS.items()) if name in segments]
+    panels = Figure(
+        "Motion",
+        "A: segment angles from the vertical; with elections, bars below show when each board is "
+        "enabled. B: path of the centre of mass, one dot per 10 ms (fewer beyond 60 s). "
+        "C: body poses, evenly spaced along the motion. In B and C, time runs from light to dark."
+        + explained(names),
+        [pictures.add("motion", partial(figures.stacked, motions, strip=strip))],
+        wide=True,
+    )
+    return Section("motion", "Motion", [panels, _indices(runs), *foot(runs, pictures)])
+
+
+def _indices(runs: Sequence[ReportedRun]) -> PageTable:
+    """Table II, the paper's numbers before ours where the run is of the paper's experiment."""
+    columns = [
+        table.ColumnRun(int(run.summary["controller"] == "distributed"), run.summary)
+        for run in runs
+    ]
+    papers = [run for run in columns if run.summary["papers"]]
+    header = ["variable", "index"]
+    for run, column in zip(runs, columns, strict=True):
+        header += [f"published, {run.summary['controller']}"] * (column in papers) + [run.label]
+    rows = []
+    for name, indices in table.sections(columns):
+        for index in indices:
+            cells = [name or "energy", index.label.removeprefix("energy, ")]
+            for column in columns:
+                if column in papers:
+                    cells += [cell.plain for cell in table.cells(name, index, column)]
+                else:
+                    cells.append(table.measured(name, index, column))
+            rows.append(cells)
+    return PageTable(
+        "Dynamic performance",
+        "Overshoot, rise time and settling time of each controlled variable and the work of all "
+        "joints, as in the paper's Table II, followed by the shape of the centre-of-mass (CoM) "
+        "path. Smaller is better."
+        + explained(name for run in runs for name in run.summary["indices"]),
+        header,
+        rows,
+        notes=table.notes_on(columns),
+        texts=frozenset({0, 1}),
+        folded=len(rows) > FOLDED_FROM,
+    )
+
+
+def elections(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
+    """Who was enabled, w, rounds, frames and faults over time."""
+    drawn = {run.number: Strips(run.recording, run.epochs, run.happened) for run in runs}
+    shared = limits(list(drawn.values()))
+    over_time = pictures.each(
+        "elections",
+        runs,
+        lambda run: strips(drawn[run.number], shared),
+        title="Elections over time",
+        reading=(
+            "All panels share the time axis. A mark in the top row is an election with no winner "
+            "or several. To find its cause, look at the urgencies w, rounds, packet loss and "
+            "injected faults below it. In long runs, a pale bar applies to part of its interval."
+        ),
+        wide=True,
+    )
+    without = remarks(runs, [run for run in runs if run.epochs is None], NOBODY_ELECTED)
+    return Section("elections", "Elections", [*over_time, *without])
+
+
+def one_epoch(runs: Sequence[ReportedRun], pictures: Pictures, number: int | None) -> Section:
+    """One epoch as a space-time diagram: the one asked for, else one that lost a frame."""
+    ticking = [run for run in runs if not run.in_realtime]
+    scenes = {
+        run.number: scene for run in ticking if (scene := shown_epoch(run, number)) is not None
+    }
+    drawn = pictures.each(
+        "epoch",
+        [run for run in runs if run.number in scenes],
+        lambda run: spacetime(scenes[run.number]),
+        title="One epoch, frame by frame",
+        reading=(
+            "Each horizontal line is a board. Each arrow is a frame, from the tick it was sent "
+            "to the tick it was consumed. A dot has the colour of the best candidate (largest w) "
+            "known to that board, so in max-consensus a column of one colour means agreement. A "
+            "silent board has no arrow."
+        ),
+        wide=True,
+    )
+    return Section(
+        "epoch",
+        "Max-consensus in detail",
+        [
+            *drawn,
+            *remarks(runs, [run for run in ticking if _has_quorum(run)], QUORUM),
+            *remarks(runs, [run for run in ticking if run.epochs is None], NOBODY_ELECTED),
+            *remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER),
+            *remarks(
+                runs,
+                [run for run in ticking if run.epochs is not None and run.number not in scenes],
+                "The run ended before the first election was completed.",
+            ),
+        ],
+    )
+
+
+def _has_quorum(run: ReportedRun) -> bool:
+    return run.recording.trajectory.scenario.election.has_quorum
+
+
+def shown_epoch(run: ReportedRun, number: int | None) -> Scene | None:
+    """Select the election to draw; None if there is none. Raises `FailedError`."""
+    epochs = run.epochs
+    if epochs is None or not len(epochs.number):
+        return None
+    if number is None:
+        return Scene(run.recording, epochs, telling_epoch(run.recording, epochs))
+    found = np.flatnonzero(epochs.number == number)
+    if not len(found):
+        known = f"{epochs.number[0]} to {epochs.number[-1]}"
+        line = f"{run.label} has no epoch {number}; choose --epoch from {known}"
+        raise FailedError(ExitCode.BAD_INPUT, line)
+    return Scene(run.recording, epochs, int(found[0]))
+
+
+def happenings(runs: Sequence[ReportedRun]) -> Section:
+    """Every fault and command, in words."""
+    blocks: list[Block] = []
+    for run in runs:
+        tick_s = run.recording.trajectory.tick_s
+        rows = [
+            [f"{tick * tick_s:.3f}", f"{tick:,}", words]
+            for tick, words, _ in run.happenings[:EVENTS_MAX]
+        ]
+        if rows:
+            blocks.append(
+                PageTable(
+                    titled("Event log", run, runs),
+                    "Commands, board connections and failures, and events detected by the plant, "
+                    "with the tick at which each took effect. The timeline under Elections shows "
+                    "the same events.",
+                    ["time (s)", "tick", "event"],
+                    rows,
+                    texts=frozenset({2}),
+                    folded=len(rows) > FOLDED_FROM,
+                )
+            )
+        if len(run.happenings) > EVENTS_MAX:
+            omitted = (
+                f"The log shows the first {EVENTS_MAX:,} of {len(run.happenings):,} events. Select "
+                "later ones with --start, or list all with decmesh export."
+            )
+            blocks += remarks(runs, [run], omitted)
+    quiet = "No commands or faults occurred, and no board joined or left."
+    blocks += remarks(runs, [run for run in runs if not run.happenings], quiet)
+    return Section("happenings", "Faults and commands", blocks)

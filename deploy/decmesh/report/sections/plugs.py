@@ -1,0 +1,72 @@
+"""The report's tables of hot-plug and recovery times."""
+
+from collections.abc import Iterator, Sequence
+
+from decmesh.metrics.heals import HealTiming
+from decmesh.metrics.plugs import PlugTiming
+from decmesh.report.page import PageTable, Section
+from decmesh.report.runs import ReportedRun
+from decmesh.report.sections.run_table import NONE, run_table
+
+ROWS_MAX = 200
+"""For each run."""
+
+
+def plugs(runs: Sequence[ReportedRun]) -> Iterator[Section]:
+    """Yield the section if a board or module was plugged in during any of the runs."""
+    rows = [
+        (run, _cells(PlugTiming(**plug), run.recording.trajectory.tick_s))
+        for run in runs
+        for plug in run.summary["plugs"][:ROWS_MAX]
+    ]
+    if not rows:
+        return
+    reading = (
+        "Simulated time from each plug until the board first drove its joint, and until the "
+        "decision of the first election, and of the first correct one, that it took part in. A "
+        "correct election has agreement and exactly one winner."
+    )
+    if any(len(run.summary["plugs"]) > ROWS_MAX for run in runs):
+        reading += f" The table shows the first {ROWS_MAX} of a run; summary.json has all."
+    header = [
+        "joint",
+        "time (s)",
+        "first torque (ms)",
+        "first election (ms)",
+        "correct election (ms)",
+        "module",
+    ]
+    table = run_table(runs, "Start-up times", reading, header, rows, last_is_text=True)
+    yield Section("plugs", "Hot-plug", [table])
+
+
+def _cells(plug: PlugTiming, tick_s: float) -> list[str]:
+    module = plug.module or NONE
+    if plug.rejected is not None:
+        module += f", rejected: {plug.rejected}"
+    times_s = plug.first_torque_s, plug.first_election_s, plug.correct_election_s
+    times = map(_ms, times_s)
+    return [plug.joint, f"{plug.tick * tick_s:.3f}", *times, module]
+
+
+def heal_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
+    """Yield the table of recovery times if a link was healed during a run with elections."""
+    rows = []
+    for run in runs:
+        for entry in run.summary["heals"][:ROWS_MAX] if run.epochs is not None else ():
+            heal, tick_s = HealTiming(**entry), run.recording.trajectory.tick_s
+            links = ", ".join(heal.links) or "all"
+            rows.append((run, [links, f"{heal.tick * tick_s:.3f}", _ms(heal.correct_election_s)]))
+    reading = (
+        "Simulated time from each heal until the next election was decided with agreement and "
+        "exactly one winner."
+    )
+    if any(len(run.summary["heals"]) > ROWS_MAX for run in runs):
+        reading += f" The table shows the first {ROWS_MAX} of a run; summary.json has all."
+    if rows:
+        header = ["links", "time (s)", "correct election (ms)"]
+        yield run_table(runs, "Recovery after a heal", reading, header, rows)
+
+
+def _ms(time_s: float | None) -> str:
+    return NONE if time_s is None else f"{1e3 * time_s:g}"

@@ -1,0 +1,284 @@
+"""How the boards of a run in realtime kept their time: deadlines, ages, elections."""
+
+from collections.abc import Callable, Iterator, Sequence
+
+import numpy as np
+from matplotlib.figure import Figure as Drawing
+
+from decmesh.metrics.latency import Distribution, spread
+from decmesh.plots.drawing import board_colour, time_limits_s
+from decmesh.recording.epochs import NOT_KNOWN
+from decmesh.recording.realtime_times import OwnTimeBoardTimes, RealtimeTimes
+from decmesh.report.charts import spreads as charts
+from decmesh.report.charts.spreads import Group, log_limits
+from decmesh.report.page import Block, Figure, PageTable, Remark, Section
+from decmesh.report.pictures import Pictures
+from decmesh.report.runs import ReportedRun, remarks
+from decmesh.report.sections.run_table import NONE, SPREAD_HEADER, run_table, spread_cells
+from decmesh.tabular.column_statistics import (
+    integer_sum,
+)
+from decmesh.tabular.columns import (
+    Floats,
+    blocks,
+)
+from decmesh.text.realtime_table import verdict
+
+POLICIES = {"skip": "skip", "catch-up": "catch up (at most 10 periods)"}
+BIN_S = 0.1
+"""Missed deadlines are counted in stretches of this length."""
+Of = Callable[[OwnTimeBoardTimes], Floats]
+
+
+def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
+    """Everything about the runs in realtime."""
+    kept = [run for run in runs if run.in_realtime]
+    blocks: list[Block] = [
+        *_verdicts(runs, kept),
+        *_missed_figures(kept, pictures),
+        *_histograms(
+            "loop-periods",
+            kept,
+            pictures,
+            lambda board: board.period_ms,
+            label="Loop period (ms)",
+            title="Control loop period",
+            reading=(
+                "Histogram of the time between loop iterations (log-log). A loop that keeps its "
+                "rate has one peak at the nominal period; values to the right are late or "
+                "skipped iterations."
+            ),
+        ),
+        *_histograms(
+            "computing",
+            kept,
+            pictures,
+            lambda board: board.busy_ms,
+            label="Wake-up to torque command (ms)",
+            title="Compute time per iteration",
+            reading=(
+                "Histogram of the time from wake-up until the torque was sent, including "
+                "preemption (log-log). An iteration longer than the period misses its deadline."
+            ),
+        ),
+        *_age_figures(kept, pictures),
+        *_histograms(
+            "realtime-decisions",
+            [run for run in kept if run.epochs is not None],
+            pictures,
+            lambda board: board.decision_ms,
+            label="Consensus latency (ms)",
+            title="Consensus latency in realtime",
+            reading=(
+                "Histogram of the time from the start of an election to the decision, on each "
+                "board's clock (log-log). It includes R rounds, the wait for the next iteration "
+                "and the compute time."
+            ),
+        ),
+        _deadline_table(runs, kept),
+        _loop_table(runs, kept),
+        _age_table(runs, kept),
+        *_election_tables(runs, kept),
+    ]
+    blocks += remarks(
+        runs, [run for run in runs if not run.in_realtime], "This run used lockstep mode."
+    )
+    return Section("realtime", "Realtime", blocks)
+
+
+def _times(run: ReportedRun) -> RealtimeTimes:
+    times = run.recording.realtime
+    assert times is not None
+    return times
+
+
+def _boards(run: ReportedRun) -> Iterator[tuple[str, OwnTimeBoardTimes]]:
+    return zip(run.joints, _times(run).boards, strict=True)
+
+
+def _verdicts(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) -> Iterator[Remark]:
+    for run in kept:
+        yield from remarks(runs, [run], verdict(run.summary["realtime"]))
+
+
+def _missed_figures(kept: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:
+    limits_s = time_limits_s(*(run.recording.trajectory for run in kept))
+
+    def draw(run: ReportedRun) -> Drawing:
+        shares = [_missed_shares(board, run.start_s, run.end_s) for _, board in _boards(run)]
+        return charts.over_time(np.array(shares), BIN_S, limits_s, run.joints)
+
+    return pictures.each(
+        "deadlines",
+        kept,
+        draw,
+        title="Deadlines missed over time",
+        reading=(
+            "Fraction of deadlines that each board missed per 0.1 s (white: none, black: all). A "
+            "dark column points to a host stall; a single dark row points to that board."
+        ),
+    )
+
+
+def _missed_shares(board: OwnTimeBoardTimes, start_s: float, end_s: float) -> Floats:
+    """Share of the deadlines missed in each stretch of `BIN_S`; NaN where the board had none."""
+    bins = max(1, int(np.ceil((end_s - start_s) / BIN_S - 1e-9)))
+    periods, missed = np.zeros((2, bins))
+    for block in blocks(len(board.due_s)):
+        where = np.clip(((board.due_s[block] - start_s) / BIN_S).astype(np.int64), 0, bins - 1)
+        skipped = board.skipped[block]
+        periods += np.bincount(where, weights=1 + skipped, minlength=bins)
+        missed += np.bincount(where, weights=board.late[block] + skipped, minlength=bins)
+    share: Floats = np.divide(missed, periods, out=np.full(bins, np.nan), where=periods > 0)
+    return share
+
+
+def _histograms(
+    name: str,
+    kept: Sequence[ReportedRun],
+    pictures: Pictures,
+    of: Of,
+    *,
+    label: str,
+    title: str,
+    reading: str,
+) -> list[Figure]:
+    """The same of every run, a line for each board."""
+    shared = log_limits([of(board) for run in kept for _, board in _boards(run)])
+    if shared is None:
+        return []
+
+    def draw(run: ReportedRun) -> Drawing:
+        groups = [
+            Group(joint, board_colour(number, len(run.joints)), of(board))
+            for number, (joint, board) in enumerate(_boards(run))
+        ]
+        return charts.tails(groups, shared, label)
+
+    return pictures.each(name, kept, draw, title=title, reading=reading)
+
+
+def _ages(run: ReportedRun) -> Iterator[tuple[str, Floats]]:
+    """Everything that has an age when it is used, by what and where."""
+    for joint, board in _boards(run):
+        yield f"{joint}: observation", board.observation_age_ms
+        for other, ages_ms in board.neighbour_age_ms.items():
+            yield f"{joint}: frame from {run.joints[other]}", ages_ms
+    for joint, board in _boards(run):
+        yield f"plant: torque from {joint}", board.torque_age_ms
+
+
+def _age_figures(kept: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:
+    rows: dict[int, list[tuple[str, Distribution]]] = {
+        run.number: [(name, found) for name, of in _ages(run) if (found := spread(of)) is not None]
+        for run in kept
+    }
+    every = [np.array(found[1:]) for of in rows.values() for _, found in of]
+    shared = log_limits(every)
+    if shared is None:
+        return []
+    return pictures.each(
+        "ages",
+        [run for run in kept if rows[run.number]],
+        lambda run: charts.ranges(rows[run.number][::-1], shared, "Age when used (ms)"),
+        title="Data age",
+        reading=(
+            "Age of each input when used, from median to maximum: observations and frames at the "
+            "start of an iteration, torques at each plant tick. Network latency and loop phases "
+            "set the lower bound."
+        ),
+    )
+
+
+def _deadline_table(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) -> PageTable:
+    rows = []
+    for run in kept:
+        policy = POLICIES[_times(run).policy]
+        for joint, board in _boards(run):
+            late, skipped = integer_sum(board.late), integer_sum(board.skipped)
+            share = f"{100.0 * board.missed / board.periods:.2f} %" if board.periods else NONE
+            counts = board.periods, len(board.late) - late, late, skipped
+            cells = [joint, f"{board.rate_hz:g}", *(f"{count:,}" for count in counts), share]
+            rows.append((run, [*cells, f"{board.torque_stale_ticks:,}", policy]))
+    return run_table(
+        runs,
+        "Deadlines",
+        "Each loop period is on time, late (torque sent after the period ended) or skipped. Late "
+        "and skipped periods count as missed. The stale column counts plant ticks in which the "
+        "torque command had expired.",
+        [
+            "board",
+            "Hz",
+            "periods",
+            "on time",
+            "late",
+            "skipped",
+            "missed",
+            "stale",
+            "overrun policy",
+        ],
+        rows,
+        last_is_text=True,
+    )
+
+
+def _loop_table(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) -> PageTable:
+    rows = []
+    for run in kept:
+        for joint, board in _boards(run):
+            for name, values_ms in (
+                ("period", board.period_ms),
+                ("wake-up latency", board.wake_late_ms),
+                ("compute time", board.busy_ms),
+            ):
+                rows.append((run, [f"{joint}: {name}", *spread_cells(values_ms, ".3f")]))
+    return run_table(
+        runs,
+        "Loop timing (ms)",
+        "Period: time between iterations. Wake-up latency: from the scheduled to the actual "
+        "start. Compute time: from wake-up until the torque was sent, including preemption.",
+        ["quantity", *SPREAD_HEADER],
+        rows,
+    )
+
+
+def _age_table(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) -> PageTable:
+    rows = [
+        (run, [name, *spread_cells(ages_ms, ".3f")]) for run in kept for name, ages_ms in _ages(run)
+    ]
+    return run_table(
+        runs,
+        "Data age (ms)",
+        "Age of the observation and of each neighbour's latest frame at the start of an "
+        "iteration, and age of the applied torque command at each plant tick.",
+        ["input", *SPREAD_HEADER],
+        rows,
+    )
+
+
+def _election_tables(
+    runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]
+) -> Iterator[PageTable]:
+    rows = []
+    for run in kept:
+        epochs = run.epochs
+        if epochs is None:
+            continue
+        for number, (joint, board) in enumerate(_boards(run)):
+            decided = int(np.isfinite(board.decision_ms).sum())
+            known = epochs.known_after[epochs.members[:, number], number]
+            rounds = spread(known[known != NOT_KNOWN].astype(np.float64))
+            after = NONE if rounds is None else f"{rounds.p50:g} / {rounds.most:g}"
+            missed = f"{len(board.decision_ms) - decided:,}"
+            counts = [f"{decided:,}", missed] if board.traced else [NONE, NONE]
+            cells = [joint, *counts, after]
+            rows.append((run, [*cells, *spread_cells(board.decision_ms, ".3f")[1:]]))
+    if rows:
+        yield run_table(
+            runs,
+            "Elections and consensus latency (ms)",
+            "Elections that each board completed or missed, rounds until it held the agreed "
+            "value (median / max), and time from the start of the election to its decision.",
+            ["board", "decided", "missed", "rounds", *SPREAD_HEADER[1:]],
+            rows,
+        )

@@ -1,0 +1,55 @@
+"""Tables with a few rows for each run, and how spreads and gaps are written in them."""
+
+from collections.abc import Sequence
+
+from decmesh.metrics.latency import Distribution, spread
+from decmesh.report.page import PageTable
+from decmesh.report.runs import ReportedRun
+from decmesh.tabular.columns import (
+    Floats,
+    blockwise,
+)
+
+NONE = "-"
+SPREAD_HEADER = ["samples", "p50", "p90", "p99", "max"]
+NS_PER_MS = 1e6
+NO_WALL_TIME = "Wall-clock timing is not recorded for an in-process run (--twin)."
+NO_BARRIER = "This section applies to lockstep runs. See the Realtime section instead."
+
+Row = tuple[ReportedRun, Sequence[str]]
+
+
+def run_table(
+    runs: Sequence[ReportedRun],
+    title: str,
+    reading: str,
+    header: Sequence[str],
+    rows: Sequence[Row],
+    *,
+    last_is_text: bool = False,
+    notes: Sequence[tuple[str, str]] = (),
+) -> PageTable:
+    """Make a table whose first column names the run, where the report is of several."""
+    several = len(runs) > 1
+    texts = {*range(1 + several), *([len(header) - 1 + several] if last_is_text else [])}
+    return PageTable(
+        title,
+        reading,
+        [*["run"] * several, *header],
+        [[*[run.label] * several, *cells] for run, cells in rows],
+        notes=notes,
+        texts=frozenset(texts),
+    )
+
+
+def in_ms(values_ns: Floats) -> Floats:
+    """Convert a column from nanoseconds to milliseconds."""
+    return blockwise(len(values_ns), lambda block: values_ns[block] / NS_PER_MS)
+
+
+def spread_cells(values: Floats, digits: str) -> list[str]:
+    """Write how values lie, below `SPREAD_HEADER`."""
+    found: Distribution | None = spread(values)
+    if found is None:
+        return ["0", *[NONE] * 4]
+    return [f"{found.known:,}", *(format(value, digits) for value in found[1:])]

@@ -1,0 +1,355 @@
+"""Tables of a board's hardware: its clock, sensors, actuator, and what the joint itself does.
+
+    [board.clock]      [board.sensors]      [board.actuator]      [board.passive]      [board.foot]
+    [board.stops]
+
+Everything is ideal unless a table says otherwise. What a file may say is here, what it becomes in a
+resolved scenario is beside it; what values mean together is in `hardware_misfits`.
+"""
+
+from collections.abc import Iterator
+from math import pi, radians
+from typing import Annotated, Literal
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from decmesh.scenario.event_tables import BodyNames
+from decmesh.scenario.ticks import whole_ticks
+from protocol.robot.hardware import (
+    LUMPED_DELAY_TICKS_MAX,
+    ClockSheet,
+    EstimatorSheet,
+    FootSheet,
+    MotorSheet,
+    PassiveElement,
+    StopSheet,
+)
+from protocol.robot.sensors import SensorName, SensorSheet, sensors_of
+
+NotNegative = Annotated[float, Field(ge=0, allow_inf_nan=False)]
+Positive = Annotated[float, Field(gt=0, allow_inf_nan=False)]
+Degrees = Annotated[float, Field(ge=-180, le=180)]
+Turn = Annotated[float, Field(ge=-360, le=360)]
+DegreesPerSecond = Annotated[float, Field(ge=-2000, le=2000)]
+Milliseconds = Annotated[float, Field(ge=0, le=100_000)]
+Time = Annotated[float, Field(ge=0, le=100_000)]
+OVERRUNS_MAX = 10_000
+
+
+class HardwareTable(BaseModel):
+    """A table below `[board]`."""
+
+    model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
+
+
+class ClockTable(HardwareTable):
+    """Timing errors of a board's clock and control loop."""
+
+    skew_ppm: Annotated[float, Field(ge=-10_000, le=10_000)] = 0.0
+    """Clock rate error relative to the plant; positive is faster."""
+    jitter_ms: Milliseconds = 0.0
+    """Maximum time by which the loop starts early (uniform); less than one tick."""
+    start_up_ms: Milliseconds = 0.0
+    """Boot time after the board is plugged in; whole ticks."""
+    start_up_jitter_ms: Milliseconds = 0.0
+    """Maximum additional boot time (uniform); whole ticks."""
+    overrun_at_s: Annotated[list[Time], Field(max_length=OVERRUNS_MAX)] = []
+    """Times at which the loop misses its deadline."""
+
+
+class SensorTable(HardwareTable):
+    """Errors of a board's sensors."""
+
+    encoder_bits: Annotated[int, Field(ge=0, le=32)] = 0
+    """Encoder resolution in bits per revolution; 0 disables quantisation."""
+    encoder_offset_deg: Degrees = 0.0
+    """Constant offset added to the encoder reading."""
+    joint_rate: Literal["gyroscope", "encoder"] = "gyroscope"
+    """Source of the joint velocity: a gyroscope, or the difference of two encoder readings."""
+    joint_rate_filter_ms: Milliseconds = 0.0
+    """Time constant of the first-order low-pass filter on the encoder-derived velocity."""
+    joint_rate_noise_deg_s_per_sqrt_hz: NotNegative = 0.0
+    """Noise density of the joint gyroscope."""
+    imu_noise_deg_per_sqrt_hz: NotNegative = 0.0
+    """Noise density of the IMU orientation."""
+    imu_rate_noise_deg_s_per_sqrt_hz: NotNegative = 0.0
+    """Noise density of the IMU angular velocity."""
+    imu_bias_deg: Degrees = 0.0
+    """Bias of the IMU orientation."""
+    imu_rate_bias_deg_s: DegreesPerSecond = 0.0
+    """Bias of the IMU angular velocity."""
+    imu_height_m: NotNegative = 0.0
+    """Distance from the joint to the IMU, along the segment."""
+    imu_force_noise_m_s2_per_sqrt_hz: NotNegative = 0.0
+    """Noise density of the accelerometer, on both axes."""
+    imu_force_bias_m_s2: Annotated[float, Field(ge=-100, le=100)] = 0.0
+    """Accelerometer bias, perpendicular to the segment."""
+    torque_noise_nm_per_sqrt_hz: NotNegative = 0.0
+    """Noise density of the torque sensor."""
+    foot_force_noise_n_per_sqrt_hz: NotNegative = 0.0
+    """Noise density of the force plate's force."""
+    foot_cop_noise_m_per_sqrt_hz: NotNegative = 0.0
+    """Noise density of the force plate's centre of pressure."""
+
+
+class ActuatorTable(HardwareTable):
+    """Limits of a board's motor, besides the torque limit of its servo."""
+
+    torque_rate_nm_s: Positive | None = None
+    """Torque slew-rate limit, which the servo takes into account. Default: unlimited."""
+    torque_step_nm: NotNegative = 0.0
+    """Quantisation step of the torque command; 0 disables quantisation."""
+    lag_ms: Milliseconds = 0.0
+    """Time constant of a first-order lag from command to torque."""
+    hold_ticks: Annotated[int, Field(ge=0, le=1000)] = 10
+    """Time for which the last valid command replaces a non-finite one; then 0 N m is applied."""
+
+
+class PassiveTable(HardwareTable):
+    """A spring, a damper and dry friction in parallel with the motor (0 in the paper's Table I)."""
+
+    stiffness_nm_rad: NotNegative = 0.0
+    """Spring stiffness."""
+    damping_nm_s_rad: NotNegative = 0.0
+    """Damping coefficient."""
+    rest_deg: Turn = 0.0
+    """Joint angle at which the spring is at rest."""
+    friction_nm: Annotated[float, Field(ge=0, le=1_000_000)] = 0.0
+    """Dry (Coulomb) friction: the breakaway torque, and the torque that opposes sliding."""
+
+
+class StopTable(HardwareTable):
+    """End stops of the joint. Impacts are inelastic."""
+
+    low_deg: Turn | None = None
+    """Minimum joint angle, relative to the segment below; positive is forward. Default: no stop."""
+    high_deg: Turn | None = None
+    """Maximum joint angle. Default: no stop."""
+
+
+class EstimatorTable(HardwareTable):
+    """Disturbance estimators of a board's DEC module. The estimates are inputs to its servo."""
+
+    servo_gain: NotNegative = 1.0
+    """Weight of the servo error, which is summed with the estimates."""
+    gravity_gain: NotNegative = 0.0
+    """Gain on the sway of the mass above the joint; 0 disables it."""
+    gravity_threshold_deg: NotNegative = 0.0
+    """Dead band of the sway estimate."""
+    tilt_gain: NotNegative = 0.0
+    """Gain on the tilt of the joint's base (the support or the segment below); 0 disables it."""
+    tilt_threshold_deg_s: NotNegative = 0.0
+    """Dead band of the base's tilt velocity."""
+    translation_gain: NotNegative = 0.0
+    """Gain on the linear acceleration of the joint's base; 0 disables it."""
+    translation_threshold_m_s2: NotNegative = 0.0
+    """Dead band of the acceleration estimate."""
+    contact_gain: Annotated[float, Field(ge=0, lt=1)] = 0.0
+    """Gain on the estimated external contact torque; 0 disables it."""
+    contact_threshold_nm: NotNegative = 0.0
+    """Dead band of the contact torque estimate."""
+    force_filter_ms: Milliseconds = 50.0
+    """Time constant of the first-order low-pass filter on the translation and contact estimates."""
+    smoothness: NotNegative = 0.05
+    """Smoothing of the dead-band edges; 0 gives sharp edges."""
+    feedback_deg_nm: NotNegative = 0.0
+    """Torque feedback gain: lean angle per unit of sustained torque; 0 disables it."""
+    feedback_s: Positive = 20.0
+    """Time constant of the low-pass filter in the torque feedback."""
+    lag_ms: Milliseconds = 0.0
+    """Time constant of each of two first-order lags on the summed signal, which model a delay."""
+    further_delay_ms: Milliseconds = 0.0
+    """Delay of the estimates in addition to the servo's lumped delay; whole ticks."""
+
+
+class FootTable(HardwareTable):
+    """Extent of the sole, measured from the ankle."""
+
+    ahead_m: Positive
+    """Distance from the ankle to the toes."""
+    behind_m: Positive
+    """Distance from the ankle to the heel."""
+
+
+class BoardHardware(BaseModel):
+    """What a board has, as a part of `[[board]]`."""
+
+    imu: bool = False
+    """Whether an IMU measures the segment's orientation in space. Required on the top board."""
+    force_plate: bool = False
+    """Whether a force plate measures the force and centre of pressure under the foot."""
+    clock: ClockTable = ClockTable()
+    sensors: SensorTable = SensorTable()
+    actuator: ActuatorTable = ActuatorTable()
+    passive: PassiveTable = PassiveTable()
+    stops: StopTable = StopTable()
+    foot: FootTable | None = None
+    estimators: EstimatorTable | None = None
+
+
+def clock_sheet(clock: ClockTable, tick_ms: float) -> ClockSheet:
+    """A clock in seconds and ticks."""
+    overruns = {whole_ticks(at_s * 1e3, tick_ms) or 0 for at_s in clock.overrun_at_s}
+    return ClockSheet(
+        skew_ppm=clock.skew_ppm,
+        jitter_s=clock.jitter_ms / 1e3,
+        start_up_ticks=whole_ticks(clock.start_up_ms, tick_ms) or 0,
+        start_up_jitter_ticks=whole_ticks(clock.start_up_jitter_ms, tick_ms) or 0,
+        overrun_ticks=tuple(sorted(overruns)),
+    )
+
+
+def sensor_sheet(sensors: SensorTable) -> SensorSheet:
+    """Sensors in SI units."""
+    return SensorSheet(
+        encoder_step_rad=2.0 * pi / 2**sensors.encoder_bits if sensors.encoder_bits else 0.0,
+        encoder_offset_rad=radians(sensors.encoder_offset_deg),
+        differentiates=sensors.joint_rate == "encoder",
+        joint_rate_filter_s=sensors.joint_rate_filter_ms / 1e3,
+        joint_rate_noise_rad_s_per_sqrt_hz=radians(sensors.joint_rate_noise_deg_s_per_sqrt_hz),
+        imu_noise_rad_per_sqrt_hz=radians(sensors.imu_noise_deg_per_sqrt_hz),
+        imu_rate_noise_rad_s_per_sqrt_hz=radians(sensors.imu_rate_noise_deg_s_per_sqrt_hz),
+        imu_bias_rad=radians(sensors.imu_bias_deg),
+        imu_rate_bias_rad_s=radians(sensors.imu_rate_bias_deg_s),
+        imu_height_m=sensors.imu_height_m,
+        imu_force_noise_m_s2_per_sqrt_hz=sensors.imu_force_noise_m_s2_per_sqrt_hz,
+        imu_force_bias_m_s2=sensors.imu_force_bias_m_s2,
+        torque_noise_nm_per_sqrt_hz=sensors.torque_noise_nm_per_sqrt_hz,
+        foot_force_noise_n_per_sqrt_hz=sensors.foot_force_noise_n_per_sqrt_hz,
+        foot_cop_noise_m_per_sqrt_hz=sensors.foot_cop_noise_m_per_sqrt_hz,
+    )
+
+
+def motor_sheet(actuator: ActuatorTable) -> MotorSheet:
+    """A motor in SI units."""
+    return MotorSheet(
+        torque_rate_nm_s=actuator.torque_rate_nm_s,
+        torque_step_nm=actuator.torque_step_nm,
+        lag_s=actuator.lag_ms / 1e3,
+        hold_ticks=actuator.hold_ticks,
+    )
+
+
+def passive_element(passive: PassiveTable) -> PassiveElement:
+    """Spring and damper in SI units."""
+    return PassiveElement(
+        rest_rad=radians(passive.rest_deg),
+        stiffness_nm_rad=passive.stiffness_nm_rad,
+        damping_nm_s_rad=passive.damping_nm_s_rad,
+    )
+
+
+def stop_sheet(stops: StopTable) -> StopSheet | None:
+    """Stops in SI units."""
+    if stops.low_deg is None and stops.high_deg is None:
+        return None
+    return StopSheet(
+        low_rad=None if stops.low_deg is None else radians(stops.low_deg),
+        high_rad=None if stops.high_deg is None else radians(stops.high_deg),
+    )
+
+
+def foot_sheet(foot: FootTable | None) -> FootSheet | None:
+    """The sole of a board that stands on the ground."""
+    return None if foot is None else FootSheet(foot.ahead_m, foot.behind_m)
+
+
+def estimator_sheet(table: EstimatorTable | None, tick_ms: float) -> EstimatorSheet | None:
+    """Estimators in SI units and ticks."""
+    if table is None:
+        return None
+    return EstimatorSheet(
+        servo_gain=table.servo_gain,
+        gravity_gain=table.gravity_gain,
+        gravity_threshold_rad=radians(table.gravity_threshold_deg),
+        tilt_gain=table.tilt_gain,
+        tilt_threshold_rad_s=radians(table.tilt_threshold_deg_s),
+        translation_gain=table.translation_gain,
+        translation_threshold_m_s2=table.translation_threshold_m_s2,
+        contact_gain=table.contact_gain,
+        contact_threshold_nm=table.contact_threshold_nm,
+        force_filter_s=table.force_filter_ms / 1e3,
+        smoothness=table.smoothness,
+        feedback_rad_nm=radians(table.feedback_deg_nm),
+        feedback_s=table.feedback_s,
+        lag_s=table.lag_ms / 1e3,
+        further_delay_ticks=whole_ticks(table.further_delay_ms, tick_ms) or 0,
+    )
+
+
+def sensor_names(board: BoardHardware) -> tuple[SensorName, ...]:
+    """Names of the sensors that a board has."""
+    return sensors_of(sensor_sheet(board.sensors), imu=board.imu, force_plate=board.force_plate)
+
+
+def hardware_misfits(i: int, board: BoardHardware, body: BodyNames) -> Iterator[str]:
+    """What is wrong between the values of board i's hardware, each as `path: reason`."""
+    path = f"board.{i}"
+    yield from _clock_misfits(f"{path}.clock", board.clock, body)
+    yield from sensor_misfits(f"{path}.sensors", board)
+    yield from _estimator_misfits(path, board, body)
+    if board.foot is not None and i > 0:
+        yield f"{path}.foot: only the lowest board can have a foot; move the table to board.0"
+
+
+def sensor_misfits(path: str, board: BoardHardware) -> Iterator[str]:
+    """Yield the keys of the sensor table at `path` that do not apply to the board."""
+    sensors = board.sensors
+    for key in sorted(sensors.model_fields_set):
+        if key.startswith("imu_") and getattr(sensors, key) and not board.imu:
+            yield f"{path}.{key}: this board has no IMU; set imu = true or remove the key"
+        if key.startswith("foot_") and getattr(sensors, key) and not board.force_plate:
+            yield (
+                f"{path}.{key}: this board has no force plate; set force_plate = true or"
+                " remove the key"
+            )
+    if sensors.joint_rate == "encoder" and sensors.joint_rate_noise_deg_s_per_sqrt_hz:
+        yield (
+            f"{path}.joint_rate_noise_deg_s_per_sqrt_hz: does not apply to an encoder; set"
+            ' joint_rate = "gyroscope" or remove the key'
+        )
+    if sensors.joint_rate == "gyroscope" and sensors.joint_rate_filter_ms:
+        yield (
+            f"{path}.joint_rate_filter_ms: does not apply to a gyroscope; set joint_rate ="
+            ' "encoder" or remove the key'
+        )
+
+
+def _estimator_misfits(path: str, board: BoardHardware, body: BodyNames) -> Iterator[str]:
+    if board.estimators is None:
+        return
+    further_ms, path = board.estimators.further_delay_ms, f"{path}.estimators.further_delay_ms"
+    ticks = whole_ticks(further_ms, body.tick_ms)
+    if ticks is None:
+        yield f"{path}: {further_ms:g} ms is not a whole number of ticks of {body.tick_ms:g} ms"
+    elif ticks > LUMPED_DELAY_TICKS_MAX:
+        yield f"{path}: {ticks:,} ticks exceed the limit of {LUMPED_DELAY_TICKS_MAX:,} ticks"
+
+
+def _clock_misfits(path: str, clock: ClockTable, body: BodyNames) -> Iterator[str]:
+    overruns = enumerate(clock.overrun_at_s)
+    times_ms = {
+        "start_up_ms": clock.start_up_ms,
+        "start_up_jitter_ms": clock.start_up_jitter_ms,
+        **{f"overrun_at_s.{n}": at_s * 1e3 for n, at_s in overruns},
+    }
+    for key, value_ms in times_ms.items():
+        if whole_ticks(value_ms, body.tick_ms) is None:
+            yield (
+                f"{path}.{key}: {value_ms:g} ms is not a whole number of ticks of {body.tick_ms:g}"
+                " ms"
+            )
+    if clock.jitter_ms >= body.tick_ms:
+        yield (
+            f"{path}.jitter_ms: {clock.jitter_ms:g} ms must be less than one tick"
+            f" ({body.tick_ms:g} ms)"
+        )
+
+
+def realtime_clock_misfits(path: str, clock: ClockTable) -> Iterator[str]:
+    """What of a clock means nothing in realtime, each as `path: reason`."""
+    real = "realtime mode measures jitter and overruns instead of simulating them; remove the key"
+    if clock.jitter_ms:
+        yield f"{path}.jitter_ms: {real}"
+    if clock.overrun_at_s:
+        yield f"{path}.overrun_at_s: {real}"

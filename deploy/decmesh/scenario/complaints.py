@@ -1,0 +1,84 @@
+"""Turns pydantic's validation errors into one line each, with the path of the key."""
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Any, get_args
+
+from pydantic import BaseModel, ValidationError
+
+from decmesh.scenario.addresses import HOST_OF_EACH_PATTERN, HOST_PATTERN
+from decmesh.scenario.link_fault_tables import LINK_PATTERN
+from decmesh.scenario.settings import hint
+from decmesh.scenario.tables import NAME_PATTERN
+
+WRITTEN = {
+    LINK_PATTERN: "is not a valid link; expected e.g. ankle-knee, or all",
+    NAME_PATTERN: "is not a valid name; use up to 16 of a-z, 0-9 and _, with a letter first",
+    HOST_PATTERN: "is not a valid address; use a name, 10.0.0.1 or [fd00::1], without a port",
+    HOST_OF_EACH_PATTERN: "is not a valid address; expected e.g. 10.0.{n}.1 or {joint}.local",
+}
+"""What is wrong with a text that does not match a pattern."""
+UNION_MEMBER = re.compile(r"bool|int|float|str|constrained-\w+|[\w-]+\[.*\]")
+"""The labels that pydantic adds to a path for the members of a union of plain types."""
+
+
+def complaints_of(error: ValidationError, root: type[BaseModel]) -> Iterator[str]:
+    """Yield the errors of a `root` table, each as `path: reason`."""
+    for issue in error.errors():
+        path = ".".join(map(str, _follow(root, issue["loc"])[0]))
+        message = issue["msg"].removeprefix("Value error, ")
+        if issue["type"] == "extra_forbidden":
+            *parents, key = issue["loc"]
+            message = f"unknown key; {hint(str(key), _keys_at(root, parents))}"
+        elif issue["type"] == "string_pattern_mismatch":
+            message = f"{issue['input']!r} {WRITTEN.get(issue['ctx']['pattern'], 'is invalid')}"
+        elif issue["type"] == "float_type" and str(issue["input"]).endswith("%"):
+            message = f"{issue['input']!r:.20} is not a number; write a fraction, e.g. 0.2 for 20%"
+        elif issue["type"] in ("float_type", "int_type"):
+            message += f", not {issue['input']!r:.40}"
+        elif issue["type"] == "literal_error" and not str(issue["input"]).isascii():
+            message += f", not {issue['input']!r:.40}"  # It may only look like a valid choice.
+        yield f"{path}: {message[0].lower()}{message[1:]}"
+
+
+def _keys_at(root: type[BaseModel], location: Sequence[str | int]) -> list[str]:
+    """Return the keys of the table at a pydantic location, such as `event.0.cut`."""
+    _, tables = _follow(root, location)
+    return list(dict.fromkeys(key for table in tables for key in table.model_fields))
+
+
+def _follow(
+    root: type[BaseModel], location: Sequence[str | int]
+) -> tuple[list[str | int], list[type[BaseModel]]]:
+    """Return the path in the file for a pydantic location, and the tables that it leads to.
+
+    A location also names the member of each union, as `cut` in `event.0.cut.link`. The file
+    contains no such key.
+    """
+    path: list[str | int] = []
+    tables: list[type[BaseModel]] = [root]
+    for key in location:
+        if isinstance(key, str):
+            members = [table for table in tables if _is_called(table, key)]
+            if len(tables) > 1 and members:
+                tables = members
+                continue
+            fields = [table.model_fields[key] for table in tables if key in table.model_fields]
+            if not tables and UNION_MEMBER.fullmatch(key):
+                continue
+            tables = [inner for field in fields for inner in _tables_in(field.annotation)]
+        path.append(key)
+    return path, tables
+
+
+def _tables_in(kind: Any) -> list[type[BaseModel]]:
+    """Tables that a type is made of: itself, or those of a list or a choice."""
+    if isinstance(kind, type) and issubclass(kind, BaseModel):
+        return [kind]
+    return [table for inner in get_args(kind) for table in _tables_in(inner)]
+
+
+def _is_called(table: type[BaseModel], name: str) -> bool:
+    """Whether a table's tag, its `do` or `kind`, can have this value."""
+    tags = (table.model_fields.get(key) for key in ("do", "kind"))
+    return any(name in get_args(tag.annotation) for tag in tags if tag is not None)

@@ -1,0 +1,379 @@
+"""Misfits: what does not go together in a scenario file, though each value is fine by itself.
+
+Rule: each is `path: reason`; what could not be read at all is reported elsewhere.
+"""
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+from math import cos, radians
+from operator import itemgetter
+from pathlib import Path
+from typing import Any, TypeGuard, TypeVar
+
+from pydantic import TypeAdapter, ValidationError
+
+from decmesh.scenario.addresses import address_misfits, exposure_misfits
+from decmesh.scenario.board_tables import hardware_misfits, realtime_clock_misfits, sensor_names
+from decmesh.scenario.event_tables import (
+    AnyEvent,
+    BodyNames,
+    commands,
+    standing_links,
+)
+from decmesh.scenario.link_fault_tables import StandingLink
+from decmesh.scenario.mcu_table import mcu_conflicts
+from decmesh.scenario.module_file import read_module
+from decmesh.scenario.parents import parent_misfits, standing_in, structure_from
+from decmesh.scenario.realtime_tables import Rounds, realtime_misfits
+from decmesh.scenario.sockets import socket_misfits, with_sockets
+from decmesh.scenario.tables import (
+    BoardTable,
+    ElectionTable,
+    RigTable,
+    RunTable,
+    SocketTable,
+    StrictTable,
+)
+from decmesh.scenario.ticks import MeaningError, whole_ticks
+from protocol.process.certificates import certificate_name_conflicts
+from protocol.robot.body_changes import BodyCommand, LoadError, refitted
+from protocol.robot.events import Command
+from protocol.robot.hardware import Link
+from protocol.wire.access import PLANT
+
+AnyTable = TypeVar("AnyTable", bound=StrictTable)
+MUJOCO_BOARDS_MAX = 100
+"""MuJoCo's cost grows with the cube of a chain's length."""
+
+
+def misfits(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
+    """What is wrong between values that are fine by themselves, each as `path: reason`.
+
+    In these folders lie the files that it names.
+    """
+    run = _if_valid(RunTable, tree.get("run", {}))
+    election = _if_valid(ElectionTable, tree.get("election", {}))
+    entries = tree.get("board")
+    boards = [_if_valid(BoardTable, entry) for entry in entries] if _is_list(entries) else []
+    rig = _if_valid(RigTable, tree.get("rig", {}))
+    there_are = [board for board in boards if board is not None]
+    socket_errors, with_all_sockets = _sockets(tree, boards, run or RunTable())
+    yield from socket_errors
+    if rig is not None and all(boards):
+        yield from _rig_misfits(rig, with_all_sockets or there_are)
+        yield from _transport_misfits(rig, run, there_are, tree)
+    if run is not None:
+        yield from _run_misfits(run, election)
+        yield from _engine_misfits(run, len(boards))
+        for i, board in enumerate(boards):
+            if board is not None:
+                yield from hardware_misfits(i, board, body_of(run, [], folders))
+                yield from mcu_conflicts(board)
+    yield from _structure_misfits(tree, boards, run, election)
+    if election is not None:
+        yield from _air_misfits(election)
+    if run is not None and run.mode == "realtime":
+        there = [(i, board) for i, board in enumerate(boards) if board is not None]
+        yield from _realtime_misfits(tree.get("realtime", {}), run, election, there)
+    yield from _joint_misfits(entries if _is_list(entries) else [])
+    if run is not None and with_all_sockets is not None:
+        reach = 1 if election is None else election.reach
+        sockets = len(with_all_sockets) - len(boards)
+        body = body_of(run, with_all_sockets, folders, reach=reach, sockets=sockets)
+        yield from _event_misfits(tree, body)
+    yield from _posture_misfits(there_are, run or RunTable())
+    yield from _stop_misfits(there_are)
+
+
+def _sockets(
+    tree: dict[str, Any], boards: list[BoardTable | None], run: RunTable
+) -> tuple[list[str], list[BoardTable] | None]:
+    """Return the errors of the sockets, and boards plus sockets if all of them are valid."""
+    entries = tree.get("socket")
+    tables = [_if_valid(SocketTable, entry) for entry in entries] if _is_list(entries) else []
+    if not (all(boards) and all(tables)):
+        return [], None
+    valid, sockets = list(filter(None, boards)), list(filter(None, tables))
+    transport = rig.get("transport") if isinstance(rig := tree.get("rig"), dict) else None
+    errors = list(socket_misfits(sockets, valid, run, transport)) if sockets else []
+    return errors, None if errors else with_sockets(valid, sockets)
+
+
+def _structure_misfits(
+    tree: dict[str, Any],
+    boards: list[BoardTable | None],
+    run: RunTable | None,
+    election: ElectionTable | None,
+) -> Iterator[str]:
+    """What does not fit who stands on whom."""
+    standing = standing_in(tree)
+    wrong = list(parent_misfits(standing))
+    yield from wrong
+    if wrong or not standing:
+        return
+    structure = structure_from(standing)
+    for i, board in enumerate(boards):
+        if board is None:
+            continue
+        if run is not None:
+            yield from _delay_misfits(i, board, run, hops_up=structure.heights[i])
+        if not structure.children[i] and not board.imu:
+            which = "the top board" if structure.is_line else "the last board of a branch"
+            yield f"board.{i}.imu: {which} must carry an IMU; set imu = true"
+    if election is None or election.protocol == "quorum":  # See `quorum_conflicts`.
+        return
+    hops = -(-structure.diameter // election.reach)
+    if election.enabled and election.rounds < hops:
+        too_short = run is not None and round(election.period_s * 1e3 / run.tick_ms) <= hops
+        longer = ", and increase election.period_s" * too_short
+        yield (
+            f"election.rounds: {election.rounds} is less than the {hops} hops across the network,"
+            f" so the boards cannot agree; use at least {hops}{longer}"
+        )
+
+
+def _air_misfits(election: ElectionTable) -> Iterator[str]:
+    if election.medium == "wired":
+        return
+    if election.noise >= election.weakest / 2:
+        yield (
+            f"election.noise: {election.noise:g} must be less than half of election.weakest, or"
+            f" noise is mistaken for a transmission; use e.g. {election.weakest / 4:g}"
+        )
+    if election.incomplete == "keep-last":
+        yield (
+            "election.incomplete: 'keep-last' must detect missing neighbours, which a wireless"
+            " election cannot do; use 'each-side'"
+        )
+    if election.custom_rule is not None:
+        yield (
+            "election.rule: a custom rule needs individual candidates, but the wireless channel"
+            " delivers only sums; remove the rule or set election.medium to 'wired'"
+        )
+
+
+def _rig_misfits(rig: RigTable, boards: list[BoardTable]) -> Iterator[str]:
+    """Addresses that cannot be, and those that need to be said who may use them."""
+    yield from address_misfits(rig.host, rig.base_port, rig.board_host, boards)
+    if rig.security == "secret":
+        yield from exposure_misfits(rig.host, rig.listen, rig.board_host, boards)
+    if rig.security == "mtls":
+        yield from certificate_name_conflicts(board.joint for board in boards)
+    if rig.security == "mtls" and rig.keys is None:
+        yield "rig.keys: required with mtls; set it to the folder created by decmesh keys"
+
+
+def _transport_misfits(
+    rig: RigTable, run: RunTable | None, boards: list[BoardTable], tree: dict[str, Any]
+) -> Iterator[str]:
+    if rig.transport != "datagram":
+        return
+    if run is not None and run.mode != "realtime":
+        needs_lockstep = any(tree.get(key) for key in ("bus", "socket")) or run.pace is not None
+        needs_stream = needs_lockstep or any(board.mcu or board.command for board in boards)
+        yield (
+            'rig.transport: "datagram" cannot be used in lockstep, which needs every frame; set'
+            f" {'' if needs_stream else 'run.mode=realtime or '}rig.transport=stream"
+        )
+    for joint in [board.joint for board in boards if board.command][:1]:
+        yield (
+            f'rig.transport: "datagram" needs built-in boards, but {joint} is an external program;'
+            " remove its command key or set rig.transport=stream"
+        )
+
+
+def _realtime_misfits(
+    table: object,
+    run: RunTable,
+    election: ElectionTable | None,
+    boards: list[tuple[int, BoardTable]],
+) -> Iterator[str]:
+    rounds = None
+    if election is not None and election.enabled:
+        rounds = Rounds(election.period_s * 1e3, election.rounds)
+    rates_hz = [board.rate_hz for _, board in boards]
+    yield from realtime_misfits(table, rates_hz, tick_ms=run.tick_ms, pace=run.pace, rounds=rounds)
+    for i, board in boards:
+        yield from realtime_clock_misfits(f"board.{i}.clock", board.clock)
+
+
+ROUNDING_DEG = 1e-9
+_EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
+
+
+def _posture_misfits(boards: list[BoardTable], run: RunTable) -> Iterator[str]:
+    """A body that has fallen before it begins; the plant's own bound is the same (S21)."""
+    upright_kg_m = height_kg_m = 0.0
+    carried_kg = structure_from(boards).above([board.link.mass_kg for board in boards])
+    for board, above_kg in zip(boards, carried_kg, strict=True):
+        moment_kg_m = board.link.mass_kg * board.link.com_m + above_kg * board.link.length_m
+        upright_kg_m += moment_kg_m
+        height_kg_m += moment_kg_m * cos(radians(board.initial_deg))
+    if height_kg_m < run.fallen_below * upright_kg_m:
+        yield (
+            f"board.0.initial_deg: the initial centre of mass is below {run.fallen_below:g} of its"
+            " upright height, which counts as fallen; reduce the initial angles or"
+            " run.fallen_below"
+        )
+
+
+def _stop_misfits(boards: list[BoardTable]) -> Iterator[str]:
+    """Joints that begin beyond a stop of theirs."""
+    angles_deg = structure_from(boards).between([board.initial_deg for board in boards])
+    for i, (board, angle_deg) in enumerate(zip(boards, angles_deg, strict=True)):
+        low_deg, high_deg = board.stops.low_deg, board.stops.high_deg
+        path, begins = f"board.{i}.stops", f"{board.joint} starts at {angle_deg:g}°"
+        if low_deg is not None and high_deg is not None and low_deg >= high_deg:
+            yield f"{path}.low_deg: {low_deg:g} must be less than high_deg ({high_deg:g})"
+        elif low_deg is not None and angle_deg < low_deg - ROUNDING_DEG:
+            yield (
+                f"{path}.low_deg: {begins}, below the stop at {low_deg:g}°; change the stop or"
+                " initial_deg"
+            )
+        elif high_deg is not None and angle_deg > high_deg + ROUNDING_DEG:
+            yield (
+                f"{path}.high_deg: {begins}, above the stop at {high_deg:g}°; change the stop or"
+                " initial_deg"
+            )
+
+
+def _event_misfits(tree: dict[str, Any], body: BodyNames) -> Iterator[str]:
+    """Names and times that mean nothing for this body."""
+    links, events = tree.get("link", []), tree.get("event", [])
+    for i, entry in enumerate(links if _is_list(links) else []):
+        with suppress(ValidationError):  # That has been complained about already.
+            try:
+                standing_links(StandingLink.model_validate(entry), body)
+            except MeaningError as error:
+                yield f"link.{i}.{error}"
+    found: list[tuple[int, int, Command]] = []
+    for i, entry in enumerate(events if _is_list(events) else []):
+        with suppress(ValidationError):
+            try:
+                due = commands(_EVENT.validate_python(entry), [], body)
+            except MeaningError as error:
+                yield f"event.{i}.{error}"
+            else:
+                found += ((tick, i, command) for tick, command in due)
+    yield from _load_misfits(found, body)
+
+
+def _load_misfits(events: list[tuple[int, int, Command]], body: BodyNames) -> Iterator[str]:
+    """Loads that cannot be taken off, as nobody has put them on; each with tick and place."""
+    links: Sequence[Link] = body.links
+    for _tick, i, command in sorted(events, key=itemgetter(0)):
+        if isinstance(command, BodyCommand) and command.link not in body.sockets:
+            try:
+                links = refitted(links, command)
+            except LoadError as error:
+                yield f"event.{i}.mass_kg: {error}"
+
+
+def body_of(
+    run: RunTable,
+    boards: list[BoardTable],
+    folders: Sequence[Path],
+    *,
+    reach: int = 1,
+    sockets: int = 0,
+) -> BodyNames:
+    """What names and times in events stand for; the last `sockets` boards are sockets."""
+    return BodyNames(
+        joints=[board.joint for board in boards],
+        near=structure_from(boards).within(reach),
+        segments=[board.link.name for board in boards],
+        sensors=[sensor_names(board) for board in boards],
+        links=[board.link.sheet(run.arithmetic) for board in boards],
+        tick_ms=run.tick_ms,
+        ticks=whole_ticks(run.duration_s * 1e3, run.tick_ms) or 0,
+        folders=folders,
+        arithmetic=run.arithmetic,
+        sockets=range(len(boards) - sockets, len(boards)),
+        read_module=partial(read_module, tick_ms=run.tick_ms, folders=folders),
+    )
+
+
+def _joint_misfits(entries: list[Any]) -> Iterator[str]:
+    taken: dict[str, int] = {}
+    for i, entry in enumerate(entries):
+        joint = entry.get("joint") if isinstance(entry, dict) else None
+        if not isinstance(joint, str):
+            continue
+        if joint == PLANT:
+            yield f"board.{i}.joint: {joint!r} is reserved; choose another name"
+        elif taken.setdefault(joint, i) != i:
+            yield (
+                f"board.{i}.joint: {joint!r} is already used by board.{taken[joint]}; choose"
+                " another name"
+            )
+
+
+def _run_misfits(run: RunTable, election: ElectionTable | None) -> Iterator[str]:
+    if whole_ticks(run.duration_s * 1e3, run.tick_ms) is None:
+        yield _not_whole("run.duration_s", f"{run.duration_s:g} s", run.tick_ms)
+    if election is None:
+        return
+    period_ticks = whole_ticks(election.period_s * 1e3, run.tick_ms)
+    if period_ticks is None:
+        yield _not_whole("election.period_s", f"{election.period_s:g} s", run.tick_ms)
+    elif election.rounds >= period_ticks:
+        yield (
+            f"election.rounds: {election.rounds} rounds of one tick each must be shorter than the"
+            f" period of {period_ticks} ticks; use fewer rounds or increase election.period_s"
+        )
+
+
+def _engine_misfits(run: RunTable, boards: int) -> Iterator[str]:
+    if run.engine != "mujoco":
+        if run.ground_friction != RunTable().ground_friction:
+            libm = " and run.arithmetic=libm" * (run.arithmetic == "portable")
+            other = f"set run.engine=mujoco{libm} or " * (boards <= MUJOCO_BOARDS_MAX)
+            yield (
+                f"run.ground_friction: {run.ground_friction:g} has no effect, because the foot of"
+                f" the built-in engine cannot slip; {other}remove the key"
+            )
+        return
+    if run.arithmetic == "portable":
+        yield (
+            'run.arithmetic: "portable" cannot be combined with run.engine = "mujoco", whose'
+            " results depend on the machine; set run.arithmetic=libm"
+        )
+    if boards > MUJOCO_BOARDS_MAX:
+        default = RunTable().ground_friction
+        friction = f" and run.ground_friction={default:g}" * (run.ground_friction != default)
+        yield (
+            f'run.engine: "mujoco" supports up to {MUJOCO_BOARDS_MAX} boards, not {boards}; set'
+            f" run.engine=built-in{friction}"
+        )
+
+
+def _delay_misfits(i: int, board: BoardTable, run: RunTable, *, hops_up: int) -> Iterator[str]:
+    path, delay_ms = f"board.{i}.lumped_delay_ms", board.lumped_delay_ms
+    delay_ticks = whole_ticks(delay_ms, run.tick_ms)
+    if delay_ticks is None:
+        yield _not_whole(path, f"{delay_ms:g} ms", run.tick_ms)
+    elif delay_ticks < hops_up:
+        yield (
+            f"{path}: {delay_ms:g} ms is too short; use at least {hops_up * run.tick_ms:g} ms,"
+            f" because data from the top board takes {hops_up} hops of {run.tick_ms:g} ms"
+        )
+
+
+def _if_valid(table: type[AnyTable], values: object) -> AnyTable | None:
+    """The table, for a look at it beside others; keys that it does not know are left out."""
+    known = table.model_fields
+    if isinstance(values, dict):
+        values = {key: value for key, value in values.items() if key in known}
+    try:
+        return table.model_validate(values)
+    except ValidationError:
+        return None
+
+
+def _is_list(values: object) -> TypeGuard[list[Any]]:
+    return isinstance(values, list)
+
+
+def _not_whole(path: str, value: str, tick_ms: float) -> str:
+    return f"{path}: {value} is not a whole number of ticks of {tick_ms:g} ms"

@@ -1,0 +1,498 @@
+"""Events and link faults of a scenario: what a file may say, and the commands that it becomes.
+
+    [[link]]                        [[event]]
+    link = "all"                    at_s = 3.0
+    loss = 0.2                      do = "cut"
+                                    link = "ankle-knee"
+                                    duration_s = 1.0
+
+A link is named by its two joints, or "all". With `one_way` only frames from the first joint's board
+to the second's are meant.
+"""
+
+import json
+import math
+from collections.abc import Callable, Container, Sequence
+from pathlib import Path
+from typing import Annotated, Any, Literal, NamedTuple, Self, assert_never
+
+from pydantic import BaseModel, ConfigDict, Field, model_validator
+
+from decmesh.scenario.link_fault_tables import LinkFaultTable, LinkName, StandingLink
+from decmesh.scenario.link_tables import LinkSheetTable, link_of
+from decmesh.scenario.sensor_faults import FaultAmounts, fault_amount
+from decmesh.scenario.stimulus_tables import Amplitude, AnyStimulus, sized
+from decmesh.scenario.ticks import MeaningError, whole
+from protocol.arithmetic.functions import ArithmeticName
+from protocol.robot import events
+from protocol.robot.body_changes import Load, Swap, said_of
+from protocol.robot.events import DELAY_TICKS_MAX, PERFECT, Command, EventError, Pairs
+from protocol.robot.hardware import Link
+from protocol.robot.modules import Attach, ModuleError
+from protocol.robot.scenario import LinkFaults
+from protocol.robot.sensors import ALL, Faultable, FaultKind
+from protocol.robot.structure import Near, all_pairs
+
+Seconds = Annotated[float, Field(ge=0, le=100_000)]
+
+
+class EventTable(BaseModel):
+    """A scheduled event."""
+
+    model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
+
+    at_s: Seconds
+    """Time of the event, counted from the release of the body."""
+
+
+class CutTable(EventTable):
+    """Cut a link, so that it drops every frame."""
+
+    do: Literal["cut"]
+    link: LinkName
+    """The link's two joints, e.g. knee-hip, or all."""
+    one_way: bool = False
+    """Affect only frames sent from the first joint to the second."""
+    duration_s: Seconds | None = None
+    """Duration of the fault. Default: until another event clears it."""
+
+
+class HealTable(EventTable):
+    """Remove all faults from a link."""
+
+    do: Literal["heal"]
+    link: LinkName = "all"
+    """The link's two joints, e.g. knee-hip, or all."""
+    one_way: bool = False
+    """Affect only frames sent from the first joint to the second."""
+
+
+class LinkFaultEventTable(EventTable, LinkFaultTable):
+    """Change the fault parameters of a link. Omitted keys keep their current values."""
+
+    do: Literal["faults"]
+    link: LinkName = "all"
+    """The link's two joints, e.g. knee-hip, or all."""
+    one_way: bool = False
+    """Affect only frames sent from the first joint to the second."""
+    duration_s: Seconds | None = None
+    """Duration of the fault. Default: until another event clears it."""
+
+
+class PushTable(EventTable):
+    """Apply a horizontal force at a segment's centre of mass."""
+
+    do: Literal["push"]
+    segment: str
+    """Name of the segment."""
+    force_n: Annotated[float, Field(ge=-10_000, le=10_000)]
+    """Horizontal force; positive is forward."""
+    duration_s: Annotated[float, Field(gt=0, le=10_000)] = 0.1
+    """Duration of the push."""
+
+
+class WrenchTable(EventTable):
+    """Apply a force and a moment to a segment, times a waveform of range 1 or a file's values."""
+
+    do: Literal["wrench"]
+    segment: str
+    """Name of the segment."""
+    point_m: Annotated[float, Field(ge=0, le=1000)] | None = None
+    """Point of application, from the joint along the segment. Default: its centre of mass."""
+    forward_n: Annotated[float, Field(ge=-10_000, le=10_000)] = 0.0
+    """Horizontal force; positive is forward."""
+    up_n: Annotated[float, Field(ge=-10_000, le=10_000)] = 0.0
+    """Vertical force; positive is upward."""
+    moment_nm: Annotated[float, Field(ge=-10_000, le=10_000)] = 0.0
+    """Moment; positive is forward."""
+    stimulus: AnyStimulus
+
+
+class TiltTable(EventTable):
+    """Tilt the support about the ankle, in addition to any motion in progress."""
+
+    do: Literal["tilt"]
+    peak_to_peak_deg: Annotated[float, Field(ge=-40, le=40)] | None = None
+    """Peak-to-peak amplitude. If positive, positive stimulus values tilt the toes down."""
+    velocity_deg_s: Annotated[float, Field(gt=0, le=1000)] | None = None
+    """Peak velocity."""
+    stimulus: AnyStimulus
+
+
+class TranslationTable(EventTable):
+    """Move the support forward and backward, in addition to any motion in progress."""
+
+    do: Literal["translation"]
+    peak_to_peak_m: Annotated[float, Field(ge=-10, le=10)] | None = None
+    """Peak-to-peak amplitude. If positive, positive stimulus values move the support forward."""
+    velocity_m_s: Annotated[float, Field(gt=0, le=100)] | None = None
+    """Peak velocity."""
+    stimulus: AnyStimulus
+
+
+class ReferenceTable(EventTable):
+    """Change a board's reference angle."""
+
+    do: Literal["reference"]
+    joint: str
+    """Joint of the affected board."""
+    reference_deg: Annotated[float, Field(ge=-180, le=180)]
+    """New reference angle."""
+
+
+class LoadTable(EventTable):
+    """Attach a load to a segment or remove it. Joint angles and velocities are unchanged."""
+
+    do: Literal["load", "unload"]
+    segment: str
+    """Name of the segment."""
+    mass_kg: Annotated[float, Field(gt=0, le=10_000)]
+    """Mass of the load."""
+    point_m: Annotated[float, Field(ge=0, le=1000)] | None = None
+    """Load position, from the joint along the segment. Default: the segment's centre of mass."""
+    inertia_kg_m2: Annotated[float, Field(ge=0, le=1_000_000)] = 0.0
+    """Inertia of the load about its centre of mass; 0 is a point mass."""
+
+
+class PlugTable(EventTable):
+    """Unplug a board (kill its process), or plug in a new one. A socket takes a module."""
+
+    do: Literal["unplug", "plug"]
+    joint: str
+    """Joint of the affected board."""
+    link: LinkSheetTable | None = None
+    """Replacement segment installed with the board. Default: keep the current segment."""
+    module: str | dict[str, Any] | None = None
+    """Module for an empty socket: a file, a built-in module's name, or the file's keys."""
+    duration_s: Seconds | None = None
+    """For unplug: time until the board or module is plugged in again. Default: never."""
+
+    @model_validator(mode="after")
+    def _brought(self) -> Self:
+        if self.do == "unplug" and self.link is not None:
+            raise ValueError(
+                "link (a replacement segment) is not allowed with unplug; move it to the plug event"
+            )
+        if self.module is not None and (self.do == "unplug" or self.link is not None):
+            raise ValueError("module is not allowed with unplug or with link; remove one of them")
+        if self.do == "plug" and self.duration_s is not None:
+            raise ValueError("duration_s is not allowed with plug; move it to the unplug event")
+        return self
+
+
+class SensorFaultTable(EventTable, FaultAmounts):
+    """Inject or clear a sensor fault."""
+
+    do: Literal["sensor"]
+    joint: str
+    """Joint of the affected board."""
+    sensor: Faultable = "encoder"
+    """Affected sensor."""
+    fault: FaultKind
+    """Fault to inject; ok clears the fault."""
+    duration_s: Seconds | None = None
+    """Duration of the fault. Default: until another event clears it."""
+
+
+class ResolvedCommandTable(EventTable):
+    """Apply a command exactly as recorded. `decmesh save` uses it where no other event is exact."""
+
+    do: Literal["command"]
+    command: str
+    """A command of the wire specification as a JSON array, in SI units and ticks."""
+
+
+AnyEvent = Annotated[
+    CutTable
+    | HealTable
+    | LinkFaultEventTable
+    | PushTable
+    | TiltTable
+    | TranslationTable
+    | WrenchTable
+    | ReferenceTable
+    | SensorFaultTable
+    | LoadTable
+    | PlugTable
+    | ResolvedCommandTable,
+    Field(discriminator="do"),
+]
+
+
+class BodyNames(NamedTuple):
+    """What names and times in events stand for."""
+
+    joints: Sequence[str]
+    near: Near
+    """Of each board, its neighbours."""
+    segments: Sequence[str]
+    sensors: Sequence[Sequence[str]]
+    """Of each board."""
+    links: Sequence[Link]
+    """Data sheets, as they are at first."""
+    tick_ms: float
+    ticks: int
+    folders: Sequence[Path]
+    """Where files may lie that it names."""
+    arithmetic: ArithmeticName = "libm"
+    sockets: Container[int] = ()
+    read_module: Callable[[str | dict[str, Any]], str] | None = None
+    """Resolves the `module` key of a plug event; None if there can be no modules."""
+
+
+def directed_pairs(link: str, joints: Sequence[str], near: Near, *, one_way: bool) -> Pairs:
+    """Directed links (sender, receiver) that a name stands for; none stand for all.
+
+    In `left-knee-hip`, the first dash stands for the underscore of `left_knee`.
+    Raises `MeaningError`.
+    """
+    if link == "all":
+        return ()
+    words = link.split("-")
+    if len(words) == 1:
+        raise MeaningError(
+            f"link: invalid link {link!r}; expected two joints, e.g. {'-'.join(joints[:2])}"
+        )
+    ends = [("_".join(words[:end]), "_".join(words[end:])) for end in range(1, len(words))]
+    names = max(ends, key=lambda pair: len(set(pair) & set(joints)))
+    for name in names:
+        if name not in joints:
+            raise MeaningError(f"link: unknown joint {name!r}; choose from {', '.join(joints)}")
+    sender, receiver = (joints.index(name) for name in names)
+    if sender not in near[receiver]:
+        raise MeaningError(
+            f"link: {names[0]} and {names[1]} are not neighbours; name two connected joints"
+        )
+    there, back = (sender, receiver), (receiver, sender)
+    return (there,) if one_way else (there, back)
+
+
+def changes(table: LinkFaultTable, body: BodyNames) -> dict[str, float]:
+    """Give the parameters of a link as `protocol.robot.events.LinkParameters` has them."""
+    found = {}
+    for name, value in table.model_dump(include=set(LinkFaultTable.model_fields)).items():
+        if value is None:
+            continue
+        if name.endswith("_ms"):
+            ticks = whole(value, body.tick_ms, name)
+            if ticks > DELAY_TICKS_MAX:
+                raise MeaningError(f"{name}: {ticks} ticks exceed the limit of {DELAY_TICKS_MAX}")
+            found[name.replace("_ms", "_ticks")] = float(ticks)
+        else:
+            found[name] = float(value)
+    return found
+
+
+def standing_links(table: StandingLink, body: BodyNames) -> list[LinkFaults]:
+    """Resolve a `[[link]]` table, for each directed link."""
+    pairs = directed_pairs(table.link, body.joints, body.near, one_way=table.one_way)
+    return [LinkFaults(*pair, changes(table, body)) for pair in pairs or all_pairs(body.near)]
+
+
+def merged_links(tables: Sequence[StandingLink], body: BodyNames) -> list[LinkFaults]:
+    """Resolve all `[[link]]` tables: one entry for each directed link, later tables on top."""
+    found: dict[tuple[int, int], dict[str, float]] = {}
+    for table in tables:
+        for link in standing_links(table, body):
+            found.setdefault((link.sender, link.receiver), {}).update(link.changes)
+    return [LinkFaults(*pair, new) for pair, new in sorted(found.items())]
+
+
+def commands(
+    event: "AnyEvent", standing: Sequence[LinkFaults], body: BodyNames
+) -> list[tuple[int, Command]]:
+    """Resolve an `[[event]]` table to commands with their ticks. Raises `MeaningError`."""
+    tick = whole(event.at_s * 1e3, body.tick_ms, "at_s")
+    if tick >= body.ticks:
+        raise MeaningError(
+            f"at_s: {event.at_s:g} s is not before the end of the run; use an earlier time or"
+            " increase run.duration_s"
+        )
+    if isinstance(event, CutTable | LinkFaultEventTable):
+        found = _for_a_while(event, tick, standing, body)
+    else:
+        found = [(tick, _command(event, body))]
+        if isinstance(event, PlugTable) and event.link is not None:
+            board = _index(event.joint, body.joints, "joint")
+            found.insert(0, (tick, Swap(board, *said_of(link_of(event.link, body.arithmetic)))))
+        if isinstance(event, PlugTable) and event.duration_s is not None:
+            end = tick + whole(event.duration_s * 1e3, body.tick_ms, "duration_s")
+            if end < body.ticks:
+                found.append((end, events.Plug(_index(event.joint, body.joints, "joint"))))
+    try:
+        for _, command in found:
+            events.check_event(command, list(body.joints), body.near)
+    except EventError as error:
+        key = "command" if isinstance(event, ResolvedCommandTable) else "do"
+        raise MeaningError(f"{key}: {error}") from error
+    return found
+
+
+Commanding = (
+    HealTable
+    | PushTable
+    | WrenchTable
+    | TiltTable
+    | TranslationTable
+    | ReferenceTable
+    | SensorFaultTable
+    | LoadTable
+    | PlugTable
+    | ResolvedCommandTable
+)
+"""What becomes one command."""
+
+
+def _command(event: Commanding, body: BodyNames) -> Command:
+    """The one command that an event becomes."""
+    command: Command
+    match event:
+        case HealTable():
+            command = events.LinkRepair(
+                directed_pairs(event.link, body.joints, body.near, one_way=event.one_way)
+            )
+        case PushTable():
+            link = _index(event.segment, body.segments, "segment")
+            ticks = _duration_ticks(event.duration_s, body)
+            command = events.Push(link, float(event.force_n), ticks)
+        case WrenchTable():
+            command = _wrench(event, body)
+        case TiltTable() | TranslationTable():
+            command = _motion(event, body)
+        case ReferenceTable():
+            rad = math.radians(event.reference_deg)
+            command = events.ReferenceChange(_index(event.joint, body.joints, "joint"), rad)
+        case SensorFaultTable():
+            command = _sensor_fault(event, body)
+        case LoadTable():
+            command = _load(event, body)
+        case PlugTable():
+            command = _plugging(event, body)
+        case ResolvedCommandTable():
+            command = _resolved_command(event.command, body)
+        case _:
+            assert_never(event)
+    return command
+
+
+def _resolved_command(text: str, body: BodyNames) -> Command:
+    try:
+        command = events.command_of(json.loads(text))
+    except (ValueError, RecursionError) as error:
+        raise MeaningError(f"command: {error}; expected e.g. '[\"push\", 0, 20.0, 100]'") from error
+    if isinstance(command, Attach) and command.board not in body.sockets:
+        raise MeaningError(f"command: board {command.board} is not a socket; use a [[socket]]")
+    return command
+
+
+def _plugging(event: PlugTable, body: BodyNames) -> events.Plugging | Attach:
+    board = _index(event.joint, body.joints, "joint")
+    if event.module is None:
+        return events.Plug(board) if event.do == "plug" else events.Unplug(board)
+    if board not in body.sockets or body.read_module is None:
+        raise MeaningError(f"module: {event.joint} is not a socket; declare one with [[socket]]")
+    try:
+        return Attach(board, body.read_module(event.module))
+    except ModuleError as error:
+        raise MeaningError(f"module: {error}") from error
+
+
+def _point_m(event: WrenchTable | LoadTable, link: int, body: BodyNames) -> float:
+    if event.point_m is None and link in body.sockets:
+        raise MeaningError(f"point_m: required for the socket {event.segment}, whose module varies")
+    return body.links[link].com_m if event.point_m is None else event.point_m
+
+
+def _wrench(event: WrenchTable, body: BodyNames) -> events.Wrench:
+    link = _index(event.segment, body.segments, "segment")
+    at_m = _point_m(event, link, body)
+    acting = float(event.forward_n), float(event.up_n), float(event.moment_nm)
+    if not any(acting):
+        raise MeaningError("forward_n: a wrench needs a non-zero forward_n, up_n or moment_nm")
+    given = Amplitude(1.0, None, max(map(abs, acting)))
+    _, stimulus = sized(event.stimulus, given, unit="", folders=body.folders)
+    return events.Wrench(link, float(at_m), *acting, stimulus)
+
+
+def _load(event: LoadTable, body: BodyNames) -> Load:
+    link = _index(event.segment, body.segments, "segment")
+    at_m = _point_m(event, link, body)
+    mass_kg = event.mass_kg if event.do == "load" else -event.mass_kg
+    return Load(link, float(mass_kg), float(at_m), float(event.inertia_kg_m2))
+
+
+def _motion(event: TiltTable | TranslationTable, body: BodyNames) -> events.SupportCommand:
+    """What moves the support. The complaint of a size has the name that it has here."""
+    if isinstance(event, TiltTable):
+        unit, ends = "rad", ("_deg", "_deg_s")
+        given = Amplitude(_rad(event.peak_to_peak_deg), _rad(event.velocity_deg_s))
+    else:
+        unit, ends = "m", ("_m", "_m_s")
+        given = Amplitude(event.peak_to_peak_m, event.velocity_m_s)
+    try:
+        size, stimulus = sized(event.stimulus, given, unit=unit, folders=body.folders)
+    except MeaningError as error:
+        key, colon, why = str(error).partition(":")
+        named = {"peak_to_peak": f"{key}{ends[0]}", "velocity": f"{key}{ends[1]}"}.get(key, key)
+        raise MeaningError(f"{named}{colon}{why}") from error
+    if isinstance(event, TiltTable):
+        return events.Tilt(size, stimulus)
+    return events.Translation(size, stimulus)
+
+
+def _rad(degrees: float | None) -> float | None:
+    return None if degrees is None else math.radians(degrees)
+
+
+def _for_a_while(
+    event: CutTable | LinkFaultEventTable,
+    tick: int,
+    standing: Sequence[LinkFaults],
+    body: BodyNames,
+) -> list[tuple[int, Command]]:
+    """Change links, and change them back to how the scenario has them for good."""
+    pairs = directed_pairs(event.link, body.joints, body.near, one_way=event.one_way)
+    new = {"cut": 1.0} if isinstance(event, CutTable) else changes(event, body)
+    found: list[tuple[int, Command]] = [(tick, events.LinkChange(pairs, new))]
+    if event.duration_s is None:
+        return found
+    end = tick + whole(event.duration_s * 1e3, body.tick_ms, "duration_s")
+    before = {(link.sender, link.receiver): link.changes for link in standing}
+    back: dict[tuple[float, ...], list[tuple[int, int]]] = {}
+    for pair in pairs or all_pairs(body.near):
+        old = before.get(pair, {})
+        values = tuple(old.get(name, getattr(PERFECT, name)) for name in new)
+        back.setdefault(values, []).append(pair)
+    return found + [
+        (end, events.LinkChange(tuple(pairs), dict(zip(new, values, strict=True))))
+        for values, pairs in back.items()
+    ]
+
+
+def _sensor_fault(event: SensorFaultTable, body: BodyNames) -> events.SensorFault:
+    board = _index(event.joint, body.joints, "joint")
+    if event.sensor not in (*body.sensors[board], ALL):
+        raise MeaningError(
+            f"sensor: {event.joint} has no {event.sensor}; choose from"
+            f" {', '.join(body.sensors[board])}"
+        )
+    amount = fault_amount(event.fault, event, tick_ms=body.tick_ms)
+    ticks = 0
+    if event.duration_s is not None:
+        ticks = max(1, _duration_ticks(event.duration_s, body))
+    return events.SensorFault(board, event.sensor, event.fault, amount, ticks)
+
+
+def _duration_ticks(duration_s: float, body: BodyNames) -> int:
+    """Convert a duration that a command contains itself. Raises `MeaningError`."""
+    ticks = whole(duration_s * 1e3, body.tick_ms, "duration_s")
+    if ticks > events.LAST_TICKS_MAX:
+        limit_s = events.LAST_TICKS_MAX * body.tick_ms / 1e3
+        raise MeaningError(f"duration_s: {duration_s:g} s is too long; use at most {limit_s:g} s")
+    return ticks
+
+
+def _index(name: str, names: Sequence[str], key: str) -> int:
+    if name not in names:
+        raise MeaningError(f"{key}: unknown {key} {name!r}; choose from {', '.join(names)}")
+    return names.index(name)

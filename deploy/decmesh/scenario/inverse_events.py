@@ -1,0 +1,181 @@
+"""The inverse of `event_tables`: `[[event]]` tables that resolve to given commands.
+
+Each table is resolved again and compared. If the usual form of an event does not give exactly the
+command, the command is written as recorded, with `do = "command"`.
+"""
+
+import json
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import assert_never
+
+from msgspec.structs import asdict, replace
+from pydantic import TypeAdapter
+
+from decmesh.scenario.event_tables import AnyEvent, BodyNames, commands
+from decmesh.scenario.fault_amount import amount_of
+from decmesh.scenario.inverse_tables import (
+    Table,
+    duration,
+    fault_keys,
+    in_degrees,
+    in_ms,
+    link_keys,
+    module_table,
+)
+from decmesh.scenario.module_file import read_module
+from protocol.robot import events
+from protocol.robot.body_changes import Load, Swap
+from protocol.robot.events import Command, LinkChange, LinkCommand
+from protocol.robot.modules import Attach, decode_module
+from protocol.robot.scenario import Scenario
+from protocol.robot.stimuli import Stimulus
+from protocol.robot.structure import all_pairs
+
+Timed = tuple[int, Command]
+_EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
+
+
+def normalised(command: Command, scenario: Scenario) -> Command:
+    """List a command's links in one order, so that commands with the same effect are equal."""
+    if not isinstance(command, LinkCommand):
+        return command
+    return replace(command, pairs=tuple(sorted({*(command.pairs or all_pairs(scenario.near))})))
+
+
+def event_tables(schedule: Sequence[Timed], scenario: Scenario) -> Iterator[tuple[Table, Command]]:
+    """Yield a table for each command. A fault and its end become one, with `duration_s`."""
+    body, tick_s = _body(scenario), scenario.run.tick_s
+    ends, merged = _ends(schedule, scenario), set()
+    for place, (tick, command) in enumerate(schedule):
+        if place in merged:
+            continue
+        when: Table = {"at_s": duration(tick, tick_s)}
+        table = when | _usual(command, scenario)
+        if place in ends:
+            end = schedule[ends[place]]
+            timed = table | {"duration_s": duration(end[0] - tick, tick_s)}
+            if _resolves_to(timed, [(tick, command), end], scenario, body):
+                merged.add(ends[place])
+                yield timed, command
+                continue
+        if not _resolves_to(table, [(tick, command)], scenario, body):
+            table = when | {"do": "command", "command": json.dumps(events.values_of(command))}
+        yield table, command
+
+
+def _ends(schedule: Sequence[Timed], scenario: Scenario) -> dict[int, int]:
+    """Map each link change or unplug to the command that ends it, if that has its own tick.
+
+    This is the next change of the same link parameters, or the next plug of the same joint.
+    """
+    per_tick = Counter(tick for tick, _ in schedule)
+    ends, latest = {}, dict[object, int]()
+    for place, (tick, command) in enumerate(schedule):
+        change = normalised(command, scenario)
+        if isinstance(change, LinkChange):
+            subject = change.pairs, frozenset(change.changes)
+            if subject in latest and per_tick[tick] == 1:
+                ends[latest[subject]] = place
+            latest[subject] = place
+        elif isinstance(command, events.Plugging | Attach):
+            start = latest.pop(command.board, None)
+            if isinstance(command, events.Unplug):
+                latest[command.board] = place
+            elif start is not None and per_tick[tick] == 1:
+                ends[start] = place
+    return ends
+
+
+def _resolves_to(table: Table, wanted: list[Timed], scenario: Scenario, body: BodyNames) -> bool:
+    try:
+        found = commands(_EVENT.validate_python(table), scenario.link_faults, body)
+    except ValueError:
+        return False
+    ours, theirs = (
+        [(tick, normalised(command, scenario)) for tick, command in entries]
+        for entries in (found, wanted)
+    )
+    return ours == theirs
+
+
+def _body(scenario: Scenario) -> BodyNames:
+    tick_ms = in_ms(scenario.run.tick_s)
+    return BodyNames(
+        joints=scenario.joints,
+        near=scenario.near,
+        segments=scenario.link_names,
+        sensors=[board.sensor_names for board in scenario.boards],
+        links=[board.link for board in scenario.boards],
+        tick_ms=tick_ms,
+        ticks=scenario.run.ticks,
+        folders=(),
+        arithmetic=scenario.run.arithmetic,
+        sockets=scenario.sockets,
+        read_module=lambda keys: read_module(keys, tick_ms),
+    )
+
+
+def _usual(command: Command, scenario: Scenario) -> Table:
+    """Return the keys that a user would write. They may be inexact or invalid."""
+    if isinstance(command, LinkCommand):
+        link = link_keys(set(command.pairs), scenario)
+        if not isinstance(command, LinkChange):
+            return {"do": "heal"} | link
+        faults = fault_keys(command.changes, in_ms(scenario.run.tick_s))
+        return {"do": "cut"} | link if faults == {"cut": 1.0} else {"do": "faults"} | link | faults
+    if isinstance(command, events.Tilt):
+        size = {"do": "tilt", "peak_to_peak_deg": in_degrees(command.size_rad)}
+        return size | _stimulus(command.stimulus)
+    if isinstance(command, events.Translation):
+        return {"do": "translation", "peak_to_peak_m": command.size_m} | _stimulus(command.stimulus)
+    if isinstance(command, events.Disturbance | Load | Swap):
+        keys = _on_segment(command, scenario.run.tick_s)
+        return {"do": keys["do"], "segment": scenario.link_names[command.link]} | keys
+    keys = _on_board(command, in_ms(scenario.run.tick_s))
+    return {"do": keys["do"], "joint": scenario.joints[command.board]} | keys
+
+
+def _on_segment(command: events.Disturbance | Load | Swap, tick_s: float) -> Table:
+    match command:
+        case events.Push(_, force_n, ticks):
+            return {"do": "push", "force_n": force_n, "duration_s": duration(ticks, tick_s)}
+        case events.Wrench():
+            acting = {key: getattr(command, key) for key in ("forward_n", "up_n", "moment_nm")}
+            acting = {key: value for key, value in acting.items() if value}
+            return {"do": "wrench", "point_m": command.at_m} | acting | _stimulus(command.stimulus)
+        case Load(_, mass_kg, at_m, inertia_kg_m2):
+            load = {"mass_kg": abs(mass_kg), "point_m": at_m, "inertia_kg_m2": inertia_kg_m2}
+            return {"do": "load" if mass_kg > 0.0 else "unload"} | load
+        case Swap():
+            return {"do": "command"}
+        case _:
+            assert_never(command)
+
+
+def _on_board(
+    command: events.ReferenceChange | events.SensorFault | events.Plugging | Attach, tick_ms: float
+) -> Table:
+    match command:
+        case events.ReferenceChange(_, reference_rad):
+            return {"do": "reference", "reference_deg": in_degrees(reference_rad)}
+        case events.SensorFault(_, sensor, fault, amount, ticks):
+            table: Table = {"do": "sensor", "sensor": sensor, "fault": fault}
+            if taken := amount_of(fault):
+                table[taken.key] = duration(amount, tick_ms) if taken.in_ms else amount
+            return table | ({"duration_s": duration(ticks, tick_ms / 1e3)} if ticks else {})
+        case events.Plug() | events.Unplug():
+            return {"do": events.tag_of(command)}
+        case Attach(_, line):
+            return {"do": "plug", "module": module_table(decode_module(line), tick_ms)}
+        case _:
+            assert_never(command)
+
+
+def _stimulus(stimulus: Stimulus) -> Table:
+    keys = {
+        key.replace("ramp_s", "out_s"): list(value) if isinstance(value, tuple) else value
+        for key, value in asdict(stimulus).items()
+        if value not in (None, ())
+    }
+    return {"stimulus": {"kind": stimulus.__struct_config__.tag} | keys}

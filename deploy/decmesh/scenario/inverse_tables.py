@@ -1,0 +1,244 @@
+"""The inverse of `load`: tables that resolve to a given lockstep scenario, bit for bit.
+
+Unit conversions round, so each value is searched: the shortest decimal that converts to exactly the
+resolved number. Keys at their default are omitted. Events are in `inverse_events`.
+"""
+
+from collections.abc import Callable
+from math import degrees, inf, nextafter, pi, radians
+from typing import Any
+
+from pydantic import BaseModel
+
+from decmesh.scenario import board_tables
+from decmesh.scenario.bus_table import BusTable
+from decmesh.scenario.formats import CURRENT_FORMAT
+from decmesh.scenario.mcu_table import McuTable
+from decmesh.scenario.module_file import ModuleTable
+from decmesh.scenario.tables import (
+    BoardTable,
+    ElectionTable,
+    RunTable,
+    ServoTable,
+    UnattendedTable,
+)
+from module_agent.firmware.superposition import FULL
+from protocol.robot.bus import BusSettings, bus_settings
+from protocol.robot.hardware import Link, ServoGains
+from protocol.robot.modules import Module
+from protocol.robot.scenario import Scenario
+from protocol.robot.sensors import SensorSheet
+from protocol.robot.structure import all_pairs
+
+Table = dict[str, Any]
+DIGITS_MAX = 17
+
+
+def preimage(target: float, convert: Callable[[float], float], guess: float) -> float:
+    """Return the shortest number near `guess` that converts to `target`, or else `guess`."""
+    rounded = [float(f"{guess:.{digits}g}") for digits in range(1, DIGITS_MAX + 1)]
+    below, above = nextafter(guess, -inf), nextafter(guess, inf)
+    near = below, above, nextafter(below, -inf), nextafter(above, inf)
+    return next((value for value in (*rounded, *near) if convert(value) == target), guess)
+
+
+def in_degrees(rad: float) -> float:
+    """Invert `math.radians`."""
+    return preimage(rad, radians, degrees(rad))
+
+
+def in_ms(seconds: float) -> float:
+    """Invert the division by 1000."""
+    return preimage(seconds, lambda ms: ms / 1e3, seconds * 1e3)
+
+
+def duration(ticks: float, tick: float) -> float:
+    """Return a number of ticks in the unit of `tick`, without rounding noise."""
+    return float(f"{ticks * tick:.13g}")
+
+
+def table_of(model: type[BaseModel], sheet: object, tick_ms: float, /, **given: Any) -> Table:
+    """Fill the keys of `model` from `given`, or else from the like-named fields of `sheet`."""
+    table = {}
+    for key, field in model.model_fields.items() if sheet is not None else ():
+        value = given[key] if key in given else _value(key, sheet, tick_ms)
+        if value not in (None, {}, field.default):
+            table[key] = value
+    return table
+
+
+def _value(key: str, sheet: object, tick_ms: float) -> Any:
+    stem = key.removesuffix("_ms")
+    sources: list[tuple[str, Callable[[Any], Any]]] = [
+        (key, lambda value: value),
+        (key.replace("_deg", "_rad"), in_degrees),
+        (f"{stem}_s", in_ms),
+        (f"{stem}_ticks", lambda ticks: duration(ticks, tick_ms)),
+    ]
+    for name, convert in sources:
+        if (value := getattr(sheet, name, None)) is not None:
+            return convert(value)
+    return None
+
+
+def scenario_tables(scenario: Scenario) -> Table:
+    """Return all tables but the events. Addresses and pace are omitted: they affect no motion."""
+    run, tick_ms = scenario.run, in_ms(scenario.run.tick_s)
+    names = scenario.link_names
+    tables = {
+        "format": CURRENT_FORMAT,
+        "description": scenario.description,
+        "run": table_of(RunTable, run, tick_ms, pace=None)
+        | {"duration_s": duration(run.ticks, run.tick_s), "seed": run.seed},
+        "election": _election(scenario),
+        "bus": scenario.bus and _bus(scenario.bus),
+        "board": [_board(scenario, board) for board in scenario.built_in],
+        "socket": [
+            {"name": names[socket], "segment": names[scenario.structure.parents[socket]]}
+            for socket in sorted(scenario.sockets)
+        ],
+        "link": _standing_links(scenario),
+    }
+    return {key: value for key, value in tables.items() if value}
+
+
+def module_table(module: Module, tick_ms: float) -> Table:
+    """Return the keys of a module file."""
+    return table_of(
+        ModuleTable,
+        module,
+        tick_ms,
+        link=_segment(module.name, module.link),
+        servo=_servo(module.servo),
+        sensors=_sensors(module.sensors),
+        actuator=table_of(board_tables.ActuatorTable, module.actuator, tick_ms),
+    )
+
+
+def fault_keys(changes: dict[str, float], tick_ms: float) -> Table:
+    """Return link parameters under their scenario keys."""
+    return {
+        name.replace("_ticks", "_ms"): duration(value, tick_ms) if "_ticks" in name else value
+        for name, value in changes.items()
+    }
+
+
+def link_keys(pairs: set[tuple[int, int]], scenario: Scenario) -> Table:
+    """Name all links, or else the first of the directed links with its reverse, if included."""
+    if not pairs or pairs == set(all_pairs(scenario.near)):
+        return {"link": "all"}
+    sender, receiver = min(pairs)
+    name = f"{scenario.joints[sender]}-{scenario.joints[receiver]}"
+    return {"link": name} if (receiver, sender) in pairs else {"link": name, "one_way": True}
+
+
+def _standing_links(scenario: Scenario) -> list[Table]:
+    faults = {(link.sender, link.receiver): link.changes for link in scenario.link_faults}
+    tables = []
+    while faults:
+        pair, changes = next(iter(faults.items()))
+        pairs = {other for other in faults if faults[other] == changes}
+        if pairs != set(all_pairs(scenario.near)):
+            pairs &= {pair, (pair[1], pair[0])}
+        tables.append(link_keys(pairs, scenario) | fault_keys(changes, in_ms(scenario.run.tick_s)))
+        faults = {other: faults[other] for other in faults if other not in pairs}
+    return tables
+
+
+def _election(scenario: Scenario) -> Table:
+    election, air = scenario.election, scenario.election.air
+    table = table_of(
+        ElectionTable,
+        election,
+        0.0,
+        rule=election.rule and election.rule.reference,
+        params=_params(election.params),
+    )
+    table |= {"period_s": duration(election.period_ticks, scenario.run.tick_s)}
+    table |= {"rounds": election.rounds}
+    if air is not None:
+        weakest = max(air.weakest / FULL, ElectionTable().weakest)
+        table |= {"medium": "wireless", "range": air.reach}
+        table |= {"weakest": weakest, "noise": air.noise / FULL}
+    return table
+
+
+def _bus(bus: BusSettings) -> Table:
+    usual = bus_settings(bus.kind, bit_rate=bus.bit_rate)
+    same = {
+        key: None
+        for key in ("data_bit_rate", "arbitration", "header_bytes", "gap_bits")
+        if getattr(bus, key) == getattr(usual, key)
+    }
+    return table_of(BusTable, bus, 0.0, **same)
+
+
+def _board(scenario: Scenario, index: int) -> Table:
+    board, tick_s = scenario.boards[index], scenario.run.tick_s
+    tick_ms = in_ms(tick_s)
+    overruns = [duration(tick, tick_s) for tick in board.clock.overrun_ticks]
+    table = table_of(
+        BoardTable,
+        board,
+        tick_ms,
+        controls=board.controls.value,
+        parent=None if board.parent is None else scenario.joints[board.parent],
+        controller=board.controller and board.controller.reference,
+        params=_params(board.params),
+        command=list(scenario.rig.commands.get(board.joint, ())) or None,
+        servo=_servo(board.servo),
+        link=_segment(scenario.link_names[index], board.link),
+        unattended=table_of(UnattendedTable, board.unattended, tick_ms),
+        clock=table_of(board_tables.ClockTable, board.clock, tick_ms, overrun_at_s=overruns),
+        sensors=_sensors(board.sensors),
+        actuator=table_of(board_tables.ActuatorTable, board.actuator, tick_ms),
+        passive=table_of(
+            board_tables.PassiveTable, board.passive, tick_ms, friction_nm=board.friction_nm
+        ),
+        stops=table_of(board_tables.StopTable, board.stops, tick_ms),
+        foot=table_of(board_tables.FootTable, board.foot, tick_ms),
+        estimators=None,
+        mcu=None,
+    )
+    if board.estimators is not None:  # Even an empty table enables them.
+        table["estimators"] = table_of(board_tables.EstimatorTable, board.estimators, tick_ms)
+    if board.mcu is not None:
+        elf = scenario.rig.firmware.get(board.joint)
+        table["mcu"] = {"core": board.mcu.core} | table_of(McuTable, board.mcu, tick_ms, elf=elf)
+    return {"joint": board.joint, "controls": board.controls.value} | table
+
+
+def _params(params: Table) -> Table:
+    return {key: list(one) if isinstance(one, tuple) else one for key, one in params.items()}
+
+
+def _segment(name: str, link: Link) -> Table:
+    table = {"name": name, "mass_kg": link.mass_kg, "length_m": link.length_m, "com_m": link.com_m}
+    if link.inertia_kg_m2 != link.mass_kg * (link.length_m * link.length_m) / 12.0:
+        table["inertia_kg_m2"] = link.inertia_kg_m2
+    return table | ({"com_forward_m": link.com_forward_m} if link.com_forward_m else {})
+
+
+def _sensors(sensors: SensorSheet) -> Table:
+    step_rad = sensors.encoder_step_rad
+    return table_of(
+        board_tables.SensorTable,
+        sensors,
+        0.0,
+        encoder_bits=round(2.0 * pi / step_rad).bit_length() - 1 if step_rad > 0.0 else 0,
+        joint_rate="encoder" if sensors.differentiates else "gyroscope",
+    )
+
+
+def _servo(gains: ServoGains) -> Table:
+    kp, ki = gains.kp_nm_rad, gains.ki_nm_rad_s
+    given: Table = {
+        "ki_per_s": preimage(ki, lambda ratio: ratio * kp, ki / kp) if kp else 0.0,
+        "derivative": "error" if gains.derives_error else None,
+        "delay_line": "empty" if gains.starts_empty else None,
+    }
+    if gains.heard == "gains":
+        given |= {"kp_nm_rad": None, "kd_nm_s_rad": None, "kd_s": gains.kd_nm_s_rad}
+    elif gains.heard == "nothing" and gains.gravity_weight and gains.load_stiffness_nm_rad is None:
+        given["load_stiffness_nm_rad"] = kp
+    return table_of(ServoTable, gains, 0.0, **given)

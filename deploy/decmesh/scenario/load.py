@@ -1,0 +1,365 @@
+"""Scenarios: a TOML file in, every value checked and filled in, out.
+
+What a user writes has units in its names; what plant and boards read is in SI and whole ticks.
+Every complaint names the file and the path of the key, and all of them come at once. What a file
+may say is in `decmesh.scenario.tables`.
+"""
+
+import json
+import math
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any, cast
+
+from msgspec import to_builtins
+from msgspec.structs import replace
+from pydantic import ValidationError
+
+from decmesh.scenario import controllers
+from decmesh.scenario.addresses import (
+    board_addresses,
+    settle_keys,
+)
+from decmesh.scenario.board_tables import (
+    clock_sheet,
+    estimator_sheet,
+    foot_sheet,
+    motor_sheet,
+    passive_element,
+    sensor_sheet,
+    stop_sheet,
+)
+from decmesh.scenario.bus_table import resolve_bus
+from decmesh.scenario.complaints import complaints_of
+from decmesh.scenario.conflicts import body_of, misfits
+from decmesh.scenario.event_tables import commands, merged_links
+from decmesh.scenario.mcu_table import mcu_sheet, settle_elf_paths
+from decmesh.scenario.parents import structure_from
+from decmesh.scenario.programs import settle
+from decmesh.scenario.radio_range import check_radio_range
+from decmesh.scenario.reading import WrittenScenario, explained, written
+from decmesh.scenario.realtime_tables import resolve_realtime
+from decmesh.scenario.settings import change
+from decmesh.scenario.sockets import with_sockets
+from decmesh.scenario.stimulus_file import check_total_rows
+from decmesh.scenario.tables import (
+    AUTO,
+    BoardTable,
+    ElectionTable,
+    RunTable,
+    ScenarioTable,
+    servo_gains,
+)
+from decmesh.scenario.ticks import MeaningError, whole_ticks
+from module_agent.firmware.config import Source
+from module_agent.firmware.superposition import FULL
+from plant_server.session.engines import check_engine
+from plant_server.session.socket_rules import check_socket_events
+from plant_server.session.step_check import check_steps, with_enough_steps
+from protocol.process import resolving
+from protocol.robot.hardware import BOARDS_MAX, UnattendedJoint
+from protocol.robot.quorum import default_rounds
+from protocol.robot.scenario import (
+    AirSettings,
+    BoardSettings,
+    Controls,
+    ElectionSettings,
+    OutsideClass,
+    ProtocolName,
+    RealtimeSettings,
+    RigSettings,
+    RunSettings,
+    Scenario,
+    ScenarioError,
+    ScenarioEvent,
+    Security,
+    check,
+)
+from protocol.robot.scenario_conflicts import ConflictError
+from protocol.robot.sole import plausible_sole
+
+COMPLAINTS_MAX = 100
+"""More of them, of a file that is none, help nobody."""
+
+
+def load(
+    source: str,
+    overrides: list[str] | None = None,
+    may_import: controllers.MayImport = lambda _source: True,
+) -> Scenario:
+    """Read a scenario by name or path, apply `key=value` overrides, check and resolve it.
+
+    Files of controllers that it names are executed if `may_import` says so. Of a resolved one
+    (`.json`, as every run leaves it) nothing can be changed any more.
+
+    Raises `ScenarioError` with every complaint, one a line.
+    """
+    if resolving.is_resolved(source):
+        if overrides:
+            raise ScenarioError(
+                f"{source}: a resolved scenario cannot be changed; --set and --seed need a TOML"
+                " file"
+            )
+        return resolving.load(source, [])
+    try:
+        return resolved(written(source), overrides or [], may_import)
+    except RecursionError as error:
+        raise ScenarioError(f"{source}: tables or arrays are nested too deeply") from error
+
+
+def resolved(
+    source: WrittenScenario,
+    overrides: Sequence[str] = (),
+    may_import: controllers.MayImport = lambda _source: True,
+) -> Scenario:
+    """Check what somebody has written, and fill it in; see `load`. Its tables are changed."""
+    try:
+        return _checked(source, overrides, may_import)
+    except ScenarioError as error:
+        raise ScenarioError(explained(error, source.path)) from error
+
+
+def _checked(
+    source: WrittenScenario, overrides: Sequence[str], may_import: controllers.MayImport
+) -> Scenario:
+    path, tree, folders = source
+    complaints = [line for override in overrides for line in change(tree, override)]
+    settle(tree, Path())
+    settle_keys(tree, Path())
+    settle_elf_paths(tree, Path())
+    _check_size(path, tree, folders)
+    named = controllers.find(tree, folders, may_import)
+    scenario = None
+    try:
+        scenario = ScenarioTable.model_validate(tree)
+    except ValidationError as error:
+        complaints += (f"{path}: {line}" for line in complaints_of(error, ScenarioTable))
+    complaints += (f"{path}: {line}" for line in (*misfits(tree, folders), *named.complaints))
+    if complaints:
+        more = len(complaints) - COMPLAINTS_MAX
+        last = [f"{path}: and {more} more errors"] if more > 0 else []
+        raise ScenarioError("\n".join([*complaints[:COMPLAINTS_MAX], *last]))
+    assert scenario is not None
+    try:
+        found = _resolve(path.stem, scenario, named.sources, folders)
+    except ConflictError as error:
+        raise ScenarioError(f"{path}: {error}") from error
+    try:
+        json.dumps(to_builtins(found), ensure_ascii=False).encode()
+    except UnicodeEncodeError as error:
+        name = ascii(str(path.resolve()))
+        line = (
+            f"{name}: the path or a value is not valid UTF-8 in this locale; rename it or set"
+            " LC_ALL=C.UTF-8"
+        )
+        raise ScenarioError(line) from error
+    try:
+        check(found)
+        check_radio_range(found)
+        check_engine(found.run)
+    except ScenarioError as error:
+        raise ScenarioError(f"{path}: {error}") from error
+    found = _in_steps(path, scenario, found)
+    try:
+        check_socket_events(found)
+    except ScenarioError as error:
+        raise ScenarioError(f"{path}: {error}") from error
+    return found
+
+
+def _check_size(path: Path, tree: dict[str, Any], folders: Sequence[Path]) -> None:
+    """Reject too many boards or stimulus rows before validating each. Raises `ScenarioError`."""
+    boards = tree.get("board")
+    if isinstance(boards, list) and len(boards) > BOARDS_MAX:
+        raise ScenarioError(f"{path}: board: {len(boards)} boards exceed the limit of {BOARDS_MAX}")
+    try:
+        check_total_rows(_stimulus_files(tree), folders)
+    except MeaningError as error:
+        raise ScenarioError(f"{path}: event: {error}") from error
+
+
+def _stimulus_files(tree: dict[str, Any]) -> Iterator[str]:
+    events = tree.get("event")
+    for event in events if isinstance(events, list) else []:
+        match event:
+            case {"stimulus": {"file": str(name)}}:
+                yield name
+
+
+def _resolve(
+    name: str, table: ScenarioTable, sources: dict[str, Source], folders: Sequence[Path]
+) -> Scenario:
+    """Fill everything in, in SI units and ticks."""
+    built_in = len(table.board)
+    table = table.model_copy(update={"board": with_sockets(table.board, table.socket)})
+    body = body_of(
+        table.run, table.board, folders, reach=table.election.reach, sockets=len(table.socket)
+    )
+    link_faults = merged_links(table.link, body)
+    events = [entry for event in table.event for entry in commands(event, link_faults, body)]
+    realtime, periods = _realtime(table)
+    boards = [
+        _board(board, table, period, sources, None if parent == i - 1 else parent)
+        for i, (board, period, parent) in enumerate(
+            zip(table.board, periods, structure_from(table.board).parents, strict=True)
+        )
+    ]
+    boards[built_in:] = [
+        replace(one, socket=True, controller=None, params={}) for one in boards[built_in:]
+    ]
+    if table.run.engine == "mujoco" and boards[0].foot is None:
+        boards[0] = replace(boards[0], foot=plausible_sole(boards[:built_in]))
+    return Scenario(
+        name=name,
+        description=table.description,
+        run=_run(table.run),
+        rig=RigSettings(
+            name=table.rig.name,
+            host=table.rig.host,
+            base_port=table.rig.base_port,
+            listen=table.rig.listen,
+            addresses=board_addresses(table.rig.board_host, table.board),
+            security=Security(table.rig.security),
+            keys=table.rig.keys,
+            transport=table.rig.transport,
+            sources=_files(sources),
+            commands={one.joint: tuple(one.command) for one in table.board if one.command},
+            firmware={one.joint: one.mcu.elf for one in table.board if one.mcu and one.mcu.elf},
+        ),
+        election=_election(table, sources, realtime.ticks_per_round if realtime else 1),
+        link_faults=tuple(link_faults),
+        events=tuple(ScenarioEvent(*entry) for entry in sorted(events, key=lambda one: one[0])),
+        boards=tuple(boards),
+        link_names=tuple(board.link.name for board in table.board),
+        realtime=realtime,
+        bus=resolve_bus(table.bus),
+    )
+
+
+def _in_steps(path: Path, table: ScenarioTable, resolved: Scenario) -> Scenario:
+    """Choose or check the steps of the integration. Raises `ScenarioError`."""
+    try:
+        if table.run.substeps == AUTO:
+            return with_enough_steps(resolved)
+        check_steps(resolved)
+    except ScenarioError as error:
+        key, colon, rest = str(error).partition(":")
+        _board, number, place, *_ = [*key.split("."), "", ""]
+        if place == "unattended" and table.board[int(number)].unattended is None:
+            key = key.removeprefix(f"board.{number}.")  # Of the whole robot.
+        raise ScenarioError(f"{path}: {key}{colon}{rest}") from error
+    return resolved
+
+
+def _run(run: RunTable) -> RunSettings:
+    return RunSettings(
+        seed=run.seed,
+        ticks=_ticks(run.duration_s * 1e3, run),
+        tick_s=run.tick_ms / 1e3,
+        substeps=run.substeps or 1,  # "auto" is settled when the body is known.
+        fallen_below=run.fallen_below,
+        pace=run.pace,
+        arithmetic=run.arithmetic,
+        engine=run.engine,
+        ground_friction=run.ground_friction,
+        link_frame=run.link_frame,
+    )
+
+
+def _election(
+    table: ScenarioTable, sources: dict[str, Source], round_ticks: int
+) -> ElectionSettings:
+    election = table.election
+    return ElectionSettings(
+        enabled=election.enabled,
+        period_ticks=_ticks(election.period_s * 1e3, table.run),
+        rounds=_rounds(table, round_ticks),
+        disabled_holds=election.disabled_holds,
+        incomplete=election.incomplete,
+        rule=_outside(election.custom_rule, sources),
+        protocol="max-consensus" if election.custom_rule else cast(ProtocolName, election.protocol),
+        params=election.params,
+        air=_air(election),
+    )
+
+
+def _rounds(table: ScenarioTable, round_ticks: int) -> int:
+    election = table.election
+    if election.protocol != "quorum" or "rounds" in election.model_fields_set:
+        return election.rounds
+    fitting = _ticks(election.period_s * 1e3, table.run) // round_ticks - 1
+    hop_rounds = 1 if table.bus is None else table.bus.every_ticks
+    return default_rounds(structure_from(table.board).diameter * hop_rounds, fitting)
+
+
+def _air(election: ElectionTable) -> AirSettings | None:
+    if election.medium == "wired":
+        return None
+    weakest = max(1, int(election.weakest * FULL))
+    return AirSettings(
+        reach=min(election.range, BOARDS_MAX), weakest=weakest, noise=int(election.noise * FULL)
+    )
+
+
+def _realtime(table: ScenarioTable) -> tuple[RealtimeSettings | None, Sequence[int | None]]:
+    """What holds for all boards, and the period of each in ticks; None in lockstep."""
+    if table.run.mode == "lockstep":
+        return None, [None] * len(table.board)
+    rates_hz = [board.rate_hz for board in table.board]
+    return resolve_realtime(table.realtime, rates_hz, table.run.tick_ms)
+
+
+def _ticks(time_ms: float, run: RunTable) -> int:
+    ticks = whole_ticks(time_ms, run.tick_ms)
+    assert ticks is not None, "validation rejects times that are not whole ticks"
+    return ticks
+
+
+def _files(sources: dict[str, Source]) -> dict[str, str]:
+    """Where the file of each module from outside is on this machine."""
+    return {reference.partition(":")[0]: source.path for reference, source in sources.items()}
+
+
+def _outside(reference: str | None, sources: dict[str, Source]) -> OutsideClass | None:
+    """A class from outside, and what was in its file."""
+    if reference is None:
+        return None
+    return OutsideClass(reference=reference, sha256=sources[reference].sha256)
+
+
+def _board(
+    board: BoardTable,
+    table: ScenarioTable,
+    ticks_per_period: int | None,
+    sources: dict[str, Source],
+    parent: int | None,
+) -> BoardSettings:
+    unattended = board.unattended or table.unattended
+    controller = controllers.reference_for(board.joint, board.controller, table.controller)
+    return BoardSettings(
+        joint=board.joint,
+        parent=parent,
+        controls=Controls(board.controls),
+        reference_rad=math.radians(board.reference_deg),
+        initial_rad=math.radians(board.initial_deg),
+        lumped_delay_ticks=_ticks(board.lumped_delay_ms, table.run),
+        imu=board.imu,
+        force_plate=board.force_plate,
+        controller=_outside(controller, sources),
+        params=table.params | board.params if controller else {},
+        servo=servo_gains(board.servo, table.format),
+        unattended=UnattendedJoint(
+            unattended.how, unattended.stiffness_nm_rad, unattended.damping_nm_s_rad
+        ),
+        link=board.link.sheet(table.run.arithmetic),
+        clock=clock_sheet(board.clock, table.run.tick_ms),
+        sensors=sensor_sheet(board.sensors),
+        actuator=motor_sheet(board.actuator),
+        passive=passive_element(board.passive),
+        friction_nm=board.passive.friction_nm,
+        stops=stop_sheet(board.stops),
+        foot=foot_sheet(board.foot),
+        ticks_per_period=ticks_per_period,
+        estimators=estimator_sheet(board.estimators, table.run.tick_ms),
+        mcu=mcu_sheet(board.mcu),
+    )

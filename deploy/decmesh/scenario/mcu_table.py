@@ -1,0 +1,71 @@
+"""The `[board.mcu]` table: a board whose firmware runs on an emulated microcontroller."""
+
+import hashlib
+from collections.abc import Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+from pydantic import Field
+
+from decmesh.scenario.board_tables import HardwareTable
+from protocol.robot.mcu import (
+    CLOCK_MHZ_MAX,
+    CLOCK_MHZ_MIN,
+    CYCLES_MAX,
+    CYCLES_MIN,
+    CoreName,
+    McuSheet,
+)
+
+if TYPE_CHECKING:
+    from decmesh.scenario.tables import BoardTable
+
+ELF_BYTES_MAX = 64 << 20
+
+
+class McuTable(HardwareTable):
+    """An emulated microcontroller that runs the board's firmware. Lockstep only."""
+
+    core: CoreName = "cortex-m4f"
+    """Processor core. The Cortex-M7 has a double-precision FPU."""
+    clock_mhz: Annotated[float, Field(ge=CLOCK_MHZ_MIN, le=CLOCK_MHZ_MAX)] = 170.0
+    """Clock rate of the core."""
+    cycles_per_instruction: Annotated[float, Field(ge=CYCLES_MIN, le=CYCLES_MAX)] = 1.5
+    """Assumed mean cost of an instruction, including wait states."""
+    elf: Annotated[str, Field(min_length=1, max_length=4096)] | None = None
+    """Firmware file, relative to this file. Default: the built-in firmware, built on demand."""
+
+
+def settle_elf_paths(tree: dict[str, Any], folder: Path) -> None:
+    """Make the paths of firmware files absolute while the scenario file's folder is known."""
+    boards = tree.get("board")
+    for board in boards if isinstance(boards, list) else []:
+        mcu = board.get("mcu") if isinstance(board, dict) else None
+        if isinstance(mcu, dict) and isinstance(mcu.get("elf"), str) and mcu["elf"]:
+            mcu["elf"] = str((folder / mcu["elf"]).absolute())
+
+
+def mcu_sheet(table: McuTable | None) -> McuSheet | None:
+    """Resolve a table that has no conflicts."""
+    if table is None:
+        return None
+    sha256 = None
+    if table.elf is not None:
+        sha256 = hashlib.sha256(Path(table.elf).read_bytes()).hexdigest()
+    return McuSheet(table.core, table.clock_mhz, table.cycles_per_instruction, sha256)
+
+
+def mcu_conflicts(board: "BoardTable") -> Iterator[str]:
+    """Yield a line if a board's firmware file is unreadable or too large."""
+    if board.mcu is None or board.mcu.elf is None:
+        return
+    key, path = f"board.{board.joint}.mcu.elf", Path(board.mcu.elf)
+    try:
+        if not path.is_file():
+            yield f"{key}: {path} is not a file; build the firmware or correct the path"
+        elif path.stat().st_size > ELF_BYTES_MAX:
+            yield f"{key}: {path} exceeds the limit of {ELF_BYTES_MAX >> 20} MiB"
+        else:
+            path.open("rb").close()
+    except OSError as error:
+        yield f"{key}: cannot read {path}: {error.strerror}"

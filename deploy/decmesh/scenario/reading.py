@@ -1,0 +1,154 @@
+"""Scenario files as they are written: found by name or path, read, and put over what they extend.
+
+Rule: nothing is checked here but that it can be read. `load` does the rest.
+"""
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from decmesh.scenario.addresses import settle_keys
+from decmesh.scenario.formats import CURRENT_FORMAT, inherited_format, supported_format
+from decmesh.scenario.mcu_table import settle_elf_paths
+from decmesh.scenario.pasted_text import parse_pasted, plain_syntax, with_character_hints
+from decmesh.scenario.programs import settle
+from decmesh.scenario.settings import change, drop_replaced_protocol, hint, protocol_key
+from protocol.process.text_file import TextFileError, read_text
+from protocol.robot.scenario import ScenarioError
+
+SCENARIOS = Path(__file__).parents[1] / "scenarios"
+EMULATED = frozenset({"cortex-m", "testbed"})
+EXTENDS_MAX = 8
+FILE_BYTES_MAX = 4 << 20
+KEY_PARTS_MAX = 32
+_PART = r"""(?:[A-Za-z0-9_-]++|"[^"\n]*+"|'[^'\n]*+')[ \t]*+\.[ \t]*+"""
+_LONG_KEY = re.compile(f"(?<![A-Za-z0-9_-])(?:{_PART}){{{KEY_PARTS_MAX}}}")
+"""In one pass: nothing that it has matched is looked at again."""
+
+
+class WrittenScenario(NamedTuple):
+    """A scenario as somebody has written it, whether it can be run or not."""
+
+    path: Path
+    """Its file, by which complaints call it."""
+    tree: dict[str, Any]
+    """All tables, with those of the files that it extends."""
+    folders: list[Path]
+    """Where these files lie, and others that they name."""
+
+
+def available(*, emulated: bool = False) -> list[str]:
+    """List the built-in scenarios; with `emulated`, also those that need the Arm toolchain."""
+    names = sorted(path.stem for path in SCENARIOS.glob("*.toml"))
+    return [name for name in names if emulated or name not in EMULATED]
+
+
+def written(source: str) -> WrittenScenario:
+    """Read a scenario by name or path. Raises `ScenarioError`."""
+    path, folders = find(source), list[Path]()
+    try:
+        return WrittenScenario(path, _read(path, folders), folders)
+    except ScenarioError as error:
+        raise ScenarioError(explained(error, path)) from error
+
+
+def tree_of(source: str, overrides: Sequence[str] = ()) -> dict[str, Any]:
+    """All tables of a scenario, with some values changed. Raises `ScenarioError`."""
+    tree = written(source).tree
+    complaints = [line for override in overrides for line in change(tree, override)]
+    if complaints:
+        raise ScenarioError(with_character_hints("\n".join(complaints)))
+    return tree
+
+
+def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
+    """Read a file, and below it what it extends; `folders` gets those that they lie in."""
+    folders.append(path.parent)
+    try:
+        tree = read_toml(path)
+    except OSError as error:
+        raise ScenarioError(f"{path}: cannot be read: {error}") from error
+    except ValueError as error:  # Also of a number with digits by the thousand.
+        raise ScenarioError(f"{path}: invalid TOML: {error}") from error
+    try:
+        supported_format(tree.get("format", CURRENT_FORMAT))
+    except ValueError as error:
+        raise ScenarioError(f"{path}: format: {error}") from error
+    settle(tree, path.parent)
+    settle_keys(tree, path.parent)
+    settle_elf_paths(tree, path.parent)
+    below, election = tree.get("extends"), tree.get("election")
+    if isinstance(election, str):
+        tree["election"] = {protocol_key(election): election}
+    if not isinstance(below, str):
+        return tree
+    if len(folders) > EXTENDS_MAX:
+        raise ScenarioError(
+            f"{path}: extends: the files form a cycle, or a chain of more than {EXTENDS_MAX} levels"
+        )
+    try:
+        found = find(below, beside=path.parent)
+        if found.samefile(path) and Path(below).is_file():
+            found = Path(below)  # A file of the same name in the working folder.
+    except ScenarioError as error:
+        raise ScenarioError(f"{path}: extends: {error}") from error
+    return extended(_read(found, folders), tree)
+
+
+def read_toml(path: Path) -> dict[str, Any]:
+    """Parse a TOML file of bounded size. Raises `ScenarioError`, OSError or ValueError."""
+    try:
+        text = read_text(path, FILE_BYTES_MAX)
+    except TextFileError as error:
+        raise ScenarioError(f"{path}: cannot be read: {error}") from error
+    if _LONG_KEY.search(plain_syntax(text)):  # Parsing time is quadratic in its parts.
+        raise ScenarioError(f"{path}: a dotted key has more than {KEY_PARTS_MAX} parts")
+    return parse_pasted(text)
+
+
+def explained(error: Exception, path: Path) -> str:
+    """Return the message of an error in a file, with any look-alike character in it named."""
+    try:
+        text = read_text(path, FILE_BYTES_MAX) if path.is_file() else ""
+    except (OSError, TextFileError):
+        text = ""
+    return with_character_hints(str(error), text, ignored=str(path))
+
+
+def extended(base: dict[str, Any], extension: dict[str, Any]) -> dict[str, Any]:
+    """Merge a file into the one it extends, keeping the format that applies to the boards."""
+    tree = merged(base, extension)
+    if isinstance(extension.get("election"), dict):
+        drop_replaced_protocol(tree["election"], extension["election"])
+    tree["format"] = inherited_format(base, extension)
+    if tree["format"] is None:
+        del tree["format"]
+    return tree
+
+
+def merged(below: dict[str, Any], above: dict[str, Any]) -> dict[str, Any]:
+    """Put one tree over another: tables are merged, anything else is replaced."""
+    both = dict(below)
+    for key, value in above.items():
+        old = both.get(key)
+        tables = isinstance(old, dict) and isinstance(value, dict)
+        both[key] = merged(old, value) if tables else value  # type: ignore[arg-type]
+    return both
+
+
+def find(source: str, beside: Path = Path()) -> Path:
+    """Find a scenario by name, or by a path relative to `beside` or else the working folder."""
+    if source.lower().endswith(".toml") or "/" in source:
+        path = beside / source
+        if not path.is_file() and Path(source).is_file():
+            return Path(source)
+        if path.is_dir():
+            raise ScenarioError(f"{path}: is a folder; expected a TOML file")
+        if not path.is_file():
+            raise ScenarioError(f"{path}: no such file")
+        return path
+    path = SCENARIOS / f"{source}.toml"
+    if not path.is_file():
+        raise ScenarioError(f"{source}: no such scenario; {hint(source, available(emulated=True))}")
+    return path

@@ -1,0 +1,159 @@
+"""Read a stimulus from a table, once, when the scenario is resolved.
+
+    time_s,tilt_deg
+    0.00,0.000
+    0.01,0.004
+
+The result holds all values, so a recording replays without the file.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from math import radians
+from pathlib import Path
+from typing import NamedTuple
+
+from decmesh.scenario.sample_times import interval_s
+from decmesh.scenario.ticks import MeaningError
+from decmesh.tabular.number_table import NumberTable, is_number, read_named_table
+from decmesh.tabular.table_rows import TableError, column_key
+from protocol.robot.stimuli import VALUES_MAX
+
+TOTAL_ROWS_MAX = 10 * VALUES_MAX
+"""Over all events. A value takes up to 25 bytes, so these fit into `SCENARIO_BYTES_MAX`."""
+TIMES = {"time_s": 1.0, "time_ms": 1e-3}
+FACTORS = {
+    "rad": {"_deg": radians(1.0), "_rad": 1.0},
+    "m": {"_mm": 1e-3, "_cm": 1e-2, "_m": 1.0},
+    "": {"": 1.0},
+}
+"""By SI unit: the suffixes of a column name, and their conversion factors."""
+
+
+class SampledColumn(NamedTuple):
+    """An evenly sampled column."""
+
+    origin: str
+    """File and column, for messages."""
+    interval_s: float
+    values: list[float]
+    """In SI units."""
+    factor: float
+    """By which the file's numbers were multiplied."""
+
+
+def read_column(name: str, column: str, *, unit: str, folders: Sequence[Path]) -> SampledColumn:
+    """Read a column of the file `name`, by default the one in `unit`. Raises `MeaningError`."""
+    try:
+        return _read(_found(name, folders), name, column, unit)
+    except OSError as error:
+        raise MeaningError(f"stimulus.file: {name} cannot be read: {error.strerror}") from error
+    except TableError as error:
+        raise MeaningError(f"stimulus.file: {name}: {error}") from error
+
+
+def check_total_rows(names: Iterable[str], folders: Sequence[Path]) -> None:
+    """Reject too many rows before reading every event's file. Raises `MeaningError`."""
+    uses, rows = Counter(names), 0
+    if uses.total() * VALUES_MAX <= TOTAL_ROWS_MAX:
+        return
+    for name, count in uses.items():
+        try:
+            table = read_named_table(_found(name, folders), TIMES, VALUES_MAX)
+        except (OSError, TableError, MeaningError):
+            continue  # Reported with its event.
+        rows += count * sum(any(map(is_number, row.cells)) for row in table.rows) if table else 0
+        if rows > TOTAL_ROWS_MAX:
+            raise MeaningError(
+                f"stimulus.file: with {name}, the events have {rows:,} rows in total, above the"
+                f" limit of {TOTAL_ROWS_MAX:,}; use fewer events, or shorter files"
+            )
+
+
+def _read(path: Path, name: str, column: str, unit: str) -> SampledColumn:
+    table = read_named_table(path, TIMES, VALUES_MAX)
+    if table is None:
+        raise TableError(
+            "no header row with a column time_s or time_ms; name the columns with their units,"
+            " e.g. time_s,tilt_deg"
+        )
+    keys = list(map(column_key, table.names))
+    time = next(keys.index(key) for key in TIMES if key in keys)
+    place = _named(table, column, name) if column else _default(table, time, unit, name)
+    factor = _factor(table.names[place], unit)
+    if factor is None:
+        raise MeaningError(
+            f"stimulus.column: {name}: {table.names[place]!r} has no valid unit suffix; the name"
+            f" must end in {' or '.join(FACTORS[unit])}"
+        )
+    for used in (time, place):
+        if table.names.count(table.names[used]) > 1:
+            raise TableError(f"several columns are named {table.names[used]!r}; rename them")
+    table = _without_units(table, time, place, unit)
+    if len(table.rows) <= 1:
+        raise TableError(f"the table has {len(table.rows)} rows; expected 2 to {VALUES_MAX}")
+    times, values = table.numbers([time, place])
+    step_s = interval_s(times, TIMES[keys[time]], lambda row: table.place(row, time))
+    origin = f"{name}: column {table.names[place]}"
+    return SampledColumn(origin, step_s, [value * factor for value in values], factor)
+
+
+def _found(name: str, folders: Sequence[Path]) -> Path:
+    for folder in [*folders, Path.cwd()]:
+        if (folder / name).is_file():
+            return folder / name
+    where = ", ".join(map(str, dict.fromkeys(folders)))
+    raise MeaningError(f"stimulus.file: {name} not found in {where} or the working directory")
+
+
+def _factor(column: str, unit: str) -> float | None:
+    key = f"_{column_key(column)}"
+    return next((factor for end, factor in FACTORS[unit].items() if key.endswith(end)), None)
+
+
+def _named(table: NumberTable, column: str, name: str) -> int:
+    if column in table.names:
+        return table.names.index(column)
+    alike = [i for i, other in enumerate(table.names) if column_key(other) == column_key(column)]
+    if len(alike) != 1:
+        raise MeaningError(
+            f"stimulus.column: {name} has no column {column!r}; choose from"
+            f" {', '.join(filter(None, table.names))}"
+        )
+    return alike[0]
+
+
+def _default(table: NumberTable, time: int, unit: str, name: str) -> int:
+    """Choose the second column if it suits and follows the time, or else the only suitable one."""
+    others = [
+        i for i, column in enumerate(table.names) if column_key(column) not in {"", *TIMES}
+    ] or [i for i in range(len(table.names)) if i != time]
+    suitable = [
+        i
+        for i in others
+        if _factor(table.names[i], unit) is not None
+        and (unit or (table.has_numbers(i) and not table.is_index(i)))
+    ]
+    if len(suitable) > 1 and (time, suitable[0]) != (0, 1):
+        names = ", ".join(table.names[i] for i in suitable)
+        raise MeaningError(
+            f"stimulus.column: {name} has several value columns; choose from {names}"
+        )
+    return (suitable or others)[0]
+
+
+def _without_units(table: NumberTable, time: int, place: int, unit: str) -> NumberTable:
+    """Drop a row of units below the header, if it agrees with the names."""
+    for row in table.rows[:1]:
+        agrees = [
+            f"_{column_key(table.names[i])}".endswith(f"_{column_key(row.cell(i))}")
+            for i in (time, place)
+        ]
+        if (
+            agrees[0]
+            and not is_number(row.cell(place))
+            and (agrees[1] or not (unit and column_key(row.cell(place))))
+        ):
+            return replace(table, rows=table.rows[1:])
+    return table

@@ -1,0 +1,263 @@
+"""Stimuli as people write them: a table for each kind, and the stimulus and size that it becomes.
+
+    stimulus = { kind = "prts", states = 80, cycles = 3 }
+
+How large one is stands beside its table, because that has a unit: `peak_to_peak_deg` and
+`velocity_deg_s` of a tilt, `peak_to_peak_m` and `velocity_m_s` of a translation.
+"""
+
+from collections.abc import Sequence
+from math import pi
+from pathlib import Path
+from typing import Annotated, Literal, NamedTuple, assert_never
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from decmesh.scenario.stimulus_file import SampledColumn, read_column
+from decmesh.scenario.ticks import MeaningError
+from protocol.robot.events import FORCE_N_MAX, TILT_RAD_MAX, TRANSLATION_M_MAX
+from protocol.robot.stimuli import (
+    RISE_S,
+    VALUE_MAX,
+    AbsolutePoints,
+    Points,
+    Prts,
+    RaisedCosine,
+    Ramp,
+    Sines,
+    Stimulus,
+)
+
+Some = Annotated[float, Field(ge=0.001, le=100_000)]
+Hold = Annotated[float, Field(ge=0, le=100_000)]
+Seed = Annotated[int, Field(ge=0, lt=2**31)]
+
+
+class StimulusTable(BaseModel):
+    """How something moves in time."""
+
+    model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
+
+
+class PrtsTable(StimulusTable):
+    """A pseudo-random ternary sequence (PRTS) of velocities. Set the amplitude or the velocity.
+
+    COMTEST uses 80 states; Peterka (2002) uses 242.
+    """
+
+    kind: Literal["prts"]
+    states: Literal[80, 242] = 80
+    """Number of states per period."""
+    state_s: Annotated[float, Field(ge=0.01, le=1000)] = 0.25
+    """Duration of each state. COMTEST halves it for translations."""
+    cycles: Annotated[int, Field(ge=1, le=10_000)] = 1
+    """Number of periods."""
+    rise_s: Some = RISE_S
+    """Rise time of each velocity step, at constant acceleration."""
+    seed: Seed = 0
+    """Offset into the published sequence, in states."""
+
+
+class RaisedCosineTable(StimulusTable):
+    """A movement with a raised-cosine velocity profile. Set `out_s` or the velocity."""
+
+    kind: Literal["raised-cosine"]
+    out_s: Some | None = None
+    """Duration of the outward movement. Default: derived from the peak velocity."""
+    hold_s: Hold | None = None
+    """Hold time before the return movement. Default: no return."""
+
+
+class RampTable(StimulusTable):
+    """A movement at constant velocity. Set `out_s` or the velocity."""
+
+    kind: Literal["ramp"]
+    out_s: Some | None = None
+    """Duration of the outward movement minus one rise time. Default: derived from the velocity."""
+    rise_s: Some = RISE_S
+    """Rise time of each velocity step, at constant acceleration."""
+    hold_s: Hold | None = None
+    """Hold time before the return movement. Default: no return."""
+
+
+class SinesTable(StimulusTable):
+    """A sum of sines, faded in and out. Set the amplitude or velocity; it applies to each sine."""
+
+    kind: Literal["sines"]
+    frequencies_hz: Annotated[list[Annotated[float, Field(gt=0, le=1000)]], Field(min_length=1)]
+    """Frequencies of the sines."""
+    weights: list[Annotated[float, Field(ge=-1000, le=1000)]] = []
+    """Amplitude factor for each frequency. Default: 1 for all."""
+    length_s: Some
+    """Total duration, including fade-in and fade-out."""
+    fade_s: Some = 1.0
+    """Duration of the fade-in and of the fade-out."""
+    seed: Seed = 0
+    """Seed for the phases; 0 sets all phases to zero."""
+
+
+class FileTable(StimulusTable):
+    """Samples from a table with a header row and an evenly spaced `time_s` or `time_ms` column."""
+
+    kind: Literal["file"]
+    file: Annotated[str, Field(min_length=1, max_length=4096)]
+    """Path relative to the scenario, a scenario that it extends, or the working directory."""
+    column: str = ""
+    """Name of the column to read. Default: the second column, or the only suitable one.
+
+    The name must end in its unit (`_deg`, `_rad`, `_m`, `_cm` or `_mm`), except for a wrench.
+    """
+    normalise: bool = False
+    """For a wrench: divide the values by their range. By default they apply as written."""
+
+
+AnyStimulus = Annotated[
+    PrtsTable | RaisedCosineTable | RampTable | SinesTable | FileTable,
+    Field(discriminator="kind"),
+]
+
+
+class Amplitude(NamedTuple):
+    """How large a stimulus is to be, as far as it is said, in SI units."""
+
+    peak_to_peak: float | None
+    velocity: float | None
+    force: float = 1.0
+    """For a wrench: the largest force or moment that the stimulus multiplies."""
+
+
+class SizedStimulus(NamedTuple):
+    """What a command says of a stimulus."""
+
+    size: float
+    stimulus: Stimulus
+
+
+def sized(
+    table: "AnyStimulus", given: Amplitude, *, unit: str, folders: Sequence[Path]
+) -> SizedStimulus:
+    """Resolve a stimulus. `unit` is that of a file's values: rad, m or none.
+
+    Raises `MeaningError`.
+    """
+    try:
+        return _sized(table, given, unit=unit, folders=folders)
+    except MeaningError:
+        raise
+    except ValueError as error:  # Of what does not go together in it.
+        raise MeaningError(f"stimulus: {error}") from error
+
+
+def _sized(
+    table: "AnyStimulus", given: Amplitude, *, unit: str, folders: Sequence[Path]
+) -> SizedStimulus:
+    match table:
+        case PrtsTable():
+            prts = Prts(table.states, table.state_s, table.cycles, table.rise_s, table.seed)
+            return SizedStimulus(_either(given, 1.0 / prts.speed_per_s), prts)
+        case RaisedCosineTable():
+            size = _extent(given)
+            out_s = _time_s(table.out_s, given, 2.0 * abs(size))
+            return SizedStimulus(size, RaisedCosine(out_s, table.hold_s))
+        case RampTable():
+            size = _extent(given)
+            ramp_s = _time_s(table.out_s, given, abs(size))
+            return SizedStimulus(size, Ramp(ramp_s, table.rise_s, table.hold_s))
+        case SinesTable():
+            return _sines(table, given)
+        case FileTable():
+            if given.velocity is not None:
+                raise MeaningError(
+                    "velocity: does not apply to a file stimulus; scale it with the peak-to-peak"
+                    " amplitude"
+                )
+            if unit and table.normalise:
+                raise MeaningError(
+                    "stimulus.normalise: applies only to a wrench; set the peak-to-peak amplitude"
+                )
+            column = read_column(table.file, table.column, unit=unit, folders=folders)
+            if unit:
+                return _motion(column, given, TILT_RAD_MAX if unit == "rad" else TRANSLATION_M_MAX)
+            return SizedStimulus(1.0, _force(column, given.force, normalise=table.normalise))
+        case _:
+            assert_never(table)
+
+
+def _motion(column: SampledColumn, given: Amplitude, size_max: float) -> SizedStimulus:
+    extent, values = _normalised(column)
+    if given.peak_to_peak is None and extent > size_max:
+        raise MeaningError(
+            f"stimulus.file: {column.origin} spans {extent / column.factor:g}, above the limit of"
+            f" {size_max / column.factor:.4g}; check its unit, or set the peak-to-peak amplitude"
+        )
+    size = extent if given.peak_to_peak is None else _extent(given)
+    return SizedStimulus(size, Points(column.interval_s, values))
+
+
+def _force(column: SampledColumn, force: float, *, normalise: bool) -> Points:
+    values = _normalised(column)[1] if normalise else tuple(column.values)
+    if values[0] == 0.0 and (normalise or max(values) - min(values) == 1.0):
+        return Points(column.interval_s, values)  # Keeps the digests of earlier releases.
+    peak = max(map(abs, values))
+    if not 0.0 < peak <= min(FORCE_N_MAX / force, VALUE_MAX):
+        raise MeaningError(
+            f"stimulus.file: {column.origin} reaches {peak:g}, which is multiplied by {force:g};"
+            f" the product must be above 0 and at most {FORCE_N_MAX:g}. For values in N or N m, set"
+            " the force or moment to 1; for a waveform, set stimulus.normalise = true"
+        )
+    return AbsolutePoints(column.interval_s, values)
+
+
+def _normalised(column: SampledColumn) -> tuple[float, tuple[float, ...]]:
+    """Return the range of a column, and its values divided by it."""
+    extent = max(column.values) - min(column.values)
+    if max(map(abs, column.values)) >= VALUE_MAX * extent:
+        raise MeaningError(f"stimulus.file: {column.origin} is constant; a stimulus must vary")
+    return extent, tuple(value / extent for value in column.values)
+
+
+def _sines(table: SinesTable, given: Amplitude) -> SizedStimulus:
+    """Of one velocity, the amplitudes fall with frequency."""
+    first, frequencies = table.frequencies_hz[0], tuple(table.frequencies_hz)
+    size = _either(given, 1.0 / (pi * first))
+    weights = tuple(table.weights)
+    if given.velocity is not None:
+        factors = weights or (1.0,) * len(frequencies)
+        if len(factors) == len(frequencies):
+            pairs = zip(factors, frequencies, strict=True)
+            weights = tuple(factor * first / frequency for factor, frequency in pairs)
+    return SizedStimulus(
+        size, Sines(frequencies, weights, table.length_s, table.fade_s, table.seed)
+    )
+
+
+def _extent(given: Amplitude) -> float:
+    if not given.peak_to_peak:
+        raise MeaningError("peak_to_peak: a non-zero amplitude is required")
+    return given.peak_to_peak
+
+
+def _either(given: Amplitude, extent_per_speed: float) -> float:
+    """Peak to peak, or what follows from the velocity."""
+    if (given.peak_to_peak is None) == (given.velocity is None):
+        raise MeaningError(
+            "peak_to_peak: specify either this amplitude or a velocity, but not both"
+        )
+    if given.velocity is not None:
+        return given.velocity * extent_per_speed
+    return _extent(given)
+
+
+def _time_s(out_s: float | None, given: Amplitude, way: float) -> float:
+    if (out_s is None) == (given.velocity is None):
+        raise MeaningError(
+            "stimulus.out_s: specify either this duration or a velocity, but not both"
+        )
+    if out_s is not None:
+        return out_s
+    assert given.velocity is not None
+    if given.velocity <= 0.0:
+        raise MeaningError(
+            "velocity: must be above 0; use a negative amplitude to reverse the direction"
+        )
+    return way / given.velocity

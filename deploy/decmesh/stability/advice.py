@@ -1,0 +1,214 @@
+"""Search for overrides that make an unstable scenario stable.
+
+Advice is a list of `--set` overrides. It is given only after exactly these overrides have passed
+the validator and both stability verdicts. Smaller changes are tried first: one joint, all dampings,
+gains derived from the body, shorter delays, a shorter tick. Each candidate that is stable without
+switching is then combined with changes that help the elections. Disabling them is the last resort.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from math import inf, sqrt
+
+import numpy as np
+
+from decmesh.stability.agreement import agreement
+from decmesh.stability.bus import delay_overrides, without_bus
+from decmesh.stability.closed_loop import ClosedLoop, unsupported
+from decmesh.stability.frequency_response import stable
+from decmesh.stability.gains import load_stiffness_nm_rad, upright_gains, with_upright_gains
+from decmesh.stability.stability import Bounds, Stability, stability
+from decmesh.stability.switched import LARGE_STATES, switched_stability
+from protocol.robot.occupancy import fixed_robot
+from protocol.robot.scenario import Scenario, ScenarioError
+
+Overrides = tuple[str, ...]
+Apply = Callable[[Sequence[str]], Scenario]
+"""Loads the scenario with further overrides. Raises `ScenarioError` if they are invalid."""
+
+RATIOS_S = np.geomspace(0.004, 1.0, 17).tolist()
+"""Ratios K_d/K_p that are tried."""
+TICK_DIVISORS = (2, 5, 10)
+ELECTION_REMEDIES: tuple[Overrides, ...] = (
+    (),
+    ("board.*.servo.gravity_weight=0.8",),
+    ("board.*.servo.gravity_weight=1",),
+    ("board.*.servo.gravity_weight=1", "board.*.servo.ki_per_s=0.2"),
+    ("board.*.servo.g_servo=2",),
+)
+WORK_MAX = 1000.0
+"""Work limit of the search. A unit is roughly 5 ms."""
+
+
+def stability_with_advice(scenario: Scenario, apply: Apply) -> Stability:
+    """Analyse a scenario and, if it is unstable, search for overrides that stabilise it."""
+    found = stability(scenario)
+    robot, to_robot = fixed_robot(without_bus(scenario)), partial(_without_sockets, apply)
+    verdicts = found.stable, found.stable_with_elections, _stable_once_fixed(found, to_robot)
+    if False not in verdicts:
+        return found
+    with np.errstate(all="ignore"):
+        advice = _Search(robot, to_robot).run(found)
+    if advice and scenario.bus is not None:  # The verdicts assume the delays that the bus needs.
+        advice += delay_overrides(apply(advice))
+    return found._replace(advice=advice)
+
+
+def _without_sockets(apply: Apply, overrides: Sequence[str]) -> Scenario:
+    return fixed_robot(without_bus(apply(overrides)))
+
+
+def _stable_once_fixed(found: Stability, apply: Apply) -> bool | None:
+    """Several winners can hide an instability, which then appears when the elections work."""
+    if found.agreement is None or not found.agreement.fix:
+        return None
+    try:
+        return switched_stability(apply(found.agreement.fix)).stable
+    except ScenarioError:  # A resolved scenario accepts no overrides.
+        return None
+
+
+class _Search:
+    def __init__(self, scenario: Scenario, apply: Apply) -> None:
+        self._scenario, self._apply, self._work = scenario, apply, 0.0
+
+    def run(self, found: Stability) -> Overrides:
+        fallback: Overrides = ()
+        for candidate in self._candidates(found):
+            if not self._stable_loop(candidate):
+                continue
+            fallback = fallback or (*candidate, "election.enabled=false")
+            elections = agreement(self._apply(candidate))
+            fix = () if elections is None else elections.fix
+            for remedy in ELECTION_REMEDIES:
+                overrides = (*candidate, *fix, *remedy)
+                if self._stable_loop(overrides) and self._stable_with_elections(overrides):
+                    return overrides
+        self._work = 0.0
+        return fallback if fallback and self._stable_loop(fallback) else ()
+
+    def _candidates(self, found: Stability) -> Iterator[Overrides]:
+        yield ()
+        yield from _single_joint_changes(self._scenario, found)
+        if found.kd_factor is not None:
+            dampings = [own.kd_nm_s_rad for own in upright_gains(self._scenario.boards)]
+            for margin in (0.5, 0.8, 1.0):
+                values = [margin * found.kd_factor * kd for kd in dampings]
+                yield from _dampings(self._scenario, dict(enumerate(values)))
+        for timing in _timings(self._scenario):
+            if timing:
+                yield timing
+            for stiffness in dict.fromkeys([(), _stiffnesses(self._scenario)]):
+                yield from self._with_common_ratio((*timing, *stiffness))
+
+    def _with_common_ratio(self, overrides: Overrides) -> Iterator[Overrides]:
+        """Add the middle one of the stabilising ratios K_d/K_p, if there are any."""
+        scenario = self._loaded(overrides)
+        if scenario is None:
+            return
+        kps = [own.kp_nm_rad for own in upright_gains(scenario.boards)]
+        stabilising = []
+        for ratio_s in RATIOS_S:
+            forms = _dampings(scenario, {i: ratio_s * kp for i, kp in enumerate(kps)})
+            valid = next((form for form in forms if self._loaded((*overrides, *form))), None)
+            if valid is not None and self._stable_loop((*overrides, *valid)):
+                stabilising.append((*overrides, *valid))
+            elif stabilising:
+                break
+        if stabilising:
+            yield stabilising[len(stabilising) // 2]
+
+    def _loaded(self, overrides: Overrides) -> Scenario | None:
+        """Return None if the overrides are invalid or the work limit has been reached."""
+        if self._work > WORK_MAX:
+            return None
+        self._work += len(self._scenario.boards) / 20
+        try:
+            scenario = self._apply(overrides)
+        except ScenarioError:
+            return None
+        return None if unsupported(scenario) else scenario
+
+    def _stable_loop(self, overrides: Overrides) -> bool:
+        scenario = self._loaded(overrides)
+        if scenario is None:
+            return False
+        loop = ClosedLoop(with_upright_gains(scenario))
+        try:
+            if loop.states > LARGE_STATES:
+                self._work += len(loop.modes) * (1 + len(scenario.boards) ** 2 / 20)
+                return stable(loop, loop.tuning)
+            self._work += len(loop.modes) * (loop.states / 120) ** 2
+            return loop.worst(loop.tuning).stable
+        except (ArithmeticError, ValueError):  # numpy's LinAlgError is a ValueError.
+            return False
+
+    def _stable_with_elections(self, overrides: Overrides) -> bool:
+        scenario = self._apply(overrides)
+        self._work += 20 + ClosedLoop(scenario).states
+        return switched_stability(scenario).stable is True
+
+
+def _single_joint_changes(scenario: Scenario, found: Stability) -> Iterator[Overrides]:
+    if found.stable:
+        return
+    gains = upright_gains(scenario.boards)
+    for i, joint in sorted(enumerate(found.joints), key=lambda one: one[1].joint != found.culprit):
+        if joint.kd_nm_s_rad is not None:
+            yield from _dampings(scenario, {i: _inside(joint.kd_nm_s_rad, gains[i].kd_nm_s_rad)})
+        if joint.delay_s_max is not None:
+            least = scenario.structure.heights[i]
+            ticks = max(least, round(joint.delay_s_max / scenario.run.tick_s) // 2)
+            yield (f"board.{i}.lumped_delay_ms={1e3 * ticks * scenario.run.tick_s:.12g}",)
+
+
+def _inside(bounds: Bounds, current: float) -> float:
+    """Return the value nearest to `current` with a margin of a factor 2, or else the middle."""
+    low, high = bounds
+    if high < inf and 4.0 * low > high:
+        return sqrt(low * high)
+    return min(max(current, 2.0 * low), high / 2.0)
+
+
+def _dampings(scenario: Scenario, kd_nm_s_rad: dict[int, float]) -> Iterator[Overrides]:
+    """Yield the ways to set K_d by board. Which key is valid depends on the scenario file."""
+    gains = upright_gains(scenario.boards)
+    automatic = {i for i, board in enumerate(scenario.boards) if board.servo.heard == "gains"}
+    with_kp = {i for i, own in enumerate(gains) if own.kp_nm_rad}
+    for by_ratio in (automatic, with_kp) if automatic != with_kp else (automatic,):
+        ratios = {i: kd / gains[i].kp_nm_rad for i, kd in kd_nm_s_rad.items() if i in by_ratio}
+        absolute = {i: kd for i, kd in kd_nm_s_rad.items() if i not in by_ratio}
+        yield (*_servo(scenario, "kd_s", ratios), *_servo(scenario, "kd_nm_s_rad", absolute))
+
+
+def _stiffnesses(scenario: Scenario) -> Overrides:
+    """Set K_p and the load stiffness to m g h wherever the scenario specifies them."""
+    loads = dict(enumerate(load_stiffness_nm_rad(scenario.boards)))
+    heard = [board.servo.heard for board in scenario.boards]
+    kp = {i: load for i, load in loads.items() if heard[i] != "gains"}
+    given = {i: load for i, load in loads.items() if heard[i] == "nothing"}
+    return (*_servo(scenario, "kp_nm_rad", kp), *_servo(scenario, "load_stiffness_nm_rad", given))
+
+
+def _servo(scenario: Scenario, key: str, values: dict[int, float]) -> Overrides:
+    texts = {i: f"{float(f'{value:.3g}'):g}" for i, value in values.items()}
+    if len(texts) == len(scenario.boards) > 1 and len(set(texts.values())) == 1:
+        return (f"board.*.servo.{key}={texts[0]}",)
+    return tuple(f"board.{i}.servo.{key}={text}" for i, text in texts.items())
+
+
+def _timings(scenario: Scenario) -> Iterator[Overrides]:
+    """Yield the present timing, shorter delays down to one tick per hop, and shorter ticks."""
+    hops, tick_ms = scenario.structure.heights, 1e3 * scenario.run.tick_s
+    longest = max(board.lumped_delay_ticks for board in scenario.boards)
+    yield ()
+    for ticks in dict.fromkeys(max(longest // divisor, hops[0]) for divisor in (2, 5, 20)):
+        if ticks < longest:
+            yield (f"board.*.lumped_delay_ms={ticks * tick_ms:.12g}",)
+    if any(
+        board.lumped_delay_ticks > own for board, own in zip(scenario.boards, hops, strict=True)
+    ):
+        yield tuple(f"board.{i}.lumped_delay_ms={own * tick_ms:.12g}" for i, own in enumerate(hops))
+    for divisor in TICK_DIVISORS:
+        delay_ms = hops[0] * tick_ms / divisor
+        yield (f"run.tick_ms={tick_ms / divisor:.12g}", f"board.*.lumped_delay_ms={delay_ms:.12g}")

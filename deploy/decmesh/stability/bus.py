@@ -1,0 +1,331 @@
+"""What a scenario's bus will do if every link always sends its largest frame.
+
+The scheduler is run for a while, with all sockets occupied. On a line with priorities,
+response-time analysis extends the result to smaller frames and every phase of background traffic.
+The other analyses see the bus as link delay and jitter, which span the ages of the newest frame.
+"""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from decimal import ROUND_CEILING, Context
+from math import ceil
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from decmesh.recording.chunk import NO_FRAME
+from plant_server.bus.frame_times import NS_PER_S, fragment_times_ns, frame_time_ns
+from plant_server.bus.links import BusLayout, bus_layout, largest_frame_sizes
+from plant_server.bus.response_times import Stream, completion_ns, response_times_ns
+from plant_server.bus.robot_bus import BusStatus, RobotBus, starves
+from plant_server.bus.scheduler import Link, background_frames
+from protocol.robot.bus import AGE_TICKS_MAX, CAN_BIT_RATE_MAX, BusSettings
+from protocol.robot.events import DELAY_TICKS_MAX, PERFECT, LinkParameters
+from protocol.robot.occupancy import scheduled_modules
+from protocol.robot.scenario import LinkFaults, Scenario
+from protocol.robot.scenario_conflicts import ConflictError
+from protocol.wire.frames import LinkUse
+
+TICKS_MIN, TICKS_MAX, FRAMES_MAX = 200, 1000, 20_000
+NAMED_MAX = 4
+INTERVALS_TRIED = 4
+LATE_TICKS_MAX = 2 * AGE_TICKS_MAX
+ROUNDED_UP = Context(prec=3, rounding=ROUND_CEILING)
+
+
+class LinkBound(NamedTuple):
+    """Upper bounds for a link, in addition to the simulated values."""
+
+    delay_ns: int
+    age_ns: int
+    """From queuing a delivered frame until the arrival of the next."""
+
+
+class LinkForecast(NamedTuple):
+    """One directed link in the worst case."""
+
+    sender: int
+    receiver: int
+    frame_bytes: int
+    delay_max_ms: float | None
+    """From queuing to arrival; None if no frame arrives."""
+    late_ticks_min: int
+    late_ticks: int
+    """Fewest and most ticks by which the receiver's newest frame is older than without a bus."""
+    dropped: float
+    """Share of the queued frames."""
+    starved: bool
+
+
+class BusForecast(NamedTuple):
+    """The bus in the worst case."""
+
+    title: str
+    load: float
+    """Offered load of the busiest line, background included; above 1 is an overload."""
+    delay_max_ms: float | None
+    """No frame that arrives takes longer; None if the robot has no links."""
+    links: tuple[LinkForecast, ...]
+
+    @property
+    def overloaded(self) -> bool:
+        """Whether the bus cannot carry all frames."""
+        return self.load > 1.0 or any(link.dropped for link in self.links)
+
+
+def bus_forecast(scenario: Scenario) -> BusForecast | None:
+    """Analyse a scenario's bus; None if it has none."""
+    if (layout := bus_layout(scenario)) is None:
+        return None
+    bus, sizes = layout.settings, _frame_sizes(scenario)
+    robot, ages = _simulated(layout, sizes)
+    period_ns = bus.every_ticks * robot.tick_ns
+    load = bus.background_load + _frame_load(scenario, bus)
+    ready_ns = round(bus.ready_s * NS_PER_S)
+    lifetime_ns = AGE_TICKS_MAX * robot.tick_ns - ready_ns
+    bounds = _slot_bounds(robot, sizes) if _has_slots(bus) else _bounds(bus, sizes, period_ns)
+    links, delays_ms = [], []
+    for link, tally in robot.tallies.items():
+        bound = bounds[link] or LinkBound(lifetime_ns, LATE_TICKS_MAX * robot.tick_ns)
+        delays_ms.append(max(tally.delay_ns_max, min(bound.delay_ns, lifetime_ns)) / 1e6)
+        late_ticks = min(ceil((ready_ns + bound.age_ns) / robot.tick_ns) - 2, LATE_TICKS_MAX)
+        late = min(ages[link]), max(late_ticks, *ages[link])
+        losses = tally.dropped / tally.sent, starves(bus, tally.gap_ticks_max)
+        delay_ms = delays_ms[-1] if tally.delivered else None
+        links.append(LinkForecast(*link, sizes[link], delay_ms, *late, *losses))
+    return BusForecast(bus.title, load, max(delays_ms, default=None), tuple(links))
+
+
+def behind_bus(link: LinkParameters, forecast: LinkForecast) -> LinkParameters:
+    """Add the effect of the bus to a link's faults. A starved link counts as cut."""
+    if forecast.starved:
+        return link._replace(cut=1.0)
+    jitter_ticks = link.jitter_ticks + forecast.late_ticks - forecast.late_ticks_min
+    return link._replace(
+        delay_ticks=float(min(link.delay_ticks + forecast.late_ticks_min, DELAY_TICKS_MAX)),
+        jitter_ticks=float(min(jitter_ticks, DELAY_TICKS_MAX)),
+    )
+
+
+def without_bus(scenario: Scenario) -> Scenario:
+    """Replace the bus by link delays, and lengthen each lumped delay that the data cannot meet."""
+    if (forecast := bus_forecast(scenario)) is None:
+        return scenario
+    faults = []
+    for one in forecast.links:
+        link = behind_bus(scenario.standing_link(one.sender, one.receiver), one)._asdict()
+        if changes := {key: value for key, value in link.items() if value != getattr(PERFECT, key)}:
+            faults.append(LinkFaults(one.sender, one.receiver, changes))
+    boards = tuple(
+        replace(board, lumped_delay_ticks=max(board.lumped_delay_ticks, age))
+        for board, age in zip(scenario.boards, _data_ages(scenario, forecast), strict=True)
+    )
+    return replace(scenario, bus=None, link_faults=tuple(faults), boards=boards)
+
+
+def delay_overrides(scenario: Scenario) -> tuple[str, ...]:
+    """Return the overrides, as for `--set`, of the lumped delays that `without_bus` lengthens."""
+    assumed, tick_ms = without_bus(scenario).boards, 1e3 * scenario.run.tick_s
+    return tuple(
+        f"board.{i}.lumped_delay_ms={assumed[i].lumped_delay_ticks * tick_ms:.12g}"
+        for i in scenario.built_in
+        if assumed[i].lumped_delay_ticks > scenario.boards[i].lumped_delay_ticks
+    )
+
+
+def starved_control_link(scenario: Scenario) -> str | None:
+    """Return why the loop cannot be analysed, if a servo gets no data from above."""
+    forecast = bus_forecast(scenario)
+    for link in forecast.links if forecast else ():
+        if link.starved and link.sender > link.receiver:
+            return f"the bus starves {_name(scenario, link)}, whose data the servos need"
+    return None
+
+
+def forecast_line(forecast: BusForecast, rounds_needed: int | None) -> str:
+    """Return load, worst-case delay and the rounds needed, for `check`."""
+    parts = [f"bus: {forecast.title}", f"load up to {100 * forecast.load:,.0f} %"]
+    if any(link.starved for link in forecast.links):
+        parts.append("worst-case frame delay unbounded")
+    elif forecast.delay_max_ms is not None:
+        delay_ms = float(ROUNDED_UP.create_decimal(repr(forecast.delay_max_ms)))
+        parts.append(f"worst-case frame delay {delay_ms:g} ms")
+    if rounds_needed is not None:
+        parts.append(f"election rounds needed: {rounds_needed}")
+    return "; ".join(parts)
+
+
+def bus_warnings(scenario: Scenario, forecast: BusForecast) -> Iterator[str]:
+    """Yield the problems of a bus, each with its fix."""
+    assert scenario.bus is not None
+    if forecast.overloaded:
+        load = f"{100 * forecast.load:,.0f} %"
+        problem = f"a load of {load} overloads the bus"
+        if forecast.load <= 1.0:
+            problem = f"at a load of {load}, frames wait too long for the bus"
+        yield f"bus: {problem}, so frames are dropped; {_remedies(scenario, scenario.bus)}"
+    if starved := [_name(scenario, link) for link in forecast.links if link.starved]:
+        more = f" and {len(starved) - NAMED_MAX} more" if len(starved) > NAMED_MAX else ""
+        fix = " or use --set bus.arbitration=slots" * (
+            scenario.bus.shared and scenario.bus.arbitration == "priority"
+        )
+        yield f"bus: starved links: {', '.join(starved[:NAMED_MAX])}{more}; reduce the load{fix}"
+    tick_ms, ages = 1e3 * scenario.run.tick_s, _data_ages(scenario, forecast)
+    stale = [i for i in scenario.built_in if ages[i] > scenario.boards[i].lumped_delay_ticks]
+    for i in stale[:NAMED_MAX]:
+        yield (
+            f"board.{i}.lumped_delay_ms: {scenario.boards[i].lumped_delay_ticks * tick_ms:g} is too"
+            f" short for the bus, so {scenario.joints[i]} acts on stale data; use --set"
+            f" board.{i}.lumped_delay_ms={ages[i] * tick_ms:.12g}, which the stability analysis"
+            " assumes"
+        )
+    election = scenario.election
+    omits = forecast.overloaded or scenario.bus.every_ticks > 1
+    if omits and election.enabled and election.protocol == "event-triggered":
+        params = " --set 'election.params={}'" * bool(election.params)
+        yield (
+            "election.protocol: 'event-triggered' does not repeat a message that the bus skips or"
+            f" drops; use --set election.protocol=max-consensus{params}, or a bus that carries"
+            " every frame"
+        )
+    if _exceeds_slot(scenario, scenario.bus):
+        yield (
+            "election.rule: a compact frame with 2 or 3 payload numbers exceeds its time slot and"
+            " is dropped; if the rule sends that many, pad its payload to 4 numbers"
+        )
+
+
+def _simulated(layout: BusLayout, sizes: dict[Link, int]) -> tuple[RobotBus, dict[Link, set[int]]]:
+    """Run the bus; also return the ages, in ticks, that each link's newest frame had."""
+    answers = [
+        NO_FRAME._replace(
+            incarnation=1, links=tuple(LinkUse(0, 0, 0, sizes[board, other]) for other in near)
+        )
+        for board, near in enumerate(layout.near)
+    ]
+    robot, newest = RobotBus(layout), dict.fromkeys(sizes, -1)
+    ages: dict[Link, set[int]] = {link: set() for link in sizes}
+    for tick in range(min(max(FRAMES_MAX // max(len(sizes), 1), TICKS_MIN), TICKS_MAX)):
+        for (link, sent_tick), status in robot.step(tick, answers).settled.items():
+            if status is BusStatus.DELIVERED:
+                newest[link] = sent_tick
+        for link, seen in ages.items():
+            seen.add(min(tick - newest[link], LATE_TICKS_MAX))
+    return robot, ages
+
+
+def _has_slots(bus: BusSettings) -> bool:
+    return bus.arbitration == "slots"
+
+
+def _slot_bounds(robot: RobotBus, sizes: dict[Link, int]) -> dict[Link, LinkBound | None]:
+    """Time slots repeat, so the simulation is exact unless a frame's size decides on its drop."""
+    bus = robot.layout.settings
+    bounds: dict[Link, LinkBound | None] = {}
+    for link, tally in robot.tallies.items():
+        delay_ns = bus.queue_frames * bus.every_ticks * robot.tick_ns + frame_time_ns(
+            bus, sizes[link]
+        )
+        expires = tally.dropped and delay_ns > (AGE_TICKS_MAX - 1) * robot.tick_ns
+        bounds[link] = LinkBound(delay_ns if expires or not tally.delivered else 0, 0)
+    return bounds
+
+
+def _bounds(
+    bus: BusSettings, sizes: dict[Link, int], period_ns: int
+) -> dict[Link, LinkBound | None]:
+    """Bound each link on lines with priorities; None if higher priorities fill its line."""
+    other = background_frames(bus)
+    first = [] if other is None else [Stream(other.period_ns, (other.length_ns,))]
+    streams = [Stream(period_ns, fragment_times_ns(bus, size)) for size in sizes.values()]
+    lines = [first + streams] if bus.shared else [[*first, stream] for stream in streams]
+    bounds = [
+        _queue_bound(bus, line, i)
+        if delay_ns is None
+        else LinkBound(delay_ns, period_ns + delay_ns)
+        for line in lines
+        for i, delay_ns in enumerate(response_times_ns(line))
+        if i >= len(first)
+    ]
+    return dict(zip(sizes, bounds, strict=True))
+
+
+def _queue_bound(bus: BusSettings, line: list[Stream], index: int) -> LinkBound | None:
+    """Bound an overloaded link: a frame starts before newer ones have displaced it, or never."""
+    own, higher = line[index], line[:index]
+    one_ns, two_ns = (completion_ns(count * own.fragments_ns, higher) for count in (1, 2))
+    if one_ns is None or two_ns is None:
+        return None
+    queued_ns = bus.queue_frames * own.period_ns
+    blocking_ns = max((max(low.fragments_ns) for low in line[index + 1 :]), default=0)
+    return LinkBound(queued_ns + one_ns, queued_ns + two_ns + blocking_ns)
+
+
+def _data_ages(scenario: Scenario, forecast: BusForecast) -> list[int]:
+    """Return the ticks that data from the top need to reach each board, without link faults."""
+    ages = [0] * len(scenario.boards)
+    senders = set(scenario.built_in).union(*scheduled_modules(scenario))
+    for link in forecast.links:  # Downward links come first, starting at the top.
+        if link.sender > link.receiver and not link.starved and link.sender in senders:
+            ages[link.receiver] = max(ages[link.receiver], ages[link.sender] + 1 + link.late_ticks)
+    return ages
+
+
+def _remedies(scenario: Scenario, bus: BusSettings) -> str:
+    rate = "data_bit_rate" if bus.kind == "can-fd" else "bit_rate"
+    others = [] if bus.kind == "can" and bus.bit_rate == CAN_BIT_RATE_MAX else [f"raise bus.{rate}"]
+    others += ["lower bus.background_load"] * (bus.background_load > 0.0)
+    others.append("choose another bus.kind")
+    if overrides := overload_fix(scenario):
+        others.insert(0, "use " + " ".join(f"--set {one}" for one in overrides))
+    return ", or ".join(others)
+
+
+def overload_fix(scenario: Scenario) -> tuple[str, ...]:
+    """Return overrides with which an overloaded bus carries all frames; empty if none are found.
+
+    They select compact frames if possible, and then the shortest sending interval.
+    """
+    bus, overrides = scenario.bus, []
+    assert bus is not None
+    if scenario.run.link_frame != "compact":
+        with suppress(ConflictError):
+            scenario = replace(scenario, run=replace(scenario.run, link_frame="compact"))
+            overrides.append("run.link_frame=compact")
+    spare = 1.0 - bus.background_load
+    busy_ticks = bus.every_ticks * _frame_load(scenario, bus)
+    least = max(ceil(busy_ticks / spare), bus.every_ticks)
+    for ticks in range(least, min(least + INTERVALS_TRIED, AGE_TICKS_MAX + 1)):
+        with suppress(ConflictError):
+            forecast = bus_forecast(replace(scenario, bus=replace(bus, every_ticks=ticks)))
+            if forecast is not None and not forecast.overloaded:
+                return (*overrides, *[f"bus.every_ticks={ticks}"] * (ticks > bus.every_ticks))
+    return ()
+
+
+def _frame_load(scenario: Scenario, bus: BusSettings) -> float:
+    """Return the load of the busiest line without background traffic."""
+    period_ns = bus.every_ticks * round(scenario.run.tick_s * NS_PER_S)
+    shares = [frame_time_ns(bus, size) / period_ns for size in _frame_sizes(scenario).values()]
+    return sum(shares) if bus.shared else max(shares, default=0.0)
+
+
+def _frame_sizes(scenario: Scenario) -> dict[Link, int]:
+    """Leave out the compact frames that fit no slot, for which `bus_warnings` has a warning."""
+    layout = bus_layout(scenario)
+    assert layout is not None
+    if _has_slots(layout.settings) and scenario.run.link_frame == "compact":
+        return layout.sizes
+    return largest_frame_sizes(scenario)
+
+
+def _exceeds_slot(scenario: Scenario, bus: BusSettings) -> bool:
+    largest = largest_frame_sizes(scenario)
+    return any(
+        frame_time_ns(bus, largest[link]) > frame_time_ns(bus, size)
+        for link, size in _frame_sizes(scenario).items()
+    )
+
+
+def _name(scenario: Scenario, link: LinkForecast) -> str:
+    return f"{scenario.joints[link.sender]} → {scenario.joints[link.receiver]}"

@@ -1,0 +1,196 @@
+"""Which boards receive which candidates within the rounds of an epoch, given the link faults.
+
+A board wins max-consensus if no more urgent candidate reaches it. The outcome of an epoch therefore
+follows from the urgencies and a reachability matrix, which depends only on the links. The matrices
+are sampled with the firmware's own link model. A quorum election has a second matrix for the votes.
+
+In lockstep a frame without delay takes one round. In realtime a board sends two frames per round
+and reads them one period after their arrival at the latest.
+"""
+
+from collections.abc import Mapping
+from itertools import pairwise
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy.sparse import csr_array
+from scipy.sparse.csgraph import shortest_path
+
+from decmesh.tabular.columns import Floats, Integers
+from module_agent.firmware.link_model import LinkModel
+from protocol.robot.events import PERFECT, LinkParameters
+from protocol.robot.quorum import majority, rounds_min, vote_round
+from protocol.robot.scenario import Scenario
+from protocol.robot.structure import all_pairs
+
+Booleans = NDArray[np.bool_]
+Links = Mapping[tuple[int, int], LinkParameters]
+"""Parameters by (sender, receiver). Links that are not listed have no faults."""
+
+EPOCHS_MAX = 2000
+FRAMES_MAX = 60_000
+"""Delivery statuses drawn for one sample of epochs; each takes a few microseconds."""
+
+
+class EpochTiming(NamedTuple):
+    """Timing of the elections, in plant ticks."""
+
+    frame_ticks: int
+    round_ticks: int
+    epoch_ticks: int
+
+    def rounds_for(self, late_ticks: float) -> int:
+        """Return the rounds that a hop takes if its frame is `late_ticks` late."""
+        return -(-(int(late_ticks) + self.frame_ticks) // self.round_ticks)
+
+
+class VoteDeliveries(NamedTuple):
+    """The effect of the links on the votes of e quorum elections with n boards."""
+
+    reached: Booleans
+    """Whether board i (second axis) can receive the vote of board j (third), (e, n, n)."""
+    paths: Booleans
+    """Whether board m (third axis) is on the path between boards i and j, (n, n, n)."""
+    voters: int
+
+    def winners(self, epochs: Integers, choices: Integers) -> Booleans:
+        """Return y after k elections, (k, n), given each board's candidate, (k, n).
+
+        A vote is forwarded only by boards that have voted for the same candidate.
+        """
+        # A value that more than half of the voters share is their median.
+        leaders = np.sort(choices[:, : self.voters], axis=1)[:, self.voters // 2]
+        opposed = choices != leaders[:, None]
+        blocked = (self.paths[leaders] & opposed[:, None, :]).any(axis=2)
+        votes = (self.reached[epochs, leaders] & ~blocked)[:, : self.voters].sum(axis=1)
+        leads = np.arange(choices.shape[1]) == leaders[:, None]
+        won: Booleans = leads & (votes >= majority(self.voters))[:, None]
+        return won
+
+
+class Deliveries(NamedTuple):
+    """The effect of the links on a sample of e epochs with n boards."""
+
+    reached: Booleans
+    """Whether board i (second axis) can receive the candidate of board j (third), (e, n, n)."""
+    decides: Booleans
+    """Whether a board latches a new value; `keep-last` skips incomplete epochs, (e, n)."""
+    votes: VoteDeliveries | None = None
+    """Only in a quorum election, for which `reached` ends with the round of the vote."""
+
+    def enabled(self, epochs: Integers, urgencies: Floats, before: Booleans) -> Booleans:
+        """Return y after k elections, (k, n), given their epochs (k,), urgencies and earlier y."""
+        ranks = urgencies.argsort(axis=1, kind="stable").argsort(axis=1)
+        best = (self.reached[epochs] * ranks[:, None, :]).max(axis=2)
+        if self.votes is not None:
+            choices = np.take_along_axis(ranks.argsort(axis=1), best, axis=1)
+            return self.votes.winners(epochs, choices)
+        return np.where(self.decides[epochs], best == ranks, before)
+
+
+def epoch_timing(scenario: Scenario) -> EpochTiming:
+    """Return the timing of a scenario's elections. An epoch is a whole number of rounds."""
+    round_ticks = 1 if scenario.realtime is None else scenario.realtime.ticks_per_round
+    frame_ticks = max(board.ticks_per_period or 1 for board in scenario.boards)
+    epoch_ticks = scenario.election.period_ticks // round_ticks * round_ticks
+    return EpochTiming(frame_ticks, round_ticks, epoch_ticks)
+
+
+def late_ticks_max(link: LinkParameters) -> float:
+    """Return the longest delay of a frame that is delivered."""
+    return link.delay_ticks + link.jitter_ticks + (link.reorder > 0.0)
+
+
+def loss_rate(link: LinkParameters) -> float:
+    """Return the long-run share of frames that are lost or corrupted, ignoring a cut."""
+    in_bursts = _burst_share(link) * link.burst_loss
+    return 1.0 - (1.0 - link.loss) * (1.0 - link.corrupt) * (1.0 - in_bursts)
+
+
+def _burst_share(link: LinkParameters) -> float:
+    return link.burst_start / (link.burst_start + link.burst_end) if link.burst_start else 0.0
+
+
+def rounds_needed(scenario: Scenario, links: Links) -> int:
+    """Return the rounds for all phases of a wired election, if no frame is lost."""
+    crossing = crossing_rounds(scenario, links)
+    return rounds_min(crossing) if scenario.election.has_quorum else crossing
+
+
+def crossing_rounds(scenario: Scenario, links: Links) -> int:
+    """Return the rounds after which every candidate has reached every board, if none is lost."""
+    timing, pairs, n = epoch_timing(scenario), all_pairs(scenario.near), len(scenario.boards)
+    if not pairs:
+        return 1
+    rounds = [timing.rounds_for(late_ticks_max(links.get(pair, PERFECT))) for pair in pairs]
+    senders, receivers = np.array(pairs, dtype=np.int32).T.copy()
+    return int(shortest_path(csr_array((rounds, (senders, receivers)), shape=(n, n))).max())
+
+
+def deliveries(scenario: Scenario, links: Links) -> Deliveries:
+    """Sample epochs under constant link parameters; a single one if nothing is random."""
+    timing, pairs, n = epoch_timing(scenario), all_pairs(scenario.near), len(scenario.boards)
+    random = any(loss_rate(one) or late_ticks_max(one) > one.delay_ticks for one in links.values())
+    frames = scenario.election.rounds * timing.round_ticks // timing.frame_ticks * len(pairs)
+    rounds = min(scenario.election.rounds, FRAMES_MAX // max(len(pairs), 1))
+    affordable = FRAMES_MAX // max(frames, 1)
+    epochs = min(EPOCHS_MAX, max(affordable, 1)) if random else 1
+    newest = {pair: _newest_rounds(scenario, pair, links, epochs, rounds) for pair in pairs}
+    decides, shape = np.ones((epochs, n), dtype=bool), (rounds + 1, epochs, n, n)
+    if scenario.election.has_quorum:
+        voting = vote_round(rounds)
+        collected = _flooded(newest, shape, voting, rounds)
+        votes = VoteDeliveries(collected, _paths(scenario), len(scenario.built_in))
+        return Deliveries(_flooded(newest, shape, 0, voting), decides, votes)
+    if scenario.election.incomplete == "keep-last":
+        for (_sender, receiver), sent in newest.items():
+            decides[:, receiver] &= (sent[:, 1:] >= 0).all(axis=1)
+    return Deliveries(_flooded(newest, shape, 0, rounds), decides)
+
+
+def _flooded(
+    newest: Mapping[tuple[int, int], Integers], shape: tuple[int, ...], first: int, last: int
+) -> Booleans:
+    """Whether data that board j has in round `first` reaches board i by round `last`, (e, n, n)."""
+    known, each = np.zeros(shape, dtype=bool), np.arange(shape[1])
+    known[first] = np.eye(shape[2], dtype=bool)
+    for before, now in pairwise(range(first, last + 1)):
+        known[now] = known[before]
+        for (sender, receiver), sent in newest.items():
+            arrived = sent[:, now] >= first
+            known[now, :, receiver] |= known[sent[:, now], each, sender] & arrived[:, None]
+    reached: Booleans = known[last]
+    return reached
+
+
+def _paths(scenario: Scenario) -> Booleans:
+    """Mark the boards on each path, including its ends. A wired network is a tree."""
+    n = len(scenario.boards)
+    adjacent = np.zeros((n, n))
+    for pair in all_pairs(scenario.near):
+        adjacent[pair] = 1.0
+    hops = shortest_path(adjacent)
+    on_path: Booleans = hops[:, None, :] + hops[None, :, :] == hops[:, :, None]
+    return on_path
+
+
+def _newest_rounds(
+    scenario: Scenario, pair: tuple[int, int], links: Links, epochs: int, rounds: int
+) -> Integers:
+    """Per epoch and round, the sending round of the newest frame that arrives; -1 if none does."""
+    timing, link = epoch_timing(scenario), links.get(pair, PERFECT)
+    model = LinkModel(seed=scenario.run.seed, sender=pair[0], receiver=pair[1], standing=link)
+    newest = np.full((epochs, rounds + 1), -1)
+    for epoch in range(epochs):
+        opening_tick = (epoch + 1) * timing.epoch_ticks
+        if link.burst_start:  # Start in a burst with its long-run probability: independent epochs.
+            model.change(link._replace(burst_start=_burst_share(link)))
+            model.fate(opening_tick - 1)
+            model.parameters = link
+        for tick in range(0, rounds * timing.round_ticks, timing.frame_ticks):
+            for late_ticks in model.fate(opening_tick + tick).late_ticks:
+                arrival = timing.rounds_for(tick + late_ticks)
+                if arrival <= rounds:
+                    newest[epoch, arrival] = tick // timing.round_ticks
+    return newest

@@ -1,0 +1,308 @@
+"""Whether a scenario's closed loop is stable, how far it is from the edge, and what would do.
+
+Rule 1: a loop that is stable has margins: how much each joint's servo, its K_d, its delay may
+        change, the others staying as they are.
+Rule 2: of a loop that is not, the same bounds say what would make it stable. Where one joint's K_d
+        is enough, the joint that needs the least change is named; where none is, all K_d are
+        lowered together; where that does not do either, gains are derived from the body.
+Rule 3: every bound that is given for a loop that is not stable has been tried.
+"""
+
+from collections.abc import Callable
+from itertools import pairwise
+from math import ceil, inf, log, sqrt
+from typing import NamedTuple
+
+import numpy as np
+from msgspec import structs
+
+from decmesh.stability.agreement import Agreement, agreement
+from decmesh.stability.bus import starved_control_link, without_bus
+from decmesh.stability.closed_loop import ClosedLoop, Dominant, Tuning, unsupported
+from decmesh.stability.frequency_response import stable
+from decmesh.stability.gains import load_stiffness_nm_rad, with_upright_gains
+from decmesh.stability.margins import JointEdges, joint_edges
+from decmesh.stability.switched import switched_stability
+from decmesh.tabular.columns import Floats
+from protocol.robot.occupancy import fixed_robot, scheduled_modules
+from protocol.robot.scenario import Scenario
+
+TRIED_MAX = 8
+"""Ranges of a factor that are tried, from where it is on up, and as many down."""
+FACTORS = np.geomspace(1.0, 0.01, 41)[1:]
+"""For all K_d together."""
+RATIOS_S = np.geomspace(0.005, 2.0, 40)
+"""K_d/K_p of gains that are derived from the body."""
+
+
+class Bounds(NamedTuple):
+    """The open interval in which one parameter keeps the loop stable, with all others fixed."""
+
+    low: float
+    high: float
+
+
+class JointStability(NamedTuple):
+    """Stable ranges of one joint's parameters; None where no stabilising value was found."""
+
+    joint: str
+    gain: Bounds | None
+    """Factor applied to all gains of the servo."""
+    kd_nm_s_rad: Bounds | None
+    delay_s_max: float | None
+    """Longest stable lumped delay, rounded down to whole ticks; infinite if unlimited."""
+
+    @property
+    def bounded(self) -> bool:
+        """Whether the whole can be stable with a change of this joint alone."""
+        return self != (self.joint, None, None, None)
+
+
+class DerivedGains(NamedTuple):
+    """Suggested gains per joint: K_p = m g h of the supported mass, and a stabilising K_d."""
+
+    kp_nm_rad: tuple[float, ...]
+    kd_nm_s_rad: tuple[float, ...]
+
+
+class ModuleStability(NamedTuple):
+    """The verdicts of `Stability` for one set of attached modules."""
+
+    modules: dict[str, str]
+    """Module names by socket."""
+    stable: bool | None
+    stable_with_elections: bool | None
+
+
+class Stability(NamedTuple):
+    """Result of the stability analysis. Check both `stable` and `stable_with_elections`."""
+
+    stable: bool | None
+    """Whether all modes decay without switching; None if the loop could not be analysed."""
+    hindrance: str | None = None
+    """The reason why the loop could not be analysed."""
+    dominant: Dominant | None = None
+    joints: tuple[JointStability, ...] = ()
+    """Stable ranges per joint, from the ground up."""
+    culprit: str | None = None
+    """If unstable: the joint whose K_d needs the smallest change."""
+    kd_factor: float | None = None
+    """If no single joint can stabilise the loop: a stabilising factor for every K_d."""
+    derived: DerivedGains | None = None
+    """If no such factor was found either: stabilising gains derived from the body."""
+    stable_with_elections: bool | None = None
+    """Whether small deviations decay while the boards take turns; None if undecided."""
+    elections_basis: str = ""
+    """The method behind `stable_with_elections`, or the reason why it is None."""
+    elections_growth_per_s: float | None = None
+    """Growth rate with elections: negative if deviations decay, 0.0 if they persist."""
+    agreement: Agreement | None = None
+    """Whether the links let the elections end with one winner; None without elections."""
+    advice: tuple[str, ...] = ()
+    """If unstable: overrides, as for `--set`, that were verified to be valid and stable."""
+    with_modules: tuple[ModuleStability, ...] = ()
+    """Verdicts with the modules that events attach. All other fields assume empty sockets."""
+
+
+def stability(scenario: Scenario) -> Stability:
+    """Analyse a scenario's loop, both with a fixed set of enabled boards and with elections."""
+    elections, hindrance = agreement(scenario), starved_control_link(scenario)
+    if hindrance is not None:
+        return Stability(None, hindrance, elections_basis=hindrance, agreement=elections)
+    with_modules, scenario = _with_modules(scenario), fixed_robot(without_bus(scenario))
+    switched = switched_stability(scenario)
+    return _linear_stability(scenario)._replace(
+        stable_with_elections=switched.stable,
+        elections_basis=switched.basis,
+        elections_growth_per_s=switched.growth_per_s,
+        agreement=elections,
+        with_modules=with_modules,
+    )
+
+
+def _with_modules(scenario: Scenario) -> tuple[ModuleStability, ...]:
+    found = []
+    for modules in scheduled_modules(scenario):
+        robot = fixed_robot(without_bus(scenario), modules)
+        names = {scenario.joints[socket]: module.name for socket, module in modules.items()}
+        verdicts = _linear_stability(robot).stable, switched_stability(robot).stable
+        found.append(ModuleStability(names, *verdicts))
+    return tuple(found)
+
+
+def _linear_stability(scenario: Scenario) -> Stability:
+    reason = unsupported(scenario)
+    if reason is not None:
+        return Stability(None, reason)
+    try:
+        with np.errstate(all="ignore"):
+            return _judged(ClosedLoop(with_upright_gains(scenario)))
+    except (ArithmeticError, ValueError):  # numpy's LinAlgError is a ValueError.
+        return Stability(None, "the model is numerically ill-conditioned")
+
+
+def _judged(loop: ClosedLoop) -> Stability:
+    scenario, dominant = loop.scenario, loop.worst(loop.tuning)
+    in_modes = [joint_edges(loop, mode) for mode in loop.modes]
+    edges = [_of_all_modes(own) for own in zip(*in_modes, strict=True)]
+    bounds = _margins if dominant.stable else _remedies
+    joints = tuple(bounds(loop, i, own) for i, own in enumerate(edges))
+    if dominant.stable:
+        return Stability(stable=True, dominant=dominant, joints=joints)
+    one_is_enough = any(joint.bounded for joint in joints)
+    factor = None if one_is_enough else _kd_factor(loop)
+    derived = None if one_is_enough or factor is not None else _derived(scenario)
+    return Stability(
+        stable=False,
+        dominant=dominant,
+        joints=joints,
+        culprit=_culprit(scenario, joints),
+        kd_factor=factor,
+        derived=derived,
+    )
+
+
+def _of_all_modes(edges: tuple[JointEdges, ...]) -> JointEdges:
+    return JointEdges(
+        tuple(sorted(factor for of in edges for factor in of.gains)),
+        tuple(sorted(factor for of in edges for factor in of.dampings)),
+        min(of.further_delay_ticks for of in edges),
+    )
+
+
+def _margins(loop: ClosedLoop, board: int, edges: JointEdges) -> JointStability:
+    """The nearest edges of a stable loop."""
+    own = loop.scenario.boards[board]
+    further_ticks = edges.further_delay_ticks
+    whole_ticks = ceil(further_ticks) - 1 if further_ticks < inf else inf
+    return JointStability(
+        own.joint,
+        _about(1.0, edges.gains),
+        _scaled(_about(1.0, edges.dampings), own.servo.kd_nm_s_rad),
+        (own.lumped_delay_ticks + whole_ticks) * loop.scenario.run.tick_s,
+    )
+
+
+def _remedies(loop: ClosedLoop, board: int, edges: JointEdges) -> JointStability:
+    """What would make the whole stable."""
+    own, tuning = loop.scenario.boards[board], loop.tuning
+
+    def gained(factor: float) -> Tuning:
+        return tuning._replace(gains=_with(tuning.gains, board, factor))
+
+    def damped(factor: float) -> Tuning:
+        return tuning._replace(dampings=_with(tuning.dampings, board, factor))
+
+    kd = _stable_range(loop, edges.dampings, damped) if own.servo.kd_nm_s_rad else None
+    return JointStability(
+        own.joint,
+        _stable_range(loop, edges.gains, gained),
+        _scaled(kd, own.servo.kd_nm_s_rad),
+        _shorter_delay_s(loop, board),
+    )
+
+
+def _about(value: float, edges: tuple[float, ...]) -> Bounds:
+    below = [edge for edge in edges if edge < value]
+    above = [edge for edge in edges if edge > value]
+    return Bounds(max(below, default=0.0), min(above, default=inf))
+
+
+def _scaled(bounds: Bounds | None, unit: float) -> Bounds | None:
+    return None if bounds is None else Bounds(bounds.low * unit, bounds.high * unit)
+
+
+def _with(factors: Floats, board: int, factor: float) -> Floats:
+    changed = factors.copy()
+    changed[board] = factor
+    return changed
+
+
+def _stable_range(
+    loop: ClosedLoop, edges: tuple[float, ...], tuned: Callable[[float], Tuning]
+) -> Bounds | None:
+    """Of the ranges between edges, the one that is stable and nearest to where the factor is."""
+    ends = [0.0, *edges, inf]
+    ranges = [Bounds(low, high) for low, high in pairwise(ends)]
+    below = [one for one in reversed(ranges) if one.high <= 1.0][:TRIED_MAX]
+    above = [one for one in ranges if one.low >= 1.0][:TRIED_MAX]
+    for one in sorted(below + above, key=lambda one: _change(1.0, one)):
+        if stable(loop, tuned(_within(one))):
+            return one
+    return None
+
+
+def _within(bounds: Bounds) -> float:
+    if bounds.high == inf:
+        return 2.0 * bounds.low
+    return sqrt(bounds.low * bounds.high) if bounds.low else 0.5 * bounds.high
+
+
+def _shorter_delay_s(loop: ClosedLoop, board: int) -> float | None:
+    """Return the longest stabilising delay that is still at least one tick per hop."""
+    tuning = loop.tuning
+
+    def stands(ticks: int) -> bool:
+        delays = tuning.delay_ticks.copy()
+        delays[board] = ticks
+        return stable(loop, tuning._replace(delay_ticks=delays))
+
+    high, lumped = int(tuning.delay_ticks[board]), loop.scenario.boards[board].lumped_delay_ticks
+    held = high - lumped
+    low = held + loop.scenario.structure.heights[board]
+    if low >= high or not stands(low):
+        return None
+    while high - low > 1:
+        middle = (low + high) // 2
+        low, high = (middle, high) if stands(middle) else (low, middle)
+    return (low - held) * loop.scenario.run.tick_s
+
+
+def _culprit(scenario: Scenario, joints: tuple[JointStability, ...]) -> str | None:
+    """The joint whose K_d needs the least change."""
+    changes = {
+        own.joint: _change(board.servo.kd_nm_s_rad, own.kd_nm_s_rad)
+        for board, own in zip(scenario.boards, joints, strict=True)
+        if own.kd_nm_s_rad is not None
+    }
+    return min(changes, key=changes.__getitem__) if changes else None
+
+
+def _change(value: float, bounds: Bounds) -> float:
+    """How far a value is outside of bounds, as the logarithm of a factor."""
+    return log(value / bounds.high) if value >= bounds.high else log(bounds.low / value)
+
+
+def _kd_factor(loop: ClosedLoop) -> float | None:
+    for factor in FACTORS:
+        if stable(loop, loop.tuning._replace(dampings=factor * loop.tuning.dampings)):
+            return float(factor)
+    return None
+
+
+def _derived(scenario: Scenario) -> DerivedGains | None:
+    """Of the ratios K_d/K_p that are stable with K_p = m g h, the one in the middle."""
+    kp = np.array(load_stiffness_nm_rad(scenario.boards))
+    ratios = [ratio for ratio in RATIOS_S if _stable_with(scenario, kp, ratio * kp)]
+    if not ratios:
+        return None
+    kd = ratios[len(ratios) // 2] * kp
+    return DerivedGains(tuple(kp.tolist()), tuple(kd.tolist()))
+
+
+def _stable_with(scenario: Scenario, kp_nm_rad: Floats, kd_nm_s_rad: Floats) -> bool:
+    """Whether other K_p, which m g h is as well, and K_d make it stable; K_i is the same share."""
+    boards = []
+    for board, kp, kd in zip(scenario.boards, kp_nm_rad, kd_nm_s_rad, strict=True):
+        old = board.servo
+        ki = old.ki_nm_rad_s * kp / old.kp_nm_rad if old.kp_nm_rad else old.ki_nm_rad_s
+        gains = structs.replace(
+            old,
+            kp_nm_rad=float(kp),
+            kd_nm_s_rad=float(kd),
+            ki_nm_rad_s=float(ki),
+            load_stiffness_nm_rad=float(kp),
+        )
+        boards.append(structs.replace(board, servo=gains))
+    loop = ClosedLoop(structs.replace(scenario, boards=tuple(boards)))
+    return stable(loop, loop.tuning)

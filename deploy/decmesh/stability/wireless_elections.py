@@ -1,0 +1,49 @@
+"""Sample wireless elections with the firmware's rule, antenna and link model, without a body.
+
+Superposition delivers averages, so the outcome depends on the values of the urgencies and on the
+fading, and not only on reachability. The urgencies are drawn uniformly.
+"""
+
+from collections import defaultdict
+
+import numpy as np
+
+from decmesh.stability.election_network import Links, epoch_timing
+from decmesh.tabular.columns import Integers
+from module_agent.firmware.authorisation import AirConsensus
+from module_agent.firmware.link_model import LinkModel
+from module_agent.firmware.superposition import Air, Antenna, level
+from protocol.robot.events import PERFECT
+from protocol.robot.scenario import Scenario
+
+EPOCHS_MAX = 600
+FRAMES_MAX = 120_000
+
+
+def winners(scenario: Scenario, links: Links, rounds: int) -> Integers:
+    """Return the number of winners after each round of a sample of epochs, (e, rounds)."""
+    settings, near, seed = scenario.election.air, scenario.near, scenario.run.seed
+    assert settings is not None
+    air, timing = Air(settings.weakest, settings.noise), epoch_timing(scenario)
+    antennas = [Antenna(air, seed=seed, receiver=i, senders=near[i]) for i in range(len(near))]
+    models = [
+        (place, LinkModel(seed=seed, sender=j, receiver=i, standing=links.get((j, i), PERFECT)))
+        for i, senders in enumerate(near)
+        for place, j in enumerate(senders)
+    ]
+    epochs = min(EPOCHS_MAX, max(FRAMES_MAX // max(rounds * len(models), 1), 1))
+    counts = np.zeros((epochs, rounds), dtype=np.int64)
+    for epoch, urgencies in enumerate(np.random.default_rng(0).random((epochs, len(near)))):
+        boards = [AirConsensus(air, level(w, i)) for i, w in enumerate(urgencies.tolist())]
+        arriving: dict[tuple[int, int], list[tuple[int, int]]] = defaultdict(list)
+        for number in range(rounds):
+            slot = epoch * rounds + number
+            for place, model in models:
+                sender = boards[model.sender]
+                for late_ticks in model.fate(slot).late_ticks if sender.authorised else ():
+                    due = number + timing.rounds_for(late_ticks) - 1
+                    arriving[due, model.receiver].append((place, sender.known))
+            for i, board in enumerate(boards):
+                board.hear(antennas[i].receive(slot, arriving.pop((number, i), [])))
+            counts[epoch, number] = sum(board.enabled for board in boards)
+    return counts

@@ -1,0 +1,205 @@
+"""Read a network from a graph file, and state how the file was interpreted.
+
+    ankle knee        the ankle receives from the knee: the paper's (i, j)
+    knee ankle 1,3    only in rounds 1 and 3 of a schedule
+    knee hip   2-4    # the schedule repeats after the last round listed
+
+`edge_lists` parses this and other formats. Where a file leaves its direction or its third column
+open, the form above applies if it gives a valid network.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+from typing import Literal, NamedTuple
+
+from decmesh.studies.consensus.edge_lists import (
+    ARCS_MAX,
+    FORM,
+    EdgeError,
+    EdgeList,
+    ListedEdge,
+    parse_edges,
+)
+from decmesh.studies.consensus.graphs import Arc, Topology
+from decmesh.studies.consensus.width import unheard
+from decmesh.tabular.number_table import is_number
+from decmesh.tabular.table_rows import FILE_BYTES_MAX
+from protocol.process.text_file import read_text
+
+ROUNDS_MAX = 1_000
+NAMED_MAX = 3
+
+
+class GraphInterpretation(NamedTuple):
+    """How a graph file was read; an entry of `graph_files` in JSON."""
+
+    file: str
+    boards: int
+    arcs: int
+    directed: bool
+    """Whether each listed edge is one arc rather than two."""
+    scheduled: bool
+    """Whether some arcs exist only in certain rounds."""
+    notes: list[str]
+
+
+class GraphFileOptions(NamedTuple):
+    """The user's choices for graph files; None: infer."""
+
+    edges: Literal["directed", "undirected"] | None = None
+    third_column: Literal["rounds", "weight"] | None = None
+    report: Callable[[str], None] = lambda _line: None
+    """Receives the lines that state each file's interpretation."""
+    record: Callable[[GraphInterpretation], None] = lambda _interpretation: None
+
+
+INFERRED = GraphFileOptions()
+
+
+def read_arcs(path: Path, options: GraphFileOptions = INFERRED) -> Topology:
+    """Read a strongly connected network. Raises OSError, and ValueError in one line."""
+    try:
+        listed = parse_edges(read_text(path, FILE_BYTES_MAX, legacy=True))
+        topology, directed, notes = _interpret(listed, options)
+    except ValueError as error:
+        line = f":{error.line}" if isinstance(error, EdgeError) and error.line else ""
+        raise ValueError(f"{path}{line}: {error}") from None
+    for note in notes:
+        options.report(f"{path}: {note}")
+    arcs = topology.arcs
+    scheduled = any(arc.rounds for arc in arcs)
+    options.record(
+        GraphInterpretation(str(path), topology.boards, len(arcs), directed, scheduled, notes)
+    )
+    return topology._replace(name=path.stem)
+
+
+def _interpret(listed: EdgeList, options: GraphFileOptions) -> tuple[Topology, bool, list[str]]:
+    edges = [edge for edge in listed.edges if edge.sender != edge.receiver]
+    if not edges:
+        raise EdgeError(f"no arcs; {FORM}")
+    nodes = [*listed.nodes, *(name for edge in listed.edges for name in edge[1:3])]
+    directed, direction = _direction(listed, edges, nodes, options)
+    scheduled, third = _third_column(listed, options, directed=directed)
+    topology = _network(edges, nodes, directed=directed, scheduled=scheduled)
+    _check_connected(topology, listed)
+    notes = [f"{topology.boards:,} boards, {len(topology.arcs):,} arcs; {direction}", *third]
+    if listed.ignored:
+        notes.append(f"ignored edge data: {', '.join(listed.ignored)[:200]}")
+    if loops := len(listed.edges) - len(edges):
+        notes.append(f"ignored self-loops: {loops:,}; every board keeps its own value")
+    if repeats := len(edges) - len({edge[1:3] for edge in edges}):
+        notes.append(f"merged repeated edges: {repeats:,}")
+    return topology, directed, notes
+
+
+def _direction(
+    listed: EdgeList, edges: Sequence[ListedEdge], nodes: Sequence[str], options: GraphFileOptions
+) -> tuple[bool, str]:
+    """Decide whether edges are one-way arcs, and describe the decision."""
+    one_way = f"directed, with the sender in {listed.senders}"
+    if options.edges or listed.directed is not None:
+        directed = options.edges == "directed" if options.edges else bool(listed.directed)
+        return directed, one_way if directed else "undirected"
+    pairs = {(edge.receiver, edge.sender) for edge in edges}
+    returned = sum((sender, receiver) in pairs for receiver, sender in pairs)
+    if returned == len(pairs):
+        return True, "every link is listed in both directions"
+    if not returned and unheard(_network(edges, nodes, directed=True, scheduled=False)):
+        return False, (
+            "undirected, because each link is listed once and one-way arcs would not connect all"
+            " boards; --edges overrides this"
+        )
+    return True, f"{one_way}; use --edges undirected for two-way links"
+
+
+def _third_column(
+    listed: EdgeList, options: GraphFileOptions, *, directed: bool
+) -> tuple[bool, list[str]]:
+    """Decide whether the edges' extra values are a schedule, and describe the decision."""
+    extras = {edge.extra for edge in listed.edges}
+    if extras == {""}:
+        return False, []
+    schedule = "a schedule of the rounds in which each arc exists, so d counts rounds, not hops"
+    if listed.named_rounds:
+        return True, [f"rounds is read as {schedule}"]
+    if options.third_column:
+        scheduled = options.third_column == "rounds"
+    elif all(is_number(extra) and not _is_schedule(extra, ",") for extra in extras):
+        scheduled = listed.native and directed and all(map(_is_schedule, extras))
+    else:
+        scheduled = True
+    if scheduled:
+        return True, [
+            f"the third column is read as {schedule}; for weights, use --third-column weight"
+        ]
+    return False, [
+        "the third column is read as weights and ignored; for a schedule, use --third-column rounds"
+    ]
+
+
+def _is_schedule(text: str, containing: str = "") -> bool:
+    try:
+        return containing in text and bool(list(_ranges(text)))
+    except ValueError:
+        return False
+
+
+def _network(
+    edges: Sequence[ListedEdge], nodes: Sequence[str], *, directed: bool, scheduled: bool
+) -> Topology:
+    indices = {name: index for index, name in enumerate(dict.fromkeys(nodes))}
+    arcs: dict[tuple[int, int], Arc] = {}
+    schedules: dict[str, tuple[int, ...]] = {"": ()}
+    for edge in edges:
+        extra = edge.extra if scheduled else ""
+        if extra not in schedules:
+            try:
+                schedules[extra] = tuple(dict.fromkeys(n for part in _ranges(extra) for n in part))
+            except ValueError as error:
+                raise EdgeError(str(error), edge.line) from None
+        rounds, ends = schedules[extra], (indices[edge.sender], indices[edge.receiver])
+        for pair in (ends,) if directed else (ends, ends[::-1]):
+            if arcs.setdefault(pair, Arc(*pair, rounds)).rounds != rounds:
+                raise EdgeError(
+                    f"duplicate arc between {edge.receiver} and {edge.sender} with other rounds;"
+                    " list all rounds on one line",
+                    edge.line,
+                )
+        if len(arcs) > ARCS_MAX:
+            raise EdgeError(f"the graph exceeds the limit of {ARCS_MAX:,} arcs", edge.line)
+    return Topology("", len(indices), arcs=tuple(arcs.values()), labels=tuple(indices))
+
+
+def _ranges(text: str) -> Iterator[range]:
+    """Read `1,3-5`. Raises ValueError."""
+    for part in text.split(",", ROUNDS_MAX):
+        first, _, last = part.partition("-")
+        try:
+            start, end = int(first), int(last or first)
+        except ValueError:
+            raise ValueError(
+                f"invalid rounds {text[:40]!r}; write e.g. 1,3-5, or use --third-column weight"
+            ) from None
+        if not 1 <= start <= end <= ROUNDS_MAX:
+            raise ValueError(
+                f"invalid rounds {text[:40]!r}; use ascending ranges within 1 to {ROUNDS_MAX:,}"
+            )
+        yield range(start, end + 1)
+
+
+def _check_connected(topology: Topology, listed: EdgeList) -> None:
+    """Raise `EdgeError`, with an unreachable pair, unless the network is strongly connected."""
+    missing = unheard(topology)
+    if missing is None:
+        return
+    speaker, boards = missing
+    names = [topology.labels[board] for board in boards[:NAMED_MAX]]
+    if len(boards) > NAMED_MAX:
+        names.append(f"{len(boards) - NAMED_MAX} more")
+    label = topology.labels[speaker]
+    arc = f"such as '{names[0]} {label}'" if listed.native else f"from {label} to {names[0]}"
+    raise EdgeError(
+        f"not strongly connected: no path from {label} to {', '.join(names)}; add an arc {arc},"
+        " name the columns source and target, or set --edges undirected, whichever applies"
+    )

@@ -1,0 +1,221 @@
+"""The figure of consensus: rounds to agreement, several enabled, and wall time.
+
+Over the boards, a column of panels is a network, and its lines are losses; where wires and air are
+beside each other, it is the other way round. With more losses than numbers of boards it is all over
+the loss: a column for each number, a line for each network.
+
+Rule: as in `decmesh.plots.figures`, the same results give the same file, byte for byte.
+"""
+
+from collections.abc import Callable, Sequence
+from math import nan
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from matplotlib import style
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
+from matplotlib.ticker import (
+    FixedLocator,
+    LogFormatter,
+    LogLocator,
+    NullLocator,
+    PercentFormatter,
+)
+
+from decmesh.plots.drawing import INK, PALE, series_look
+from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
+from decmesh.plots.legends import add_legend
+from decmesh.studies.consensus.run import ConsensusRow, Quantiles, observed_beyond_r
+from decmesh.studies.figure_files import save_figure
+
+ROW_IN, ABOVE_IN, BELOW_IN = 1.55, 0.52, 0.4
+NOTE_IN, NOTE_POINTS = 0.14, 7.0
+ASIDE = 0.04
+"""Lines are moved apart by such a share of the boards, where they would hide each other."""
+ASIDE_LOSS = 0.003
+"""And by so much loss."""
+TICKS_MAX = 7
+WIDE = 300.0
+"""From here on an axis has a tick for each power of ten only."""
+DIAMETER: dict[str, Any] = {"color": PALE, "linewidth": 3.0, "zorder": 0}
+LABELS = ("Rounds to agreement", "Several winners after R rounds", "Wall time to agreement (ms)")
+
+
+class Layout(NamedTuple):
+    """What goes from left to right, and what has a column of panels or a line of its own."""
+
+    over_loss: bool
+    """Or over the boards."""
+    column_of: Callable[[ConsensusRow], str]
+    line_of: Callable[[ConsensusRow], str]
+
+    def place(self, row: ConsensusRow) -> tuple[str, str]:
+        """In which column, and in which line."""
+        return self.column_of(row), self.line_of(row)
+
+    def at(self, row: ConsensusRow, aside: float = 0.0) -> float:
+        """Where a row is drawn, so many steps aside."""
+        if self.over_loss:
+            return row.loss + ASIDE_LOSS * aside
+        return row.boards * (1.0 + ASIDE * aside)
+
+
+def consensus_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
+    """Draw all that was measured; return the files. Raises OSError."""
+    layout = _layout(rows)
+    ordered = sorted(rows, key=lambda row: (row.loss, row.boards))
+    columns = list(dict.fromkeys(map(layout.column_of, ordered)))
+    lines = list(dict.fromkeys(map(layout.line_of, ordered)))
+    drawn = [draw_rounds, draw_several]
+    if any(row.wall_ms.p50 is not None for row in rows):
+        drawn.append(draw_wall)
+    notes = figure_notes(rows, "Percentiles that fall on the others are not drawn.")
+    below_in = BELOW_IN + NOTE_IN * len(notes)
+    height_in = ABOVE_IN + ROW_IN * len(drawn) + below_in
+    with style.context(["default", STYLE]):
+        figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
+        figure.subplots_adjust(
+            left=0.075,
+            right=0.99,
+            bottom=below_in / height_in,
+            top=1.0 - ABOVE_IN / height_in,
+            wspace=0.08,
+            hspace=0.14,
+        )
+        panels = figure.subplots(len(drawn), len(columns), sharex=True, sharey="row", squeeze=False)
+        for name, column in zip(columns, panels.T, strict=True):
+            for order, line in enumerate(lines):
+                found = [row for row in rows if layout.place(row) == (name, line)]
+                found.sort(key=layout.at)
+                at = [layout.at(row, order - (len(lines) - 1) / 2) for row in found]
+                for axes, draw in zip(column, drawn, strict=True):
+                    draw(axes, found, order, at)
+                hops = [row.diameter for row in found]
+                column[0].plot([layout.at(row) for row in found], hops, **DIAMETER)
+            column[0].set_title(name, loc="left", weight="bold")
+            column[-1].set_xlabel("Packet loss" if layout.over_loss else "Boards")
+        _axes(panels, rows, over_loss=layout.over_loss)
+        figure.align_ylabels(panels[:, 0])
+        _key(figure, lines)
+        figure.text(0.075, 0.04 / height_in, "\n".join(notes), size=NOTE_POINTS, va="bottom")
+        return save_figure(figure, stem)
+
+
+def figure_notes(rows: Sequence[ConsensusRow], consequence: str) -> list[str]:
+    """State how a figure differs from a run, and the effect of elections that never agree."""
+    notes = []
+    if observed_beyond_r(rows):
+        notes.append("Agreement is observed beyond R rounds. In a run, an election ends after R.")
+    worst = min(rows, key=lambda row: row.agreed_epochs / row.epochs, default=None)
+    if worst is not None and worst.agreed_epochs < worst.epochs:
+        share = f"{worst.agreed_epochs:,} of {worst.epochs:,}"
+        notes.append(f"At the worst point, {share} elections agreed. {consequence}")
+    return notes
+
+
+def _layout(rows: Sequence[ConsensusRow]) -> Layout:
+    if len({row.loss for row in rows}) > len({row.boards for row in rows}):
+        return Layout(over_loss=True, column_of=_boards, line_of=_network)
+    if all(row.weakest is None for row in rows):
+        return Layout(over_loss=False, column_of=_network, line_of=_loss)
+    return Layout(over_loss=False, column_of=_loss, line_of=_network)
+
+
+def _boards(row: ConsensusRow) -> str:
+    return f"{row.boards:,} boards"
+
+
+def _network(row: ConsensusRow) -> str:
+    return row.graph.capitalize()
+
+
+def _loss(row: ConsensusRow) -> str:
+    return f"{row.loss:.0%} packet loss"
+
+
+def draw_rounds(axes: Axes, rows: Sequence[ConsensusRow], order: int, at: Sequence[float]) -> None:
+    """Draw after how many rounds all boards knew the maximum, in one line."""
+    _draw_spreads(axes, at, [row.agreement_rounds for row in rows], order)
+
+
+def draw_several(axes: Axes, rows: Sequence[ConsensusRow], order: int, at: Sequence[float]) -> None:
+    """Draw after how many epochs more than one board would be enabled, in one line."""
+    axes.plot(at, [row.enabled_2_or_more / row.epochs for row in rows], **line_look(order))
+
+
+def draw_wall(axes: Axes, rows: Sequence[ConsensusRow], order: int, at: Sequence[float]) -> None:
+    """Draw how long it took until all boards knew the maximum, in one line."""
+    _draw_spreads(axes, at, [row.wall_ms for row in rows], order)
+
+
+def _draw_spreads(
+    axes: Axes, at: Sequence[float], spreads: Sequence[Quantiles], order: int
+) -> None:
+    """Draw a line through the medians, and from each up to its 99th percentile."""
+    look = line_look(order)
+    axes.plot(at, [nan if spread.p50 is None else spread.p50 for spread in spreads], **look)
+    for x, spread in zip(at, spreads, strict=True):
+        if spread.p50 is not None and spread.p99 is not None:
+            axes.plot((x, x), (spread.p50, spread.p99), color=look["color"], linewidth=0.8)
+
+
+def line_look(order: int) -> dict[str, Any]:
+    """Return the style of the line at a position in the legend."""
+    return {**series_look(order), "linewidth": 0.9, "markersize": 2.8}
+
+
+def _axes(panels: Any, rows: Sequence[ConsensusRow], *, over_loss: bool) -> None:
+    """Scale boards, rounds and time logarithmically, with plain numbers."""
+    for axes, label in zip(panels[:, 0], LABELS, strict=False):
+        axes.set_ylabel(label)
+        if label == LABELS[1]:
+            axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
+            axes.set_ylim(bottom=-0.03 * axes.get_ylim()[1])
+            continue
+        axes.set_yscale("log")
+        low, high = axes.get_ylim()
+        few = high < WIDE * low
+        axes.yaxis.set_major_locator(LogLocator(subs=(1.0, 2.0, 5.0) if few else (1.0,)))
+        axes.yaxis.set_major_formatter(_plain)
+        axes.yaxis.set_minor_locator(NullLocator())
+    scale_x(panels[0, 0], rows, over_loss=over_loss)
+
+
+def scale_x(axes: Axes, rows: Sequence[ConsensusRow], *, over_loss: bool) -> None:
+    """Label the horizontal axis with percentages, or logarithmically with numbers of boards."""
+    if over_loss:
+        axes.xaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
+        return
+    boards = sorted({row.boards for row in rows})
+    axes.set_xscale("log")
+    if len(boards) <= TICKS_MAX:
+        axes.xaxis.set_major_locator(FixedLocator(boards))
+        axes.xaxis.set_minor_locator(NullLocator())
+    axes.xaxis.set_major_formatter(_plain)
+    axes.xaxis.set_minor_formatter(LogFormatter())  # The default writes mathtext.
+
+
+def _plain(value: float, _place: float) -> str:
+    return f"{value:g}"
+
+
+def _key(figure: Figure, lines: Sequence[str]) -> None:
+    """Say once, above the panels, what lines and bars are."""
+    handles = [Line2D([], [], **line_look(order)) for order in range(len(lines))]
+    bar = Line2D([], [], color=INK, linewidth=0.8, marker="|", markersize=7.0, linestyle="none")
+    add_legend(
+        figure,
+        [*handles, Line2D([], [], **DIAMETER), bar],
+        [
+            *lines,
+            "diameter",
+            "median to p99",
+        ],
+        loc="upper left",
+        bbox_to_anchor=(0.065, 1.0),
+        ncols=len(lines) + 2,
+        columnspacing=1.6,
+        handletextpad=0.5,
+    )

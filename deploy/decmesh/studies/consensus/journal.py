@@ -1,0 +1,47 @@
+"""Batches of consensus epochs as a resumable experiment."""
+
+from functools import lru_cache
+from hashlib import sha256
+from pathlib import Path
+
+from msgspec import convert
+
+from decmesh.studies.consensus.case import ConsensusCase, Epoch
+from decmesh.studies.consensus.network import BatchResult, EpochBatch, play
+from decmesh.studies.consensus.variants import Variant
+from decmesh.studies.study.journal import Entry
+from decmesh.studies.sweep import Experiment
+
+
+def _digest(batch: EpochBatch) -> str:
+    """Of all that an epoch follows from. How many are asked for is none of it."""
+    text = f"{_case_digest(batch.case._replace(epochs=0))} {batch.first} {batch.epochs}"
+    return sha256(text.encode()).hexdigest()
+
+
+@lru_cache(maxsize=256)
+def _case_digest(case: ConsensusCase) -> str:
+    """The default variant is left out, so that journals of earlier releases stay valid."""
+    text = repr(case).replace(f", variant={Variant()!r}", "")
+    return sha256(text.encode()).hexdigest()
+
+
+def _decode(batch: EpochBatch, entry: Entry) -> BatchResult:
+    epochs = convert(entry["epochs"], list[Epoch])
+    if batch.case.air is not None and any(epoch.messages is None for epoch in epochs):
+        raise ValueError("an earlier release did not count the broadcasts")
+    return BatchResult(batch.case, epochs)
+
+
+def _custom_folder(batch: EpochBatch) -> Path | None:
+    source = batch.case.variant.protocol.source
+    return None if source is None else Path(source.path).parent
+
+
+EPOCH_BATCHES = Experiment[EpochBatch, BatchResult](
+    task=play,
+    key=_digest,
+    encode=lambda result: None if result.failure else {"epochs": result.epochs},
+    decode=_decode,
+    custom_folder=_custom_folder,
+)

@@ -1,0 +1,132 @@
+"""The twin of a network that does nothing but elect: its epochs, played in one process.
+
+Rule: an epoch follows from the case and its number. It does not matter who plays it, or where: the
+        twin and real processes count the same rounds.
+
+A round is a tick. Rounds to agreement are counted as long as it takes (`watched_rounds`); who would
+be enabled is asked after R rounds, when the boards latch.
+"""
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from decmesh.studies.consensus.airwaves import Airwaves
+from decmesh.studies.consensus.case import ConsensusCase, Epoch
+from decmesh.studies.consensus.flood import Flood
+from decmesh.studies.consensus.graphs import arc_table
+from decmesh.studies.consensus.rule_network import ProtocolFailedError, RuleNetwork
+from module_agent.firmware.elector import ElectorConfig
+
+PIECE_ARCS = 400_000
+"""A piece of work has so many epochs times arcs: about a second."""
+PIECE_VOTES = 100_000
+"""The same for a protocol that is not vectorised: epochs times boards times rounds."""
+
+
+class EpochBatch(NamedTuple):
+    """Some epochs of a case."""
+
+    case: ConsensusCase
+    first: int
+    epochs: int
+
+
+class BatchResult(NamedTuple):
+    """What came of a piece."""
+
+    case: ConsensusCase
+    epochs: list[Epoch]
+    failure: str | None = None
+    """Why a custom protocol failed. Such a result has no epochs."""
+
+
+def pieces(cases: Iterable[ConsensusCase]) -> list[EpochBatch]:
+    """Cut cases into pieces of work that take about as long as each other."""
+    return [
+        EpochBatch(case, first, min(size, case.epochs - first))
+        for case in cases
+        for size in [max(1, _piece_epochs(case))]
+        for first in range(0, case.epochs, size)
+    ]
+
+
+def _piece_epochs(case: ConsensusCase) -> int:
+    if case.vectorised:
+        return PIECE_ARCS // len(arc_table(case.topology).speakers)
+    if case.variant.protocol.source is not None:
+        return case.epochs  # A custom rule may keep state between epochs.
+    return PIECE_VOTES // (case.boards * case.period_ticks)
+
+
+def elector_configs(case: ConsensusCase) -> list[ElectorConfig]:
+    """What each board of a case has to know to play it by itself."""
+    table = arc_table(case.topology)
+    period = len(table.there)
+    deaf: list[dict[int, set[int]]] = [{} for _ in range(case.boards)]
+    for arc, ends in enumerate(zip(table.speakers.tolist(), table.listeners.tolist(), strict=True)):
+        speaker, listener = ends
+        deaf[speaker].setdefault(listener, set(range(1, period + 1)))
+        deaf[listener][speaker] = {n + 1 for n in range(period) if not table.there[n, arc]}
+    return [
+        ElectorConfig(
+            board,
+            tuple(sorted(rounds)),
+            case.boards,
+            case.seed,
+            case.loss,
+            case.rounds,
+            case.watched_rounds,
+            period,
+            tuple(tuple(sorted(rounds[other])) for other in sorted(rounds)),
+        )
+        for board, rounds in enumerate(deaf)
+    ]
+
+
+def _medium(case: ConsensusCase, epochs: range) -> Flood | Airwaves:
+    """What carries the epochs of a case: wires, or the air."""
+    table, seed, loss, ticks = arc_table(case.topology), case.seed, case.loss, case.period_ticks
+    if case.air is None:
+        return Flood(
+            table,
+            seed=seed,
+            loss=loss,
+            epochs=epochs,
+            period_ticks=ticks,
+            delay=case.variant.delay_rounds,
+        )
+    return Airwaves(table, case.air, seed=seed, loss=loss, epochs=epochs, period_ticks=ticks)
+
+
+def play(piece: EpochBatch) -> BatchResult:
+    """Play some epochs of a case until all agree and R rounds are over, or nobody watches."""
+    case = piece.case
+    numbers = range(piece.first, piece.first + piece.epochs)
+    if not case.vectorised:
+        network = RuleNetwork(case)
+        try:
+            return BatchResult(case, [network.run_epoch(number) for number in numbers])
+        except ProtocolFailedError as error:
+            return BatchResult(case, [], str(error))
+    medium = _medium(case, numbers)
+    broadcasts: Sequence[int | None] = [None] * piece.epochs
+    agreed = np.zeros(piece.epochs, dtype=np.int64)
+    enabled = medium.enabled
+    while medium.round < case.watched_rounds and not (agreed.all() and medium.round >= case.rounds):
+        medium.play()
+        agreed[(agreed == 0) & (medium.knowing == case.boards)] = medium.round
+        if medium.round == case.rounds:
+            enabled = medium.enabled
+            if isinstance(medium, Airwaves):
+                broadcasts = medium.broadcasts.tolist()
+    return BatchResult(
+        case,
+        [
+            Epoch(number, int(agreed_round) or None, int(count), messages=messages)
+            for number, agreed_round, count, messages in zip(
+                numbers, agreed, enabled, broadcasts, strict=True
+            )
+        ],
+    )

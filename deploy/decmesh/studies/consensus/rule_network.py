@@ -1,0 +1,128 @@
+"""Any election protocol on any graph, run board by board with the firmware's `Election`.
+
+Urgencies and lost frames are those of `flood`. An election has exactly R rounds, because a rule may
+depend on their number. Rules keep their state from one epoch to the next.
+"""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from math import nan
+
+import numpy as np
+
+from decmesh.recording.own_agreement import NEVER, rounds_to_agree
+from decmesh.studies.consensus.case import ConsensusCase, Epoch
+from decmesh.studies.consensus.draws import link_roots, uniform
+from decmesh.studies.consensus.graphs import arc_table
+from decmesh.studies.consensus.round_cost import message_bytes, round_ticks
+from decmesh.studies.consensus.variants import QUORUM
+from module_agent.firmware.config import ElectionConfig
+from module_agent.firmware.controller import FaultError
+from module_agent.firmware.election import Election, Gossip, HeardGossip
+from module_agent.firmware.elector import urgency
+from module_agent.firmware.link_model import LOSS
+from module_agent.firmware.protocols import NodeConfig
+
+Inboxes = dict[int, list[HeardGossip]]
+"""The messages that each board consumes in one round."""
+
+
+class ProtocolFailedError(Exception):
+    """A custom rule raised an exception or returned an invalid vote."""
+
+
+class RuleNetwork:
+    """The boards of one case."""
+
+    def __init__(self, case: ConsensusCase) -> None:
+        self._case, table = case, arc_table(case.topology)
+        self._table, self._roots = table, link_roots(case.seed, table.speakers, table.listeners)
+        ends = list(zip(table.speakers.tolist(), table.listeners.tolist(), strict=True))
+        senders: list[list[int]] = [[] for _ in range(case.boards)]
+        self._arcs = []
+        """Sender, receiver and the receiver's link index, in the order of the arc table."""
+        for sender, receiver in ends:
+            self._arcs.append((sender, receiver, len(senders[receiver])))
+            senders[receiver].append(sender)
+        self._rosters = [self._roster(present) for present in table.there.tolist()]
+        self._elections = [self._election(board, near) for board, near in enumerate(senders)]
+
+    def run_epoch(self, number: int) -> Epoch:
+        """Run one election. Raises `ProtocolFailedError`."""
+        case, elections = self._case, self._elections
+        urgencies = [urgency(case.seed, board, number) for board in range(case.boards)]
+        inboxes: defaultdict[int, Inboxes] = defaultdict(lambda: defaultdict(list))
+        history: list[list[Gossip]] = []
+        ends_ticks = [0]
+        messages = size = payload = 0
+        for round_ in range(case.rounds + 1):
+            self._step(number, round_, urgencies, inboxes.pop(round_, {}))
+            history.append([election.gossip for election in elections])
+            if round_ < case.rounds:
+                sizes = self._send(number, round_, inboxes[round_ + 1 + case.variant.delay_rounds])
+                payload = max(payload, *(len(vote.payload) for vote in history[-1]))
+                took = round_ticks(case.variant, case.topology, sizes, payload)
+                ends_ticks.append(ends_ticks[-1] + took)
+                messages, size = messages + len(sizes), size + sum(sizes)
+        agreed, enabled = _agreed_round(history), sum(election.enabled for election in elections)
+        agreed_ticks = None if agreed is None else ends_ticks[agreed]
+        return Epoch(number, agreed, enabled, None, messages, size, agreed_ticks, ends_ticks[-1])
+
+    def _election(self, board: int, senders: Sequence[int]) -> Election:
+        case, protocol = self._case, self._case.variant.protocol
+        voters = case.boards if protocol.name == QUORUM else 0
+        config = ElectionConfig(case.period_ticks, case.rounds, keeps_last=False, voters=voters)
+        rule = protocol.factory(NodeConfig(board, case.boards, tuple(senders), config, case.seed))
+        return Election(config, rule, board=board, neighbours=senders)
+
+    def _roster(self, present: Sequence[bool]) -> list[list[int]]:
+        """Return the links of each board that exist in one round of the schedule."""
+        links: list[list[int]] = [[] for _ in range(self._case.boards)]
+        for (_, receiver, link), exists in zip(self._arcs, present, strict=True):
+            if exists:
+                links[receiver].append(link)
+        return links
+
+    def _step(self, number: int, round_: int, urgencies: Sequence[float], inboxes: Inboxes) -> None:
+        case = self._case
+        tick = number * case.period_ticks + round_
+        rosters = self._rosters[(round_ - 1 - case.variant.delay_rounds) % len(self._rosters)]
+        for board, election in enumerate(self._elections):
+            try:
+                election.tick(tick, urgencies[board], inboxes.get(board, ()), rosters[board])
+            except FaultError as fault:
+                place = f"{case.topology.label(board)}, epoch {number}, round {round_}"
+                reason = "; ".join(fault.summary.splitlines()[:2])
+                line = f"{case.variant.protocol.label} failed on {place}: {reason}"
+                raise ProtocolFailedError(line) from fault
+
+    def _send(self, number: int, round_: int, inboxes: Inboxes) -> list[int]:
+        """Deliver the frames that are not lost; return the sizes of all messages sent."""
+        case, sizes = self._case, []
+        present = self._table.in_round(round_ + 1)
+        arrives = uniform(self._roots, number * case.period_ticks + round_, LOSS) >= case.loss
+        compact, delivered = case.variant.compact, arrives.tolist()
+        for arc in np.flatnonzero(present).tolist():
+            sender, receiver, link = self._arcs[arc]
+            said = self._elections[sender].said
+            if not said.silent:
+                payload = len(said.payload)
+                sizes.append(
+                    message_bytes(compact=compact, downward=receiver < sender, payload=payload)
+                )
+            if delivered[arc]:
+                inboxes[receiver].append(HeardGossip(link, said))
+        return sizes
+
+
+def _agreed_round(history: Sequence[Sequence[Gossip]]) -> int | None:
+    """Return the rounds to agreement, defined as in a run, from the votes of each round."""
+    if all(vote.estimate is None for votes in history for vote in votes):
+        largest = max(vote.best for vote in history[0])
+        agree = (all(vote.best == largest for vote in votes) for votes in history)
+        return next((round_ for round_, agreed in enumerate(agree) if agreed), None)
+    estimate = [[nan if one.estimate is None else one.estimate for one in row] for row in history]
+    tolerance = [[vote.tolerance for vote in votes] for votes in history]
+    members = np.ones((1, len(history[0])), bool)
+    _, (rounds,) = rounds_to_agree(np.array([estimate]), np.array([tolerance]), members)
+    return None if rounds == NEVER else int(rounds)

@@ -1,0 +1,241 @@
+"""The tables of `measure consensus`. All but the comparison fit 80 columns."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+
+from rich.table import Table
+from rich.text import Text
+
+from decmesh.studies.consensus.run import (
+    NEVER,
+    ConsensusRow,
+    agreed_rounds,
+    observed_beyond_r,
+    some_never_agree,
+)
+from decmesh.studies.consensus.theory import MeasuredAndExpected, TheoryComparison
+from decmesh.studies.consensus.variants import MAX_CONSENSUS, NO_BUS
+from decmesh.studies.tables import titled_table
+
+
+def rounds_table(rows: Sequence[ConsensusRow]) -> Table:
+    """Rounds to agreement, and how many boards would be enabled after R rounds."""
+    table = _table(
+        _title("Rounds to agreement", rows),
+        (
+            *_CASE,
+            "p50",
+            "p90",
+            "p99",
+            "max",
+            "by d\n%",
+            "by R\n%",
+            "none\n%",
+            "one\n%",
+            "more\n%",
+        ),
+    )
+    for above, row in _sections(table, rows):
+        table.add_row(
+            *_case(row, above),
+            *map(_rounds, row.agreement_rounds),
+            *(
+                f"{100.0 * share:.1f}"
+                for share in (
+                    row.agreed_in_diameter,
+                    row.agreed_in_rounds,
+                    row.enabled_0 / row.epochs,
+                    row.enabled_1 / row.epochs,
+                    row.enabled_2_or_more / row.epochs,
+                )
+            ),
+        )
+    return table
+
+
+def latency_table(rows: Sequence[ConsensusRow]) -> Table:
+    """Simulated time to agreement and to the decision, and the traffic of an election."""
+    covers = ["covers"] * some_never_agree(rows)
+    columns = (*_CASE, *covers, "p50", "p99", "max", "decision", "messages", "bytes")
+    table = _table(_title("Consensus latency: simulated time to agreement (ms)", rows), columns)
+    for above, row in _sections(table, rows):
+        table.add_row(*_case(row, above), *[_coverage(row)] * len(covers), *_costs(row))
+    return table
+
+
+def variant_columns(rows: Sequence[ConsensusRow]) -> dict[str, Callable[[ConsensusRow], str]]:
+    """Return heading and cell of each of delay, bus and protocol that is not the default."""
+    columns: dict[str, Callable[[ConsensusRow], str]] = {}
+    if any(row.delay_ms for row in rows):
+        columns["delay"] = lambda row: f"{row.delay_ms:g} ms"
+    if any(row.bus for row in rows):
+        columns["bus"] = lambda row: row.bus or NO_BUS
+    if not columns or any(row.protocol != MAX_CONSENSUS for row in rows):
+        columns["protocol"] = lambda row: row.protocol
+    return columns
+
+
+def comparison_table(rows: Sequence[ConsensusRow]) -> Table:
+    """Rounds, latency, traffic and winners of each protocol, bus and delay."""
+    variants = variant_columns(rows)
+    covers = ["covers"] * some_never_agree(rows)
+    rounds, times = ("R", *covers, "rounds\np50", "max"), ("ms\np50", "p99", "max", "decision")
+    shares = ("agreed\n%", "several\n%", "none\n%")
+    columns = ("graph", "boards", "loss", *variants, *rounds, *times, "messages", "bytes", *shares)
+    table = _table(_title("Consensus latency (simulated time), traffic and winners", rows), columns)
+    for above, row in _sections(table, rows):
+        same_boards = above is not None and above.boards == row.boards
+        same_loss = same_boards and above is not None and above.loss == row.loss
+        agreed = agreed_rounds(row)
+        counts = row.agreed_in_rounds * row.epochs, row.enabled_2_or_more, row.enabled_0
+        table.add_row(
+            Text("" if above else row.graph),
+            "" if same_boards else str(row.boards),
+            "" if same_loss else f"{row.loss:.0%}",
+            *(Text(cell(row)) for cell in variants.values()),
+            str(row.rounds),
+            *[_coverage(row)] * len(covers),
+            *map(_rounds, (agreed.p50, agreed.max)),
+            *_costs(row),
+            *(f"{100.0 * count / row.epochs:.1f}" for count in counts),
+        )
+    return table
+
+
+def cost_legend(rows: Sequence[ConsensusRow]) -> str:
+    """Explain the columns of time and traffic."""
+    frames = " or ".join(dict.fromkeys(row.frame for row in rows))
+    lines = ["Elections end after R rounds, as in a run."]
+    if observed_beyond_r(rows):
+        lines = [
+            "observed beyond R: elections continue until they agree. In a run they end after",
+            "R rounds, and those that need more fail.",
+        ]
+    if some_never_agree(rows):
+        lines.append("covers: elections that agreed, of all. The others have no time to agreement.")
+    lines.append("decision: duration of R rounds.")
+    lines.append(f"messages, bytes: mean per election of R rounds, with {frames} link frames.")
+    return "\n".join(lines) + "\n"
+
+
+def _title(text: str, rows: Sequence[ConsensusRow]) -> str:
+    return f"{text}, observed beyond R" if observed_beyond_r(rows) else text
+
+
+def _coverage(row: ConsensusRow) -> str:
+    return f"{row.agreed_epochs:,}/{row.epochs:,}"
+
+
+def _costs(row: ConsensusRow) -> Iterator[str]:
+    latency = row.latency_ms
+    for time_ms in (latency.p50, latency.p99, latency.max, row.decision_ms.p50):
+        yield NEVER if time_ms is None else f"{time_ms:,.10g}"
+    yield f"{row.messages_per_election:,.1f}".removesuffix(".0")
+    yield "-" if row.bytes_per_election is None else f"{row.bytes_per_election:,.0f}"
+
+
+def wall_table(rows: Sequence[ConsensusRow]) -> Table:
+    """Wall time until every board knew the maximum, for processes."""
+    columns = (*_CASE, "covers", "p50", "p90", "p99", "max")
+    table = _table(_title("Consensus latency: wall time to agreement (ms)", rows), columns)
+    for above, row in _sections(table, rows):
+        covers = f"{row.timed_epochs:,}/{row.epochs:,}"
+        table.add_row(*_case(row, above), covers, *map(_ms, row.wall_ms))
+    return table
+
+
+LEGEND = """\
+One round takes one tick. d: graph diameter in hops. R: rounds per election.
+by d, by R: elections that reached agreement within that many rounds.
+none, one, more: elections by number of winners after R rounds.
+"""
+
+COMPARISON_LEGEND = """
+R: rounds per election. rounds, ms: until all boards agreed.
+agreed: elections that reached agreement within R rounds.
+several, none: elections by number of winners after R rounds."""
+
+WALL_LEGEND = "covers: timed elections, of all. The first and any without agreement are not.\n"
+
+AIR_LEGEND = """\
+air N: wireless channel with a range of N joints in each direction. All boards
+transmit simultaneously, and one round takes two time slots.
+"""
+
+
+def theory_table(found: Iterable[TheoryComparison]) -> Table:
+    """The line of three at R = 2: measured beside theory."""
+    table = _table(
+        "Three boards in a line, R = 2: measurement and theory",
+        (
+            "loss",
+            "top two at",
+            "epochs",
+            "several\nwinners",
+            "theory",
+            "agreed\nby R",
+            "theory",
+            "mean\nrounds",
+            "theory",
+        ),
+    )
+    last = None
+    for row in found:
+        if last not in (None, row.loss):
+            table.add_section()
+        table.add_row(
+            f"{row.loss:.0%}" if row.loss != last else "",
+            row.place,
+            f"{row.epochs:,}",
+            *_shares(row.several_enabled),
+            *_shares(row.agreed),
+            f"{row.mean_rounds.measured:.3f}",
+            f"{row.mean_rounds.theory:.3f}",
+        )
+        last = row.loss
+    return table
+
+
+_CASE = ("graph", "boards", "d", "R", "loss")
+
+
+def _table(title: str, headings: Sequence[str]) -> Table:
+    table = titled_table(title)
+    for heading in headings:
+        words = heading in ("graph", "top two at", "bus", "protocol")
+        table.add_column(heading, justify="left" if words else "right", no_wrap=True)
+    return table
+
+
+def _sections(
+    table: Table, rows: Iterable[ConsensusRow]
+) -> Iterator[tuple[ConsensusRow | None, ConsensusRow]]:
+    """Each row and the one above it in its section: the same graph."""
+    above = None
+    for row in rows:
+        if above is not None and above.graph != row.graph:
+            table.add_section()
+            above = None
+        yield above, row
+        above = row
+
+
+def _case(row: ConsensusRow, above: ConsensusRow | None) -> Iterator[str]:
+    """What a row is of; what the row above says too is left out."""
+    same_boards = above is not None and above.boards == row.boards
+    yield "" if above is not None else row.graph
+    yield "" if same_boards else str(row.boards)
+    yield "" if same_boards else str(row.diameter)
+    yield "" if same_boards else str(row.rounds)
+    yield f"{row.loss:.0%}"
+
+
+def _rounds(value: float | None) -> str:
+    return NEVER if value is None else f"{value:.0f}"
+
+
+def _ms(value: float | None) -> str:
+    return NEVER if value is None else f"{value:.2f}"
+
+
+def _shares(pair: MeasuredAndExpected) -> tuple[str, str]:
+    return f"{pair.measured:.1%}", f"{pair.theory:.1%}"

@@ -1,0 +1,157 @@
+"""The protocols, buses and delays that `measure consensus` compares, and their option syntax.
+
+A protocol or bus is a name with optional settings: `event-triggered/repeats=2`.
+"""
+
+import re
+from argparse import ArgumentTypeError
+from math import isclose
+from typing import Any, NamedTuple
+
+from pydantic import ValidationError
+
+from decmesh.scenario.bus_table import BusTable, resolve_bus
+from decmesh.scenario.complaints import complaints_of
+from decmesh.scenario.protocols import RuleFactory, rule_factory
+from decmesh.scenario.settings import hint, value_of
+from module_agent.firmware.config import Source
+from protocol.process.durations import duration_s
+from protocol.robot.bus import DEFAULTS, BusSettings, bus_conflicts
+from protocol.robot.events import DELAY_TICKS_MAX
+from protocol.robot.scenario import ScenarioError
+
+MAX_CONSENSUS, QUORUM = "max-consensus", "quorum"
+NO_BUS = "none"
+TICK_NS = 1_000_000
+TICK_NS_MIN, TICK_NS_MAX = 10_000, 1_000_000_000
+
+
+class ProtocolChoice(NamedTuple):
+    """A validated election protocol. Unlike a `RuleFactory`, it is hashable."""
+
+    label: str = MAX_CONSENSUS
+    name: str = MAX_CONSENSUS
+    params: tuple[tuple[str, Any], ...] = ()
+    source: Source | None = None
+    """Path and hash of a custom class."""
+
+    @property
+    def factory(self) -> RuleFactory:
+        """Builds the rule of one board."""
+        return RuleFactory(self.name, dict(self.params), self.source)
+
+
+class BusChoice(NamedTuple):
+    """A bus, and the text that selected it."""
+
+    label: str
+    settings: BusSettings
+
+
+class Variant(NamedTuple):
+    """How the elections of a case are run. The default is max-consensus on ideal links."""
+
+    protocol: ProtocolChoice = ProtocolChoice()
+    bus: BusChoice | None = None
+    delay_ticks: int = 0
+    compact: bool = False
+    """Whether messages have the size of the compact link frame."""
+    tick_ns: int = TICK_NS
+
+    @property
+    def delay_rounds(self) -> int:
+        """Rounds by which messages are late. On a bus, the delay lengthens the round instead."""
+        return 0 if self.bus else self.delay_ticks
+
+    @property
+    def options(self) -> list[str]:
+        """The options by which it differs from max-consensus on ideal links."""
+        differs = {
+            f"--protocol {self.protocol.label}": self.protocol.name != MAX_CONSENSUS,
+            "--bus": self.bus is not None,
+            "--delay": self.delay_ticks > 0,
+        }
+        return [option for option, given in differs.items() if given]
+
+    def ms(self, ticks: int) -> float:
+        """Convert ticks to milliseconds."""
+        return ticks * self.tick_ns / 1e6
+
+
+def parse_protocols(text: str) -> list[ProtocolChoice]:
+    """Parse `--protocol`. Raises ValueError."""
+    found = []
+    for label in _items(text):
+        name, params = _with_settings(label, "--protocol")
+        try:
+            factory = rule_factory(name, params)
+        except ScenarioError as error:
+            raise ValueError(f"--protocol {label:.80}: {error}") from error
+        found.append(ProtocolChoice(label, name, tuple(factory.params.items()), factory.source))
+    return found
+
+
+def parse_buses(text: str, tick_ns: int = TICK_NS) -> list[BusChoice | None]:
+    """Parse `--bus`; None stands for ideal links. Raises ValueError."""
+    return [None if label == NO_BUS else _bus(label, tick_ns) for label in _items(text)]
+
+
+def parse_tick_ns(text: str) -> int:
+    """Parse `--tick`. Raises ValueError."""
+    tick_ns = _duration_ns(text, "--tick")
+    if not TICK_NS_MIN <= tick_ns <= TICK_NS_MAX:
+        raise ValueError(f"--tick {text:.40} is out of range; use 0.01ms to 1s")
+    return round(tick_ns)
+
+
+def parse_delays(text: str, tick_ns: int) -> list[int]:
+    """Parse `--delay` into whole ticks. Raises ValueError."""
+    found = []
+    for word in _items(text):
+        ticks, tick_ms = _duration_ns(word, "--delay") / tick_ns, tick_ns / 1e6
+        if not (ticks < DELAY_TICKS_MAX + 0.5 and isclose(ticks, round(ticks))):
+            raise ValueError(
+                f"--delay {word:.40} must be 0 to {DELAY_TICKS_MAX * tick_ms:g}ms, in whole ticks"
+                f" of {tick_ms:g}ms; change the delay or --tick"
+            )
+        found.append(round(ticks))
+    return list(dict.fromkeys(found))
+
+
+def _items(text: str) -> list[str]:
+    """Split at the commas that are not inside a list of numbers; drop repeated items."""
+    return list(dict.fromkeys(re.split(r",(?![^\[\]]*\])", text.replace(" ", ""))))
+
+
+def _with_settings(label: str, option: str) -> tuple[str, dict[str, Any]]:
+    name, *settings = label.split("/")
+    if not all("=" in setting for setting in settings):
+        raise ValueError(f"invalid {option} {label!r:.80}; expected NAME or NAME/KEY=VALUE")
+    pairs = (setting.split("=", 1) for setting in settings)
+    return name, {key: value_of(value) for key, value in pairs}
+
+
+def _duration_ns(text: str, option: str) -> float:
+    if re.fullmatch(r"0(ms|s)?", text):
+        return 0.0
+    try:
+        return duration_s(text) * 1e9
+    except ArgumentTypeError:
+        raise ValueError(f"invalid {option} {text!r:.40}; expected a duration, e.g. 2ms") from None
+
+
+def _bus(label: str, tick_ns: int) -> BusChoice:
+    kind, changes = _with_settings(label, "--bus")
+    if kind not in DEFAULTS:
+        raise ValueError(f"unknown --bus {kind!r:.40}; {hint(kind, [*DEFAULTS, NO_BUS])}")
+    for key in ("kind", "queue_frames"):  # A round sends one frame per link.
+        if key in changes:
+            raise ValueError(f"--bus {label:.80}: {key} has no effect here; remove it")
+    try:
+        settings = resolve_bus(BusTable.model_validate({"kind": kind, **changes}))
+    except ValidationError as error:
+        raise ValueError(f"--bus {label:.80}: {next(complaints_of(error, BusTable))}") from error
+    assert settings is not None
+    if conflict := next(bus_conflicts(settings, tick_ns / 1e9), None):
+        raise ValueError(f"--bus {label:.80}: {conflict}")
+    return BusChoice(label, settings)

@@ -1,0 +1,30 @@
+"""The fall-rate panel that the figures of all studies share."""
+
+from collections.abc import Iterable
+from typing import Any
+
+from matplotlib.axes import Axes
+from matplotlib.ticker import PercentFormatter
+
+from decmesh.studies.fall_rate import FallRate
+
+TITLE = "Fall rate, 95 % CI"
+
+
+def draw_fall_rates(
+    axes: Axes, rates: Iterable[tuple[float, FallRate | None]], **look: Any
+) -> None:
+    """Draw a line through fall rates at their x positions, with their intervals as bars."""
+    known = [(x, one) for x, one in rates if one is not None]
+    for x, one in known:
+        axes.plot((x, x), (one.low, one.high), color=look["color"], linewidth=0.8, marker="_")
+    axes.plot([x for x, _ in known], [one.rate for _, one in known], **look)
+    axes.set_ylim(-0.05, 1.05)
+    axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
+
+
+def mark_point(axes: Axes, x: float, y: float, marks: str, colour: Any) -> None:
+    """Write the marks of a table cell, if any, beside its point."""
+    if marks:
+        offset: dict[str, Any] = {"xytext": (2.0, 2.0), "textcoords": "offset points"}
+        axes.annotate(marks, (x, y), color=colour, size=7.0, in_layout=False, **offset)

@@ -1,0 +1,17 @@
+"""Save the figure of an experiment."""
+
+from pathlib import Path
+
+from matplotlib.figure import Figure
+
+from decmesh.atomic_file import atomic_file
+from decmesh.plots.figures import encoded
+
+
+def save_figure(figure: Figure, stem: Path) -> list[Path]:
+    """Write `stem.svg` and `stem.png` atomically and return their paths. Raises OSError."""
+    paths = {ending: stem.with_name(f"{stem.name}.{ending}") for ending in ("svg", "png")}
+    for ending, path in paths.items():
+        with atomic_file(path) as file:
+            file.write(encoded(figure, ending))
+    return list(paths.values())

@@ -1,0 +1,141 @@
+"""The figure of the loss study: (A) agreement and (B) balance over the loss of frames.
+
+If a run fell, a third panel (C) shows the fall rate.
+
+Rule: as in `decmesh.plots.figures`, the same results give the same file, byte for byte.
+"""
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from matplotlib import style
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+from matplotlib.ticker import PercentFormatter
+
+from decmesh.plots.drawing import INK, series_look
+from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
+from decmesh.plots.legends import add_legend
+from decmesh.studies.consensus.theory import several_enabled
+from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
+from decmesh.studies.figure_files import save_figure
+from decmesh.studies.loss import LOSS, LOSSES, ROUNDS
+from decmesh.studies.study.groups import MeasureSpread, StudyGroup
+from decmesh.studies.study.measures import STANDING_FROM_S
+from decmesh.studies.study.table import mark_legend, marks
+
+HEIGHT_IN = 2.7
+CLOSED_FORMS = (
+    ("R = 2, ends: 1 - p²", (0, (5, 3)), True),
+    ("R = 2, middle: 1 - (1 - q²)²", (0, (2, 1.5)), False),
+)
+"""Label, dashes, and whether maximum and runner-up sit at the two ends."""
+STANDING = f"filled: from upright, after {STANDING_FROM_S:g} s"
+ASTRAY = "hollow: from the loss-free run"
+ASIDE = 0.004
+"""Lines are moved apart by so much loss, where they would hide each other's ranges."""
+
+
+def loss_figure(groups: Sequence[StudyGroup], stem: Path) -> list[Path]:
+    """Draw all panels; return the files written. Raises OSError."""
+    with style.context(["default", STYLE]):
+        falls = any(group.fell for group in groups)
+        figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN * (2 if falls else 1)), dpi=DOTS_PER_INCH)
+        grid = figure.add_gridspec(2 if falls else 1, 2)
+        bottom, top = (0.1, 0.95) if falls else (0.15, 0.9)
+        figure.subplots_adjust(0.075, bottom, 0.985, top, wspace=0.22, hspace=0.3)
+        draw_agreement(figure.add_subplot(grid[0, 0]), groups)
+        draw_balance(figure.add_subplot(grid[0, 1]), groups)
+        if falls:
+            draw_falls(figure.add_subplot(grid[1, :]), groups)
+        if any(group.complete < group.runs for group in groups):
+            figure.text(0.075, 0.005, "   ".join(mark_legend(groups)), color=INK, size=6.5)
+        for axes in figure.axes:
+            last = float(LOSSES[-1])
+            axes.set(xlabel="Packet loss on every link", xlim=(-0.015, last + 0.015))
+            axes.xaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
+        return save_figure(figure, stem)
+
+
+def draw_agreement(axes: Axes, groups: Sequence[StudyGroup]) -> None:
+    """Draw how often more than one board was enabled, one line per R (A)."""
+    loss = np.linspace(0.0, max(group.values[LOSS] for group in groups), 101)
+    for label, dashes, ends in CLOSED_FORMS:
+        rate = several_enabled(loss, ends=ends)
+        axes.plot(loss, rate, label=label, color=INK, linewidth=0.7, linestyle=dashes, zorder=1)
+    for order, (rounds, line) in enumerate(_lines(groups)):
+        found = _spreads(line, "several_enabled")
+        means = [spread.mean for spread in found.values()]
+        axes.plot(list(found), means, label=f"R = {rounds}", **_look(order))
+        _mark(axes, line, "several_enabled", 0.0, order)
+    axes.set(ylabel="Elections with several winners", ylim=(-0.02, 0.82))
+    axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
+    axes.set_title(r"$\bf{A}$  Agreement", loc="left", parse_math=True)
+    add_legend(axes, loc="best", borderaxespad=0.2)
+
+
+def draw_balance(axes: Axes, groups: Sequence[StudyGroup]) -> None:
+    """Draw how far from upright the body stands, and how far its motion is astray (B)."""
+    lines, top = _lines(groups), 0.1
+    for order, (_rounds, line) in enumerate(lines):
+        aside = ASIDE * (order - (len(lines) - 1) / 2)
+        for name, hollow in (("standing_deg", False), ("astray_deg", True)):
+            spreads = _spreads(line, name)
+            _draw_spreads(axes, spreads, aside, order, hollow=hollow)
+            _mark(axes, line, name, aside, order)
+            top = max([top, *(spread.most for spread in spreads.values())])
+        fallen = [one.values[LOSS] + aside for one in line if one.complete < one.runs]
+        axes.plot(fallen, [0.0] * len(fallen), "x", color=_look(order)["color"], markersize=6.0)
+    axes.set(ylabel="Largest segment deviation, RMS (°)", ylim=(-0.02 * top, 1.25 * top))
+    for text, height in ((STANDING, 1.14), (ASTRAY, 0.8)):
+        axes.text(0.0, height * top, text, color=INK, size=6.5, va="center")
+    axes.set_title(r"$\bf{B}$  Balance", loc="left", parse_math=True)
+
+
+def draw_falls(axes: Axes, groups: Sequence[StudyGroup]) -> None:
+    """Draw the fall rate, one line per R (C)."""
+    lines = _lines(groups)
+    for order, (_rounds, line) in enumerate(lines):
+        aside = ASIDE * (order - (len(lines) - 1) / 2)
+        rates = [(group.values[LOSS] + aside, group.fall_rate) for group in line]
+        draw_fall_rates(axes, rates, **_look(order))
+    axes.set_title(rf"$\bf{{C}}$  {TITLE}", loc="left", parse_math=True)
+
+
+def _mark(axes: Axes, line: Sequence[StudyGroup], name: str, aside: float, order: int) -> None:
+    """Mark the means that leave runs out or include a fall."""
+    for group in line:
+        if (spread := group.spreads[name]) is not None:
+            x = group.values[LOSS] + aside
+            mark_point(axes, x, spread.mean, marks(group, name), _look(order)["color"])
+
+
+def _draw_spreads(
+    axes: Axes, spreads: Mapping[float, MeasureSpread], aside: float, order: int, *, hollow: bool
+) -> None:
+    """Draw a line through the means, and from the least to the most of each."""
+    look = _look(order, hollow=hollow)
+    places = [loss + aside for loss in spreads]
+    for x, spread in zip(places, spreads.values(), strict=True):
+        axes.plot((x, x), (spread.least, spread.most), color=look["color"], linewidth=0.8)
+    axes.plot(places, [spread.mean for spread in spreads.values()], **look)
+
+
+def _spreads(line: Sequence[StudyGroup], name: str) -> dict[float, MeasureSpread]:
+    """A measure over the loss, where it is known."""
+    found = {group.values[LOSS]: group.spreads[name] for group in line}
+    return {loss: spread for loss, spread in found.items() if spread is not None}
+
+
+def _lines(groups: Sequence[StudyGroup]) -> list[tuple[int, list[StudyGroup]]]:
+    """Groups of each R, by loss."""
+    every = sorted({group.values[ROUNDS] for group in groups})
+    return [(rounds, [one for one in groups if one.values[ROUNDS] == rounds]) for rounds in every]
+
+
+def _look(order: int, *, hollow: bool = False) -> dict[str, Any]:
+    look = series_look(order)
+    face = "white" if hollow else look["color"]
+    return {**look, "markersize": 3.4, "markerfacecolor": face, "markeredgewidth": 0.8}

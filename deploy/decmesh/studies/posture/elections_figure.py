@@ -1,0 +1,131 @@
+"""The figure of elections on a moving support: sway, response and coherence over T_e, for losses.
+
+Rule: as in `decmesh.plots.figures`, the same results give the same file, byte for byte.
+"""
+
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Any
+
+from matplotlib import style
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
+from matplotlib.ticker import FixedLocator, FuncFormatter, NullLocator
+
+from decmesh.plots.drawing import INK, PALE, series_look
+from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
+from decmesh.plots.legends import add_legend
+from decmesh.studies.fall_rate import LEFT_OUT, SURVIVORS_LEGEND
+from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
+from decmesh.studies.figure_files import save_figure
+from decmesh.studies.posture.elections import ElectionSway, Spread
+from decmesh.studies.posture.run import BODY_SWAY, TRUNK
+
+HEIGHT_IN = 3.4
+FALLS_IN = 1.8
+"""Added height for the fall rate, if a run fell."""
+ASIDE = 0.04
+"""Lines are moved apart by such a share of T_e, where they would hide each other."""
+ROOM = 1.15
+"""Beside the shortest T_e and the longest."""
+PANELS: tuple[tuple[str, Callable[[ElectionSway], Spread | None], float], ...] = (
+    ("RMS sway relative to original", lambda row: row.rms_share, 1.0),
+    ("Relative response difference", lambda row: row.apart, 0.0),
+    ("Coherence relative to original", lambda row: row.coherence_share, 1.0),
+)
+"""Title, what of a row, and what it would be for the original controller."""
+WITHOUT: dict[str, Any] = {"color": PALE, "linewidth": 3.0, "zorder": 0}
+
+
+def elections_figure(rows: Sequence[ElectionSway], stem: Path) -> list[Path]:
+    """Draw all panels; return the files written. Raises OSError."""
+    with style.context(["default", STYLE]):
+        figure = elections_drawing(rows)
+        return save_figure(figure, stem)
+
+
+def elections_drawing(rows: Sequence[ElectionSway]) -> Figure:
+    """Draw all panels. To be called, as all that draws, in the style."""
+    falls = any(row.fell for row in rows)
+    height_in = HEIGHT_IN + (FALLS_IN if falls else 0.0)
+    figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
+    bottom, top = (1.0 - (1.0 - share) * HEIGHT_IN / height_in for share in (0.11, 0.84))
+    figure.subplots_adjust(left=0.09, right=0.99, bottom=bottom, top=top, wspace=0.18, hspace=0.16)
+    panels = figure.subplots(2, len(PANELS), sharex=True, sharey="col")
+    losses = sorted({row.loss for row in rows})
+    for angle, line in zip((BODY_SWAY, TRUNK), panels, strict=True):
+        line[0].set_ylabel(angle.capitalize())
+        for letter, axes, (title, reading, usual) in zip("ABC", line, PANELS, strict=True):
+            if angle == BODY_SWAY:
+                axes.set_title(rf"$\bf{{{letter}}}$  {title}", loc="left", parse_math=True)
+            axes.axhline(usual, **WITHOUT)
+            for order, loss in enumerate(losses):
+                some = [row for row in rows if (row.angle, row.loss) == (angle, loss)]
+                _draw(axes, some, reading, order, 1.0 + ASIDE * (order - (len(losses) - 1) / 2))
+    lowest = list(panels[-1])
+    if falls:
+        lowest.append(figure.add_axes((0.09, 0.1, 0.9, 0.2)))
+        _draw_falls(lowest[-1], rows, losses)
+    if any(row.partial for row in rows):
+        figure.text(0.09, 0.005, SURVIVORS_LEGEND, color=INK, size=6.5)
+    _period_axis(lowest, sorted({row.period_s for row in rows}))
+    _key(figure, losses)
+    return figure
+
+
+def _draw_falls(axes: Axes, rows: Sequence[ElectionSway], losses: Sequence[float]) -> None:
+    """Draw the fall rate, one line per loss (D)."""
+    for order, loss in enumerate(losses):
+        aside = 1.0 + ASIDE * (order - (len(losses) - 1) / 2)
+        own = [row for row in rows if (row.angle, row.loss) == (BODY_SWAY, loss)]
+        rates = [(row.period_s * aside, row.fall_rate) for row in own]
+        draw_fall_rates(axes, rates, **series_look(order), linewidth=0.9, markersize=2.8)
+    axes.set_title(rf"$\bf{{D}}$  {TITLE}", loc="left", parse_math=True)
+
+
+def _draw(
+    axes: Axes,
+    rows: Sequence[ElectionSway],
+    reading: Callable[[ElectionSway], Spread | None],
+    order: int,
+    aside: float,
+) -> None:
+    """Draw a line through the means, and bars from the least to the most."""
+    look = {**series_look(order), "linewidth": 0.9, "markersize": 2.8}
+    found = {row.period_s * aside: spread for row in rows if (spread := reading(row)) is not None}
+    axes.plot(list(found), [spread.mean for spread in found.values()], **look)
+    for at, spread in found.items():
+        axes.plot((at, at), (spread.least, spread.most), color=look["color"], linewidth=0.8)
+    for row in rows:
+        if row.partial and (partial := reading(row)) is not None:
+            mark_point(axes, row.period_s * aside, partial.mean, LEFT_OUT, look["color"])
+
+
+def _period_axis(lowest: Sequence[Axes], periods_s: Sequence[float]) -> None:
+    """Scale T_e logarithmically, with a tick for each."""
+    for axes in lowest:
+        axes.set_xscale("log")
+        axes.set_xlim(periods_s[0] / ROOM, periods_s[-1] * ROOM)
+        axes.xaxis.set_major_locator(FixedLocator(periods_s))
+        axes.xaxis.set_major_formatter(FuncFormatter(lambda value, _place: f"{value:g}"))
+        axes.xaxis.set_minor_locator(NullLocator())
+        axes.set_xlabel("Election period Tₑ (s)")
+
+
+def _key(figure: Figure, losses: Sequence[float]) -> None:
+    """Say once, above the panels, what lines are."""
+    handles = [
+        Line2D([], [], **{**series_look(order), "linewidth": 0.9, "markersize": 2.8})
+        for order in range(len(losses))
+    ]
+    add_legend(
+        figure,
+        [*handles, Line2D([], [], **WITHOUT)],
+        [*(f"{loss:.0%} packet loss" for loss in losses), "original, without elections"],
+        loc="upper left",
+        bbox_to_anchor=(0.082, 1.0),
+        ncols=len(losses) + 1,
+        columnspacing=1.6,
+        handletextpad=0.5,
+    )

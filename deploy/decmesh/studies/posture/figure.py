@@ -1,0 +1,157 @@
+"""The figure of posture: gain, phase and coherence over frequency, humans' drawn behind ours.
+
+Rule: as in `decmesh.plots.figures`, the same results give the same file, byte for byte.
+"""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from matplotlib import style
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
+from matplotlib.patches import Patch
+from matplotlib.ticker import FuncFormatter, LogLocator, MultipleLocator, NullFormatter
+
+from decmesh.plots.drawing import INK, PALE, series_look
+from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
+from decmesh.plots.legends import add_legend
+from decmesh.studies.fall_rate import fall_rate, rate_text
+from decmesh.studies.figure_files import save_figure
+from decmesh.studies.posture.humans import HumanGroup
+from decmesh.studies.posture.means import GAIN_MIN, PostureMean, humans_beside
+from decmesh.studies.posture.run import BODY_SWAY, TRUNK
+from decmesh.studies.posture.table import describe
+
+HEIGHT_IN = 4.9
+ANGLES = (BODY_SWAY, TRUNK)
+HEIGHTS = (1.5, 1.3, 0.7)
+BAND: dict[str, Any] = {"color": PALE, "linewidth": 0.0, "zorder": 0}
+HUMAN: dict[str, Any] = {"color": "0.55", "linewidth": 1.4, "zorder": 0.5}
+
+
+def posture_figures(means: Sequence[PostureMean], folder: Path) -> list[Path]:
+    """Draw each scenario that has a response; return the files written. Raises OSError."""
+    paths = []
+    for scenario in dict.fromkeys(mean.scenario for mean in means):
+        bodies = [mean for mean in means if mean.scenario == scenario]
+        if not any(body.angles for body in bodies):
+            continue
+        stem = folder / f"posture-{Path(scenario).stem}"
+        with style.context(["default", STYLE]):
+            figure = posture_drawing(bodies)
+            paths += save_figure(figure, stem)
+    return paths
+
+
+def posture_drawing(bodies: Sequence[PostureMean]) -> Figure:
+    """Draw all bodies on one support. To be called, as all that draws, in the style."""
+    figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH)
+    figure.subplots_adjust(left=0.07, right=0.99, bottom=0.075, top=0.875, wspace=0.09, hspace=0.1)
+    panels = figure.subplots(
+        3, len(ANGLES), sharex=True, sharey="row", gridspec_kw={"height_ratios": HEIGHTS}
+    )
+    for letter, angle, column in zip("AB", ANGLES, panels.T, strict=True):
+        group = humans_beside(angle, bodies[0].excitation)
+        if group is not None:
+            draw_humans(column[0], column[1], group)
+        for order, body in enumerate(bodies):
+            if angle in body.angles:
+                draw_body(column, body, angle, order)
+        column[0].set_title(
+            rf"$\bf{{{letter}}}$  {angle.capitalize()}", loc="left", parse_math=True
+        )
+        column[2].set_xlabel("Frequency (Hz)")
+    _axes(panels, bodies[0])
+    figure.align_ylabels(panels[:, 0])
+    _key(figure, bodies)
+    return figure
+
+
+def draw_humans(gains: Axes, phases: Axes, group: HumanGroup) -> None:
+    """Draw the mean and the standard deviation of a group, and its phase."""
+    low = np.maximum(group.gain - group.gain_deviation, GAIN_MIN)
+    gains.fill_between(group.frequencies_hz, low, group.gain + group.gain_deviation, **BAND)
+    gains.plot(group.frequencies_hz, group.gain, **HUMAN)
+    phases.plot(group.frequencies_hz, group.phase_deg, **HUMAN)
+
+
+def draw_body(column: Sequence[Axes], body: PostureMean, angle: str, order: int) -> None:
+    """Draw one body's response, with bars from the least to the most gain of its runs."""
+    answer, look = body.angles[angle], _look(order)
+    response = answer.response
+    column[0].plot(response.frequencies_hz, response.gain, **look)
+    column[0].vlines(
+        response.frequencies_hz,
+        answer.gain_least,
+        answer.gain_most,
+        color=look["color"],
+        linewidth=0.8,
+    )
+    answers = response.gain >= GAIN_MIN
+    for axes, values in zip(column[1:], (response.phase_deg, response.coherence), strict=True):
+        axes.plot(response.frequencies_hz, np.where(answers, values, np.nan), **look)
+
+
+def _look(order: int) -> dict[str, Any]:
+    return {**series_look(order), "linewidth": 0.9, "markersize": 2.8}
+
+
+def _axes(panels: Any, body: PostureMean) -> None:
+    """Scale frequency and gain logarithmically, with plain numbers."""
+    plain = FuncFormatter(lambda value, _place: f"{value:g}")
+    gains, phases, coherences = panels[:, 0]
+    gains.set_xscale("log")
+    gains.xaxis.set_major_locator(LogLocator(subs=(1.0, 2.0, 5.0)))
+    gains.xaxis.set_major_formatter(plain)
+    gains.xaxis.set_minor_formatter(NullFormatter())
+    gains.set_yscale("log")
+    gains.set_ylim(bottom=max(GAIN_MIN, gains.get_ylim()[0]))
+    gains.yaxis.set_major_locator(LogLocator(subs=(1.0, 2.0, 5.0)))
+    gains.yaxis.set_major_formatter(plain)
+    gains.yaxis.set_minor_formatter(NullFormatter())
+    unit = "" if body.excitation.motion.unit == "deg" else f" (°/{body.excitation.motion.unit})"
+    gains.set_ylabel(f"Gain{unit}")
+    phases.set_ylabel("Phase (°)")
+    phases.yaxis.set_major_locator(MultipleLocator(90.0))
+    coherences.set_ylabel("Coherence")
+    coherences.set_ylim(0.0, 1.05)
+
+
+def _key(figure: Figure, bodies: Sequence[PostureMean]) -> None:
+    """Say once, above the panels, whose lines they are, and what moves."""
+    handles: list[Any] = [Line2D([], [], **_look(order)) for order in range(len(bodies))]
+    labels = [f"{body.body}{_without(body)}" for body in bodies]
+    if any(humans_beside(angle, bodies[0].excitation) for angle in ANGLES):
+        handles += [Line2D([], [], **HUMAN), Patch(facecolor=PALE)]
+        labels += ["humans, eyes closed", "standard deviation"]
+    figure.text(0.07, 0.975, describe(bodies[0]), color=INK, va="center")
+    if any(body.fell for body in bodies):
+        rates = (
+            f"{body.body} {rate_text(fall_rate(body.fell, body.runs - body.failed))}"
+            for body in bodies
+        )
+        note = f"Lines leave out runs that fell. Fall rate in % (95 % CI): {', '.join(rates)}"
+        figure.subplots_adjust(bottom=0.105)
+        figure.text(0.07, 0.008, note, color=INK, size=6.5)
+    add_legend(
+        figure,
+        handles,
+        labels,
+        loc="upper left",
+        bbox_to_anchor=(0.062, 0.968),
+        ncols=len(handles),
+        columnspacing=1.6,
+        handletextpad=0.5,
+    )
+
+
+def _without(body: PostureMean) -> str:
+    """Say why a line is not there, or is of fewer runs."""
+    counts = {"fell": body.fell, "failed": body.failed}
+    if reasons := [f"{ending} in {count}" for ending, count in counts.items() if count]:
+        return f" ({', '.join(reasons)} of {body.runs} runs)"
+    answers = any((answer.gain_most >= GAIN_MIN).any() for answer in body.angles.values())
+    return "" if answers else f" (gain below {GAIN_MIN:g})"

@@ -1,0 +1,92 @@
+"""The posture measurements as resumable experiments.
+
+The stimulus is not stored, because it follows from the scenario.
+"""
+
+from operator import attrgetter
+
+import numpy as np
+from msgspec import convert
+
+from decmesh.studies.posture import raised_cosine
+from decmesh.studies.posture.excitation import excitation, support_motion
+from decmesh.studies.posture.frequency_response import FrequencyResponse
+from decmesh.studies.posture.raised_cosine import StepResult
+from decmesh.studies.posture.run import Answer, PostureCase, PostureResult, measure
+from decmesh.studies.posture.step_response import StepResponse
+from decmesh.studies.posture.sway import Sway
+from decmesh.studies.run_status import stored_status
+from decmesh.studies.study.journal import Entry
+from decmesh.studies.sweep import Experiment, journal_key
+
+PERIODIC_FIELDS = ("cycles", "ending", "ended_s", "path_mm_s", "state_sha256")
+
+
+def _encode_periodic(result: PostureResult) -> Entry:
+    angles = {name: _encode_answer(answer) for name, answer in result.angles.items()}
+    fields = {name: getattr(result, name) for name in PERIODIC_FIELDS}
+    return {"angles": angles, **fields, **result.status._asdict()}
+
+
+def _decode_periodic(case: PostureCase, entry: Entry) -> PostureResult:
+    angles = {name: _decode_answer(answer) for name, answer in dict(entry["angles"]).items()}
+    fields = {name: entry[name] for name in PERIODIC_FIELDS}
+    fields |= stored_status(case.resolved, entry)._asdict()
+    return PostureResult(case, excitation(case.resolved), angles=angles, **fields)
+
+
+def _encode_answer(answer: Answer) -> Entry:
+    frequencies_hz, response, coherence = answer.response
+    bands = np.array([frequencies_hz, response.real, response.imag, coherence])
+    return {"bands": bands.tolist(), "sway": answer.sway}
+
+
+def _decode_answer(entry: Entry) -> Answer:
+    frequencies_hz, real, imaginary, coherence = np.array(entry["bands"], np.float64)
+    response = FrequencyResponse(frequencies_hz, real + 1j * imaginary, coherence)
+    return Answer(response, convert(entry["sway"], Sway))
+
+
+def _encode_step(result: StepResult) -> Entry:
+    return {
+        **result.status._asdict(),
+        "curves": [curve.tolist() for curve in (result.times_s, result.support, result.answer)],
+        "response": result.response,
+        "state_sha256": result.state_sha256,
+    }
+
+
+def _decode_step(case: PostureCase, entry: Entry) -> StepResult:
+    motion = support_motion(case.resolved)
+    assert motion is not None, "checked by raised_cosine.grid"
+    times_s, support, answer = (np.array(curve, np.float64) for curve in entry["curves"])
+    response = convert(entry["response"], StepResponse | None)
+    ending, verdicts, failure = stored_status(case.resolved, entry)
+    return StepResult(
+        case,
+        motion,
+        ending,
+        times_s,
+        support,
+        answer,
+        response,
+        entry["state_sha256"],
+        verdicts,
+        failure,
+    )
+
+
+FREQUENCY_RESPONSES = Experiment[PostureCase, PostureResult](
+    task=measure,
+    scenario=attrgetter("resolved"),
+    key=lambda case: journal_key(case.resolved, measure="frequency response"),
+    encode=_encode_periodic,
+    decode=_decode_periodic,
+)
+STEP_RESPONSES = Experiment[PostureCase, StepResult](
+    task=raised_cosine.measure,
+    scenario=attrgetter("resolved"),
+    key=lambda case: journal_key(case.resolved, measure="step response"),
+    encode=_encode_step,
+    decode=_decode_step,
+)

@@ -1,0 +1,59 @@
+"""The figure of a support that moves once: how far it is, and how far each body is.
+
+Rule: as in `decmesh.plots.figures`, the same results give the same file, byte for byte.
+"""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from matplotlib import style
+from matplotlib.figure import Figure
+
+from decmesh.plots.drawing import PALE, series_look
+from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
+from decmesh.plots.legends import add_legend
+from decmesh.studies.figure_files import save_figure
+from decmesh.studies.posture.excitation import TILT
+from decmesh.studies.posture.raised_cosine import StepResult
+from decmesh.studies.posture.raised_cosine_table import describe
+from plant_server.session.record import COMPLETE
+
+HEIGHT_IN = 2.6
+
+
+def raised_cosine_figures(results: Sequence[StepResult], folder: Path) -> list[Path]:
+    """Draw each scenario; return the files written. Raises OSError."""
+    paths = []
+    for scenario in dict.fromkeys(result.case.scenario for result in results):
+        runs = [result for result in results if result.case.scenario == scenario]
+        stem = folder / f"raised-cosine-{Path(scenario).stem}"
+        with style.context(["default", STYLE]):
+            figure = raised_cosine_drawing(runs)
+            paths += save_figure(figure, stem)
+    return paths
+
+
+def raised_cosine_drawing(runs: Sequence[StepResult]) -> Figure:
+    """Draw all bodies on one support. To be called, as all that draws, in the style."""
+    figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH)
+    figure.subplots_adjust(left=0.07, right=0.99, bottom=0.14, top=0.9)
+    axes = figure.subplots()
+    longest = max(runs, key=lambda run: len(run.times_s))
+    axes.plot(longest.times_s, longest.support, color=PALE, linewidth=3.0, label="support")
+    for order, run in enumerate(runs):
+        look = {**series_look(order), "marker": "", "linewidth": 1.1}
+        axes.plot(run.times_s, run.answer, label=f"{run.case.body}{_without(run)}", **look)
+    tilts = longest.motion.axis == TILT
+    axes.set_title(describe(longest), loc="left")
+    axes.set_xlabel("Time since stimulus onset (s)")
+    axes.set_ylabel("Tilt minus body sway (°)" if tilts else "Centre of mass (cm)")
+    axes.set_xlim(0.0, longest.times_s[-1])
+    add_legend(axes, loc="lower right")
+    return figure
+
+
+def _without(run: StepResult) -> str:
+    """Say why a body has no indicators."""
+    if run.response:
+        return ""
+    return " (follows the support)" if run.ending == COMPLETE else f" ({run.ending})"

@@ -1,0 +1,55 @@
+"""How bodies get over a support that moves once, as a table for a terminal: at most 80 columns."""
+
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from rich.table import Table
+
+from decmesh.studies.posture.excitation import TILT
+from decmesh.studies.posture.raised_cosine import StepResult
+from decmesh.studies.posture.table import NOT_KNOWN, SIGNS
+from decmesh.studies.tables import titled_table
+
+LEGEND = """\
+The response is tilt minus body sway (tilt) or the position of the centre of
+mass in space (translation). Settling (2 % band), 90 %, 50 % and overshoot
+refer to the final value. max: peak value. min: lowest value after the peak.
+-: the body fell or follows the support, or the run failed.
+"""
+HEADINGS = (
+    "settling\ns", "90 %\ns", "50 %\ns", "peak\ns", "over-\nshoot", "max", "min", "final",
+)  # fmt: skip
+
+
+def raised_cosine_tables(results: Sequence[StepResult]) -> Iterator[Table | str]:
+    """One table for each scenario, with room between them."""
+    for scenario in dict.fromkeys(result.case.scenario for result in results):
+        runs = [result for result in results if result.case.scenario == scenario]
+        table = titled_table(describe(runs[0]))
+        table.add_column("")
+        for heading in HEADINGS:
+            table.add_column(heading, justify="right", no_wrap=True)
+        for run in runs:
+            table.add_row(run.case.body, *_cells(run))
+        yield table
+        yield ""
+
+
+def describe(result: StepResult) -> str:
+    """The stimulus in words, as `tilt: raised cosine by 1°`."""
+    motion = result.motion
+    how = "tilt" if motion.axis == TILT else "translation"
+    size = f"{motion.size:g}{SIGNS[motion.axis]}"
+    return f"{Path(result.case.scenario).stem}: raised-cosine {how} of {size}"
+
+
+def _cells(result: StepResult) -> Iterator[str]:
+    found = result.response
+    if found is None:
+        yield from [NOT_KNOWN] * len(HEADINGS)
+        return
+    for time_s in (found.settling_s, found.rise_s, found.delay_s, found.peak_s):
+        yield f"{time_s:.2f}"
+    yield f"{found.overshoot_percent:.1f} %"
+    for value in (found.most, found.least, found.end):
+        yield f"{value:.3f}"

@@ -1,0 +1,80 @@
+"""How a run counts in any study: its ending, its error and the kinds of its verdicts."""
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, NamedTuple
+
+from decmesh.metrics.verdicts import RunEvidence, VerdictKind, verdicts
+from decmesh.recording.epochs import epochs
+from decmesh.recording.trajectory import Trajectory
+from protocol.robot.scenario import Scenario
+
+FAILED = "failed"
+"""The ending of a run that was invalid, crashed or had a controller fault."""
+ERRORS_SHOWN = 5
+
+
+class RunStatus(NamedTuple):
+    """The columns that every study has for a run."""
+
+    ending: str
+    verdicts: str | None
+    """Kinds, separated by spaces; None if the run did not start or its journal has none."""
+    failure: str | None = None
+    """The error, if the ending is `FAILED`."""
+
+    @property
+    def kinds(self) -> list[str]:
+        """The kinds of the verdicts."""
+        return (self.verdicts or "").split()
+
+
+def status_of(run: Trajectory) -> RunStatus:
+    """Judge a run. A controller fault fails it, because it did not test the intended robot."""
+    found = verdicts(RunEvidence(run, epochs(run)))
+    kinds = joined_kinds(verdict.kind for verdict in found)
+    faults = [one.message for one in found if one.kind == VerdictKind.CONTROLLER_FAULT]
+    return RunStatus(FAILED, kinds, faults[0]) if faults else RunStatus(run.ending, kinds)
+
+
+def joined_kinds(kinds: Iterable[str]) -> str:
+    """Return the value of the column `verdicts`."""
+    return " ".join(dict.fromkeys(kinds))
+
+
+def status_in(row: dict[str, Any]) -> RunStatus:
+    """Read the status from a row or a journal entry."""
+    return RunStatus(row["ending"], row.get("verdicts"), row.get("failure"))
+
+
+def stored_status(scenario: Scenario, entry: dict[str, Any]) -> RunStatus:
+    """Read the status from a journal entry. Raises KeyError if the run must be repeated.
+
+    Earlier releases stored no verdicts, and stored a controller fault as a complete run.
+    """
+    status = status_in(entry)
+    if status.verdicts is None and scenario.rig.sources:
+        raise KeyError("verdicts")
+    return status
+
+
+def error_lines(runs: Sequence[RunStatus]) -> Iterator[str]:
+    """Yield a line for each distinct error."""
+    errors = Counter(run.failure for run in runs if run.ending == FAILED)
+    for error, count in errors.most_common(ERRORS_SHOWN):
+        yield f"error in {count:,} of {len(runs):,} runs (excluded from the results): {error}"
+    if len(errors) > ERRORS_SHOWN:
+        yield f"{len(errors) - ERRORS_SHOWN:,} more distinct errors; see the column failure"
+
+
+def verdict_counts(runs: Sequence[RunStatus]) -> Iterator[str]:
+    """Yield lines that count the measured runs with each verdict, and those not judged."""
+    measured = [run for run in runs if run.ending != FAILED]
+    if kinds := Counter(kind for run in measured for kind in run.kinds):
+        counts = ", ".join(f"{kind} in {count:,}" for kind, count in kinds.items())
+        yield f"Warning: {counts} of {len(runs):,} runs"
+    if unknown := sum(run.verdicts is None for run in measured):
+        yield (
+            f"Warning: {unknown:,} reused runs of an earlier release have no verdicts; choose a new"
+            " --out to repeat them"
+        )

@@ -1,0 +1,75 @@
+"""Whether a robot stands: a run without warnings, and no instability with its elections."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import numpy as np
+
+from decmesh.metrics.verdicts import RunEvidence, VerdictKind, verdicts
+from decmesh.recording.epochs import epochs
+from decmesh.recording.trajectory import Trajectory
+from decmesh.stability.switched import switched_stability
+from decmesh.stability.words import friction_notes
+from decmesh.studies.tuning_cost import simulate
+from plant_server.session.record import COMPLETE
+from protocol.robot.scenario import Scenario
+
+AT_STOP_RAD = 1e-6
+NOTED_KINDS = (VerdictKind.FAILED_ELECTIONS, VerdictKind.LOST_EVENT)
+"""Warnings that no gain can remove."""
+
+
+class StandingVerdict(NamedTuple):
+    """The verdict on a scenario, and its basis."""
+
+    stands: bool
+    problems: tuple[str, ...]
+    """One line for each reason why it does not stand."""
+    notes: tuple[str, ...]
+    """Limits of the verification, warnings that no gain can remove, and limits reached."""
+    simulated_s: float
+    stable_with_elections: bool | None
+    """None if the analysis is undecided or does not apply."""
+    stability_basis: str
+
+
+def standing(scenario: Scenario, duration_s: float) -> StandingVerdict:
+    """Run the scenario's own boards for this long, and analyse the loop with its elections."""
+    run = simulate(scenario, duration_s)
+    warnings = verdicts(RunEvidence(run, epochs(run)))
+    if run.scenario.run.ticks < scenario.run.ticks:  # The scenario's own run reaches more events.
+        warnings = [one for one in warnings if one.kind != VerdictKind.LOST_EVENT]
+    problems = [one.message for one in warnings if one.kind not in NOTED_KINDS]
+    notes = [one.message for one in warnings if one.kind in NOTED_KINDS]
+    notes += _limits_reached(run)
+    stability = switched_stability(scenario)
+    if stability.stable is False:
+        problems.append(f"small deviations do not decay ({stability.basis})")
+    if stability.stable is None:
+        notes.append(f"long-term stability is not verified: {stability.basis}")
+    notes += friction_notes(scenario)
+    if run.ending == COMPLETE and run.ticks < scenario.run.ticks:
+        notes.append(f"the scenario's run after {duration_s:g} s is not verified")
+    return StandingVerdict(
+        stands=not problems,
+        problems=tuple(problems),
+        notes=tuple(notes),
+        simulated_s=round(run.ticks * run.tick_s, 6),
+        stable_with_elections=stability.stable,
+        stability_basis=stability.basis,
+    )
+
+
+def _limits_reached(run: Trajectory) -> Iterator[str]:
+    """Name the joints that reached their torque limit or an end stop."""
+    saturated, stopped = [], []
+    for i, board in enumerate(run.scenario.boards):
+        if (np.abs(run.asked_nm[:, i]) >= board.servo.torque_limit_nm).any():
+            saturated.append(board.joint)
+        stops = () if board.stops is None else (board.stops.low_rad, board.stops.high_rad)
+        gaps_rad = (np.abs(run.angles_rad[:, i] - stop) for stop in stops if stop is not None)
+        if any((gap_rad < AT_STOP_RAD).any() for gap_rad in gaps_rad):
+            stopped.append(board.joint)
+    for limit, joints in (("torque limit", saturated), ("end stop", stopped)):
+        if joints:
+            yield f"{limit} reached by {', '.join(joints)}"

@@ -1,0 +1,265 @@
+"""The figure of a study: a panel for each measure.
+
+Over one or two keys there are lines: means, with bars from the least to the most. Over more, or
+where values were drawn, there is a dot for each run, over each key in turn.
+
+Rule 1: as in `decmesh.plots.figures`, the same rows give the same file, byte for byte.
+Rule 2: if a run fell, there is a panel with the fall rate and its confidence interval.
+Rule 3: values that leave runs out, include a fall or are lower bounds have the table's marks.
+"""
+
+from collections.abc import Sequence
+from math import ceil
+from pathlib import Path
+from statistics import median
+from typing import Any, NamedTuple
+
+from matplotlib import style
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+from matplotlib.ticker import FuncFormatter, NullFormatter
+from matplotlib.transforms import ScaledTranslation
+
+from decmesh.plots.drawing import INK, board_colour, labelled_rows, series_look
+from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
+from decmesh.plots.legends import add_legend
+from decmesh.plots.lettering import drawable
+from decmesh.studies.fall_rate import FALLEN, LEFT_OUT
+from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
+from decmesh.studies.figure_files import save_figure
+from decmesh.studies.study.groups import StudyGroup, group_of, grouped, is_lower_bound, is_valid
+from decmesh.studies.study.table import LOWER_BOUND, marks
+from plant_server.session.record import FELL
+
+PANEL_IN = 1.95
+COLUMNS_MAX = 4
+"""Keys beside each other; further ones are in the file alone."""
+LOG_FROM = 20.0
+"""Positive values that are so many times apart are drawn on a logarithmic scale."""
+ALIKE_MAX = 6
+"""More lines have colours that go from one to the next."""
+LABELS_MAX = 8
+FALLS = "fell"
+"""The measure whose panel shows the fall rate."""
+BINS, BIN_RUNS_MIN = 6, 5
+"""Sampled runs are pooled for the fall rate, into at most so many bins of at least so many runs."""
+ASIDE_PT = 2.5
+"""Distance between the fall rates of several lines, whose intervals would hide each other."""
+NOTE_IN = 0.2
+NO_VALUE = "_nolegend_"
+"""Label of the crosses that stand for points without a value."""
+MARKS = {
+    LEFT_OUT: "leaves runs out",
+    FALLEN: "includes a fall, measured up to it",
+    LOWER_BOUND: "lower bound",
+}
+
+
+class KeyScale(NamedTuple):
+    """Where the values of a key are along an axis."""
+
+    key: str
+    values: Sequence[Any]
+    """Each once, in the order of the study."""
+
+    @property
+    def numeric(self) -> bool:
+        """Whether they are numbers, and no names."""
+        return all(isinstance(value, int | float) for value in self.values)
+
+    def at(self, value: Any) -> float:
+        """The place of a value: itself, or that of its name."""
+        return float(value) if self.numeric else float(self.values.index(value))
+
+    def label(self, axes: Axes) -> None:
+        """Label the axis of a panel."""
+        axes.set_xlabel(self.key)
+        if not self.numeric:
+            axes.set_xticks(
+                range(len(self.values)), [drawable(str(value)) for value in self.values]
+            )
+        elif min(self.values) > 0 and max(self.values) >= LOG_FROM * min(self.values):
+            axes.set_xscale("log")
+            axes.xaxis.set_major_formatter(FuncFormatter(lambda value, _place: f"{value:g}"))
+            axes.xaxis.set_minor_formatter(NullFormatter())
+
+
+def study_figure(
+    rows: Sequence[dict[str, Any]],
+    keys: Sequence[str],
+    measured: Sequence[str],
+    stem: Path,
+    *,
+    drawn: bool,
+) -> list[Path]:
+    """Draw all panels; return the files written. `drawn`: values were drawn. Raises OSError."""
+    with style.context(["default", STYLE]):
+        return save_figure(study_drawing(rows, keys, measured, drawn=drawn), stem)
+
+
+def study_drawing(
+    rows: Sequence[dict[str, Any]], keys: Sequence[str], measured: Sequence[str], *, drawn: bool
+) -> Figure:
+    """Draw all panels. Call it within the figure style."""
+    if FALLS not in measured and any(row["ending"] == FELL for row in rows):
+        measured = [*measured, FALLS]
+    scales = [KeyScale(key, list(dict.fromkeys(row[key] for row in rows))) for key in keys]
+    lines = not drawn and len(keys) <= 2  # noqa: PLR2004 - as above
+    return _of_lines(rows, scales, measured) if lines else _of_dots(rows, scales, measured)
+
+
+def _of_lines(
+    rows: Sequence[dict[str, Any]], scales: Sequence[KeyScale], measured: Sequence[str]
+) -> Figure:
+    """The key with the most values is along the axis, the other has a line for each of its own."""
+    x, *others = sorted(scales, key=lambda scale: -len(scale.values))
+    series = others[0] if others else None
+    count, columns = len(series.values) if series else 1, min(2, len(measured))
+    figure, panels = _panels(ceil(len(measured) / columns), columns)
+    for axes, name in zip(panels, measured, strict=False):
+        for order, value in enumerate(series.values if series else [None]):
+            own = [row for row in rows if series is None or row[series.key] == value]
+            look = _look(order, count)
+            label = f"{series.key} = {value}" if series and _has_label(order, series) else None
+            groups = grouped(own, [x.key], [name])
+            if name == FALLS:
+                aside_pt = min(ASIDE_PT, 6 * ASIDE_PT / count) * (order - (count - 1) / 2)
+                _fall_line(axes, x, groups, aside_pt, label=label, **look)
+            else:
+                _line(axes, x, groups, name, label=label, **look)
+        axes.set_title(_title(rows, name), loc="left")
+        x.label(axes)
+        if all(row.get(name) is None or not is_valid(row) for row in rows):
+            axes.set(xticks=[], yticks=[])
+            axes.text(0.5, 0.5, "undefined", ha="center", transform=axes.transAxes)
+    for axes in panels[len(measured) :]:
+        axes.remove()
+    if series:
+        add_legend(panels[0], loc="best")
+    _explain_marks(figure)
+    return figure
+
+
+def _title(rows: Sequence[dict[str, Any]], name: str, separator: str = " ") -> str:
+    if name == FALLS:
+        return TITLE
+    total = group_of(rows, [name])
+    if name not in total.elections_covered or not total.elections:
+        return name
+    return f"{name}{separator}({total.elections_covered[name]:,} of {total.elections:,} elections)"
+
+
+def _fall_line(
+    axes: Axes, x: KeyScale, groups: Sequence[StudyGroup], aside_pt: float, **look: Any
+) -> None:
+    rates = [(x.at(group.values[x.key]), group.fall_rate) for group in groups]
+    drawn = len(axes.lines)
+    draw_fall_rates(axes, rates, **look)
+    aside = axes.transData + ScaledTranslation(aside_pt / 72.0, 0.0, axes.figure.dpi_scale_trans)
+    for line in axes.lines[drawn:]:
+        line.set_transform(aside)
+    for (place, rate), group in zip(rates, groups, strict=True):
+        if rate is not None:
+            mark_point(axes, place, rate.rate, marks(group, FALLS), look["color"])
+    _crosses(axes, [place for place, rate in rates if rate is None])
+
+
+def _line(axes: Axes, x: KeyScale, groups: Sequence[StudyGroup], name: str, **look: Any) -> None:
+    """Draw the means, and a bar from the least to the most of each."""
+    places = [x.at(group.values[x.key]) for group in groups]
+    spreads = [group.spreads[name] for group in groups]
+    known = [(place, spread) for place, spread in zip(places, spreads, strict=True) if spread]
+    for place, spread in known:
+        axes.plot([place] * 2, [spread.least, spread.most], color=look["color"], linewidth=0.8)
+    axes.plot([place for place, _ in known], [spread.mean for _, spread in known], **look)
+    for place, group in zip(places, groups, strict=True):
+        if (own := group.spreads[name]) is not None:
+            bound = LOWER_BOUND if own.lower_bound else ""
+            mark_point(axes, place, own.mean, bound + marks(group, name), look["color"])
+    _crosses(axes, [place for place, spread in zip(places, spreads, strict=True) if not spread])
+
+
+def _of_dots(
+    rows: Sequence[dict[str, Any]], scales: Sequence[KeyScale], measured: Sequence[str]
+) -> Figure:
+    """A row of panels for each measure, a column for each key."""
+    shown = scales[:COLUMNS_MAX]
+    figure, panels = _panels(len(measured), len(shown))
+    for i, axes in enumerate(panels):
+        name, x = measured[i // len(shown)], shown[i % len(shown)]
+        if name == FALLS:
+            _binned_fall_rates(axes, x, rows)
+        else:
+            _dots(axes, x, rows, name)
+        if i % len(shown) == 0:
+            axes.set_ylabel(_title(rows, name, "\n"))
+        x.label(axes)
+    _explain_marks(figure)
+    return figure
+
+
+def _dots(axes: Axes, x: KeyScale, rows: Sequence[dict[str, Any]], name: str) -> None:
+    known = [row for row in rows if is_valid(row) and row.get(name) is not None]
+    dots: dict[str, Any] = {**_look(0, 1), "linestyle": "none", "markersize": 2.0}
+    axes.plot([x.at(row[x.key]) for row in known], [row[name] for row in known], **dots)
+    for row in known:
+        bound = LOWER_BOUND if is_lower_bound(row, name) else ""
+        text = bound + marks(group_of([row], [name]), name) if row["ending"] == FELL else bound
+        mark_point(axes, x.at(row[x.key]), row[name], text, dots["color"])
+    _crosses(axes, [x.at(row[x.key]) for row in rows if not is_valid(row) or row.get(name) is None])
+
+
+def _binned_fall_rates(axes: Axes, x: KeyScale, rows: Sequence[dict[str, Any]]) -> None:
+    """Draw the fall rate at each value of a key, or in bins of neighbouring values."""
+    # An optimisation may ask for a run several times, which is still only one trial.
+    runs = {row.get("digest") or id(row): row for row in rows if is_valid(row)}.values()
+    at: dict[float, list[dict[str, Any]]] = {}
+    for row in sorted(runs, key=lambda row: x.at(row[x.key])):
+        at.setdefault(x.at(row[x.key]), []).append(row)
+    count = len(at)
+    if x.numeric and count > BINS:
+        count = max(1, min(BINS, len(runs) // BIN_RUNS_MIN))
+    places = list(at)
+    bins = [places[i * len(at) // count : (i + 1) * len(at) // count] for i in range(count)]
+    rates = [
+        (median(own), group_of([row for place in own for row in at[place]], []).fall_rate)
+        for own in bins
+    ]
+    draw_fall_rates(axes, rates, **_look(0, 1))
+    axes.update_datalim([(place, 0.0) for place in places])
+    _crosses(axes, [x.at(row[x.key]) for row in rows if not is_valid(row)])
+
+
+def _explain_marks(figure: Figure) -> None:
+    """Add a line below the panels that explains the marks in them."""
+    used = "".join(text.get_text() for axes in figure.axes for text in axes.texts)
+    notes = [f"{mark} {meaning}" for mark, meaning in MARKS.items() if mark in used]
+    if any(line.get_label() == NO_VALUE for axes in figure.axes for line in axes.lines):
+        notes.append("\N{MULTIPLICATION SIGN} on the axis: no value")
+    if notes:
+        figure.set_figheight(figure.get_figheight() + NOTE_IN)
+        figure.supxlabel("      ".join(notes), size=6.5, color=INK)
+
+
+def _panels(rows: int, columns: int) -> tuple[Figure, list[Axes]]:
+    size = WIDTH_IN, PANEL_IN * rows
+    figure = Figure(figsize=size, dpi=DOTS_PER_INCH, layout="constrained")
+    return figure, list(figure.subplots(rows, columns, squeeze=False).ravel())
+
+
+def _crosses(axes: Axes, places: Sequence[float]) -> None:
+    if places:
+        look: dict[str, Any] = {"color": INK, "markersize": 4.0, "clip_on": False}
+        foot = axes.get_xaxis_transform()
+        axes.plot(places, [0.0] * len(places), "x", transform=foot, label=NO_VALUE, **look)
+
+
+def _look(order: int, of: int) -> dict[str, Any]:
+    look = series_look(order)
+    if of > ALIKE_MAX:
+        look |= {"color": board_colour(order, of), "linestyle": "-", "marker": "."}
+    return {**look, "markersize": 3.4}
+
+
+def _has_label(order: int, series: KeyScale) -> bool:
+    return order in labelled_rows(len(series.values), LABELS_MAX)

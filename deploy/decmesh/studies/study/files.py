@@ -1,0 +1,41 @@
+"""The files of a study: all rows as CSV and Parquet, and a scenario to go on with."""
+
+from collections.abc import Sequence
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Any
+
+from decmesh.atomic_file import atomic_text
+from decmesh.recording.table_files import Column, sparse, write_tables
+from decmesh.scenario.reading import tree_of, written
+from decmesh.scenario.writing import scenario_text
+from decmesh.studies.study.run import SUMMARY, Study
+
+RUNS = "runs"
+
+
+def write_scenario(source: str, settings: Sequence[str], file: Path) -> None:
+    """Write a scenario with some values changed, to be run. Raises OSError."""
+    tables = tree_of(source, settings)
+    with atomic_text(file) as output:
+        output.write(scenario_text(tables, written(source).path, file.parent))
+
+
+def write_rows(study: Study) -> list[Path]:
+    """Write all rows as CSV and, where there is pyarrow, as Parquet. Raises OSError."""
+    names = dict.fromkeys(name for row in study.rows for name in row if name != SUMMARY)
+    table = {name: _column([row.get(name) for row in study.rows]) for name in names}
+    endings = ["csv", *(["parquet"] if find_spec("pyarrow") else [])]
+    return [
+        file for ending in endings for file in write_tables({RUNS: table}, study.folder, ending)
+    ]
+
+
+def _column(values: list[Any]) -> Column:
+    """Values of one kind, with nothing where there is none."""
+    kinds = {type(value) for value in values if value is not None}
+    if kinds <= {int}:
+        return sparse(values, 0)
+    if kinds <= {int, float}:
+        return sparse(values, 0.0)
+    return sparse([None if value is None else str(value) for value in values], "")

@@ -1,0 +1,118 @@
+"""Statistics of the runs of a study that share their parameter values.
+
+A run that fell counts with its values up to the fall. A run that failed or diverged has no valid
+values. Every statistic states how many runs it leaves out.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from typing import Any, NamedTuple
+
+from decmesh.studies.fall_rate import FallRate, fall_rate
+from decmesh.studies.run_status import FAILED, status_in
+from decmesh.studies.study.measures import COVERED_BY, LOWER_BOUNDS, OutcomeMeasures
+from plant_server.session.record import COMPLETE, FELL
+
+
+class MeasureSpread(NamedTuple):
+    """One measure of several runs."""
+
+    mean: float
+    least: float
+    most: float
+    never: int
+    """Runs in which the measure is undefined."""
+    left_out: int = 0
+    """Runs that are not in the statistics: those of `never`, and those that failed or diverged."""
+    fallen: int = 0
+    """Runs in the statistics whose measurement a fall cut short."""
+    lower_bound: bool = False
+    """Whether the value of some run, and thus the mean, is only a lower bound."""
+
+
+class StudyGroup(NamedTuple):
+    """Runs that differ only in their seed."""
+
+    values: dict[str, Any]
+    """The varied values, by key."""
+    runs: int
+    complete: int
+    """Runs that reached their last tick."""
+    spreads: dict[str, MeasureSpread | None]
+    """By measure; None if it is undefined in all runs."""
+    failed: int
+    """Runs that were invalid, crashed or had a controller fault."""
+    verdicts: dict[str, int]
+    """Number of runs with each kind of verdict."""
+    fell: int
+    """Runs that ended in a fall."""
+    fall_rate: FallRate | None
+    """Over the runs that completed or fell; None if there are none."""
+    elections: int
+    """Elections in the runs that completed or fell."""
+    elections_covered: dict[str, int]
+    """For each latency measure that skips elections, the number that it covers."""
+
+
+def grouped(
+    rows: Iterable[dict[str, Any]], keys: Sequence[str], measured: Sequence[str]
+) -> list[StudyGroup]:
+    """Summarise the runs with the same values of `keys`, in the order of their first rows."""
+    together: dict[tuple[Any, ...], list[dict[str, Any]]] = {}
+    for row in rows:
+        together.setdefault(tuple(row[key] for key in keys), []).append(row)
+    return [
+        group_of(runs, measured, dict(zip(keys, values, strict=True)))
+        for values, runs in together.items()
+    ]
+
+
+def group_of(
+    runs: Sequence[dict[str, Any]], measured: Sequence[str], values: dict[str, Any] | None = None
+) -> StudyGroup:
+    """Summarise runs as one group."""
+    valid = list(filter(is_valid, runs))
+    endings = Counter(run["ending"] for run in runs)
+    return StudyGroup(
+        values=values or {},
+        runs=len(runs),
+        complete=endings[COMPLETE],
+        spreads={name: _spread(name, valid, len(runs)) for name in measured},
+        failed=endings[FAILED],
+        verdicts=dict(Counter(kind for run in runs for kind in status_in(run).kinds)),
+        fell=endings[FELL],
+        fall_rate=fall_rate(endings[FELL], len(valid)),
+        elections=sum(run.get("epochs") or 0 for run in valid),
+        elections_covered={
+            name: sum(run.get(COVERED_BY[name]) or 0 for run in valid)
+            for name in measured
+            if name in COVERED_BY
+        },
+    )
+
+
+def is_valid(run: dict[str, Any]) -> bool:
+    """Whether the measures of a run count: it completed or fell."""
+    return run["ending"] in (COMPLETE, FELL)
+
+
+def is_lower_bound(run: dict[str, Any], name: str) -> bool:
+    """Whether a measure of a run is only a lower bound."""
+    return name in (run.get(LOWER_BOUNDS) or "").split()
+
+
+def _spread(name: str, valid: Sequence[dict[str, Any]], runs: int) -> MeasureSpread | None:
+    known = [run for run in valid if run.get(name) is not None]
+    if not known:
+        return None
+    values = [run[name] for run in known]
+    fallen = sum(run["ending"] == FELL for run in known)
+    return MeasureSpread(
+        mean=sum(values) / len(values),
+        least=min(values),
+        most=max(values),
+        never=len(valid) - len(known),
+        left_out=runs - len(known),
+        fallen=0 if name in OutcomeMeasures._fields else fallen,
+        lower_bound=any(is_lower_bound(run, name) for run in known),
+    )

@@ -1,0 +1,109 @@
+"""The journal of a study: one JSON line per finished case, so that the study can resume."""
+
+import json
+import os
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Self
+
+from decmesh.failure import FailedError, writing
+from decmesh.launch.folders import CLAIM, new_folder
+from protocol.process.exit_codes import ExitCode
+from protocol.process.rig_folder import try_lock
+from protocol.version import RELEASE
+
+JOURNAL = "runs.jsonl"
+DIGEST = "digest"
+WRITER = "written_by"
+FORMAT = 1
+Entry = dict[str, Any]
+_LOCKS: list[int] = []
+"""Descriptors of the journals that this process has locked."""
+
+
+def study_folder(out: Path | None, name: str, *, exclusive: bool = False) -> Path:
+    """Return a new folder for a study, or `out` if it has a journal to resume.
+
+    With `exclusive`, the journal is locked until this process ends, so the lock also covers the
+    tables and figures, and cannot become stale. Raises `FailedError` if the folder has other
+    content or another process holds the lock.
+    """
+    resumed = out is not None and (out / JOURNAL).exists()
+    folder = out if out is not None and resumed else new_folder(out, name)
+    with writing(folder):
+        if exclusive:
+            _lock(folder)
+        else:
+            (folder / JOURNAL).touch()
+        # The journal now keeps runs out, and a claim would outlast a killed study.
+        (folder / CLAIM).unlink(missing_ok=True)
+    return folder
+
+
+def _lock(folder: Path) -> None:
+    """Create the journal if necessary and lock it, where the file system has locks."""
+    descriptor = os.open(folder / JOURNAL, os.O_WRONLY | os.O_CREAT, 0o666)
+    ours = any(os.path.sameopenfile(descriptor, held) for held in _LOCKS)
+    with suppress(OSError):  # Some network file systems have no locks; studies still run there.
+        if not ours and not try_lock(descriptor):
+            os.close(descriptor)
+            line = f"{folder} is in use by another study; wait for it or choose another --out"
+            raise FailedError(ExitCode.NO_OUTPUT, line)
+    _LOCKS.append(descriptor)
+
+
+class Journal:
+    """Stored results by key. A context manager; raises `FailedError` if the file is unusable."""
+
+    def __init__(self, folder: Path) -> None:
+        """Load the journal, skipping truncated or damaged lines."""
+        self.folder = folder
+        self._path = folder / JOURNAL
+        self._known: dict[str, Entry] = {}
+        with writing(self._path):
+            lines = self._path.read_bytes().split(b"\n")
+            for line in lines:
+                with suppress(ValueError, RecursionError):
+                    self._load(json.loads(line))
+            self._file = self._path.open("a", encoding="utf-8")
+        if lines[-1]:
+            self._file.write("\n")
+
+    def _load(self, entry: object) -> None:
+        if isinstance(entry, dict) and isinstance(writer := entry.pop(WRITER, {}), dict):
+            _check_format(self._path, writer)
+            if isinstance(key := entry.pop(DIGEST, None), str):
+                self._known[key] = entry
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_error: object) -> None:
+        with suppress(OSError):  # `write` has flushed every entry, or reported why it could not.
+            self._file.close()
+
+    def __len__(self) -> int:
+        return len(self._known)
+
+    def find(self, key: str) -> Entry | None:
+        """Return the latest entry with this key."""
+        return self._known.get(key)
+
+    def write(self, key: str, entry: Entry) -> None:
+        """Append an entry and flush it."""
+        self._known[key] = entry
+        writer = {"decmesh": RELEASE, "format": FORMAT}
+        with writing(self._path):
+            self._file.write(json.dumps({DIGEST: key, **entry, WRITER: writer}) + "\n")
+            self._file.flush()
+
+
+def _check_format(path: Path, writer: dict[str, Any]) -> None:
+    """Reject an entry of a newer format. Entries of version 0.1.0 name no writer."""
+    found = writer.get("format", FORMAT)
+    if found != FORMAT:
+        raise FailedError(
+            ExitCode.BAD_INPUT,
+            f"{path} has journal format {found!r:.20}, but decmesh {RELEASE} reads format {FORMAT};"
+            " upgrade decmesh or choose another --out",
+        )

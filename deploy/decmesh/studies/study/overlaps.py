@@ -1,0 +1,256 @@
+"""Keys of a study that address the same values of a scenario.
+
+Rule 1: the more specific key wins, in whichever order the keys are given: `board.hip.imu` over
+        `board.*.imu`, and a key over the table that contains it. Two `--set` options keep their
+        order, as in `decmesh run`.
+Rule 2: a varied key that another varied key overrides completely is an error. Any other key that
+        is overridden completely, and any varied key without effect, gets a warning.
+
+Rule 2 compares resolved scenarios, so it also covers keys that override each other under different
+names, such as `kd_s` and `kd_nm_s_rad`.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from functools import lru_cache
+from typing import Any
+
+from decmesh.scenario.load import load
+from decmesh.scenario.reading import written
+from decmesh.scenario.settings import (
+    ALL_LINKS,
+    EVERY,
+    LINK,
+    NAMED_BY,
+    change,
+    protocol_key,
+    value_of,
+)
+from decmesh.studies.study.design import DesignError, Point, Together, ValueRange, VariedKey
+from module_agent.firmware.config import Source
+from protocol.robot.scenario import ScenarioError
+
+PROBES = 4
+"""Values of a varied key that are tried, spread evenly from its first to its last."""
+Part = frozenset[object] | None
+"""The names or list indices that one part of a key selects; None selects all."""
+Pattern = tuple[Part, ...]
+
+
+class SettingOrder:
+    """Puts the settings of a run in the order of rule 1."""
+
+    def __init__(self, source: str, settings: Sequence[str]) -> None:
+        """`settings` apply to all runs."""
+        self._settings = list(settings)
+        self._tree: dict[str, Any] = {}
+        with suppress(ScenarioError, RecursionError):  # Loading a run reports the error.
+            self._tree = written(source).tree
+            for setting in settings:
+                list(change(self._tree, setting))
+
+    def of(self, point: Point) -> list[str]:
+        """Return the common settings and those of a point, to be applied from first to last."""
+        ordered = list(self._settings)
+        for key, value in point.items():
+            new = f"{key}={value}"
+            later: list[str] = []
+            for old in ordered:
+                if self._follows(old, new) or any(self._overlap(old, one) for one in later):
+                    later.append(old)
+            ordered = [*(old for old in ordered if old not in later), new, *later]
+        return ordered
+
+    def same_key(self, one: str, other: str) -> bool:
+        """Whether two settings address the same values, under whichever names."""
+        return self._pattern(one) == self._pattern(other)
+
+    def _overlap(self, one: str, other: str) -> bool:
+        parts = zip(self._pattern(one), self._pattern(other), strict=False)
+        return all(a is None or b is None or a & b for a, b in parts)
+
+    def _follows(self, one: str, other: str) -> bool:
+        """Whether `one` must be applied after `other`."""
+        a, b = self._pattern(one), self._pattern(other)
+        if a == b or not self._overlap(one, other):
+            return False
+        if _within(a, b) or _within(b, a):
+            return _within(a, b)
+        # One board's table and a key of all boards: the table wins only if it has that key.
+        if len(a) > len(b):
+            return not _contains(other, a[len(b) :])
+        return len(a) < len(b) and _contains(one, b[len(a) :])
+
+    def _pattern(self, setting: str) -> Pattern:
+        key, _, text = (part.strip() for part in setting.partition("="))
+        if key == "election" and isinstance(value := value_of(text), str):
+            key = f"election.{protocol_key(value)}"
+        first, *inner = key.split(".")
+        parts = [None if name == EVERY else frozenset[object]({name}) for name in (first, *inner)]
+        if first == LINK and inner and not inner[0].lstrip("-").isdecimal():
+            name = inner[0] if len(inner) > 1 else EVERY
+            joints = frozenset(name.replace("_", "-").split("-"))
+            return parts[0], None if name in (EVERY, ALL_LINKS) else frozenset({joints}), parts[-1]
+        if first in NAMED_BY and inner:
+            parts[1] = self._entries(first, inner[0]) or parts[1]
+        return tuple(parts)
+
+    def _entries(self, table: str, name: str) -> frozenset[object]:
+        """Return the indices of the boards or events that a name, an index or `*` selects."""
+        entries = self._tree.get(table)
+        if not isinstance(entries, list):
+            return frozenset()
+        return frozenset(
+            i
+            for i, entry in enumerate(entries)
+            if name in (EVERY, str(i), str(i - len(entries)))
+            or (isinstance(entry, dict) and entry.get(NAMED_BY[table]) == name)
+        )
+
+
+def _within(inner: Pattern, outer: Pattern) -> bool:
+    """Whether all that `inner` addresses is part of what `outer` addresses."""
+    parts = zip(inner, outer, strict=False)
+    return len(inner) >= len(outer) and all(
+        b is None or (a is not None and a <= b) for a, b in parts
+    )
+
+
+def _contains(setting: str, path: Pattern) -> bool:
+    """Whether the value of a setting is a table that has an entry at `path`."""
+    values = [value_of(setting.partition("=")[2].strip())]
+    for part in path:
+        tables = [value for value in values if isinstance(value, dict)]
+        values = [table[key] for table in tables for key in table if part is None or key in part]
+    return bool(values)
+
+
+def replaced_settings(
+    source: str, settings: Sequence[str], runs: Iterable[Sequence[str]]
+) -> Iterator[str]:
+    """Warn of each `--set` that a built-in study replaces. `runs` has the settings of each run."""
+    order = SettingOrder(source, settings)
+    added = {one for run in runs for one in run if one not in settings}
+    added = {one for one in added if not one.startswith("run.seed=")}  # Seeds count up from it.
+    for setting in settings:
+        if any(order.same_key(setting, one) for one in added):
+            yield f"warning: --set {setting} is overridden, because this study sets the key itself"
+
+
+def overlap_warnings(source: str, settings: Sequence[str], given: Sequence[Together]) -> list[str]:
+    """Apply rule 2 and return its warnings. Raises `DesignError`."""
+    check = _EffectCheck(source, settings, given)
+    return [*check.varied_keys(), *check.settings()]
+
+
+class _EffectCheck:
+    """Finds keys without effect by resolving the scenario at a few points."""
+
+    def __init__(self, source: str, settings: Sequence[str], given: Sequence[Together]) -> None:
+        self._source, self._settings = source, tuple(settings)
+        self._order = SettingOrder(source, settings)
+        self._probes = {one.key: _probes(one) for keys in given for one in keys}
+        self._first = {key: values[0] for key, values in self._probes.items()}
+        self._points = [self._first, {key: values[-1] for key, values in self._probes.items()}]
+        self._points += [
+            self._first | {one.key: self._probes[one.key][i] for one in keys}
+            for keys in given
+            for i in range(1, PROBES)
+        ]
+        self._imported: set[Source] = set()
+        self._digest = lru_cache(maxsize=None)(self._resolve)
+
+    def varied_keys(self) -> Iterator[str]:
+        """Warn of each varied key without effect. Raises `DesignError` if another is the cause."""
+        for key, value in self._first.items():
+            others = [other for other in self._first if other != key]
+            causes = [
+                other
+                for other in others
+                if self._order.same_key(f"{key}={value}", f"{other}={self._first[other]}")
+            ]
+            if not causes and self._has_effect(key) is not False:
+                continue
+            causes = causes or [other for other in others if self._has_effect(key, without=other)]
+            if causes:
+                raise DesignError(
+                    f"{key} has no effect, because {' and '.join(causes)} overrides it; vary only"
+                    " one of them"
+                )
+            if len(set(self._probes[key])) > 1:
+                yield f"warning: --vary {key} has no effect; {self._cause_of(key)}"
+
+    def settings(self) -> Iterator[str]:
+        """Warn of each `--set` that a varied key overrides."""
+        for setting in self._settings:
+            same = [k for k, v in self._first.items() if self._order.same_key(setting, f"{k}={v}")]
+            if same or (
+                self._changes(setting, self._points) is False and self._changes(setting, [{}])
+            ):
+                causes = same or [
+                    key
+                    for key, value in self._first.items()
+                    if self._changes(setting, [{key: value}]) is False
+                ]
+                names = " and ".join(causes or self._first)
+                yield f"warning: --set {setting} has no effect, because --vary {names} overrides it"
+
+    def _cause_of(self, key: str) -> str:
+        for setting in self._settings:
+            if self._has_effect(key, without=setting):
+                return f"--set {setting} overrides it"
+        return "all its values give the same run, because the scenario overrides or ignores the key"
+
+    def _has_effect(self, key: str, without: str | None = None) -> bool | None:
+        """Whether a varied key matters, with another key or setting removed; None if unknown."""
+        settings = tuple(one for one in self._settings if one != without)
+        values = dict.fromkeys(self._probes[key])
+
+        def digests(point: Point) -> set[bytes | None]:
+            point = {name: value for name, value in point.items() if name != without}
+            points = [point | {key: value} for value in values]
+            if len(values) == 1:
+                points.append({name: value for name, value in point.items() if name != key})
+            return {self._digest(settings, tuple(one.items())) for one in points}
+
+        return _any_differ(map(digests, self._points))
+
+    def _changes(self, setting: str, points: Sequence[Point]) -> bool | None:
+        """Whether a `--set` matters at any of these points; None if unknown."""
+        both = self._settings, tuple(one for one in self._settings if one != setting)
+        return _any_differ(
+            {self._digest(settings, tuple(point.items())) for settings in both} for point in points
+        )
+
+    def _resolve(
+        self, settings: tuple[str, ...], point: tuple[tuple[str, str], ...]
+    ) -> bytes | None:
+        """Return the digest of a run, or None if its scenario is invalid."""
+        ordered = SettingOrder(self._source, settings).of(dict(point))
+        try:
+            return load(self._source, ordered, self._may_import).digest
+        except ScenarioError:
+            return None
+
+    def _may_import(self, source: Source) -> bool:
+        new = source not in self._imported
+        self._imported.add(source)
+        return new
+
+
+def _any_differ(comparisons: Iterable[set[bytes | None]]) -> bool | None:
+    """Whether any set has several digests; None if all scenarios were invalid."""
+    found = None
+    for digests in comparisons:
+        if len(digests) > 1:
+            return True
+        if digests != {None}:
+            found = False
+    return found
+
+
+def _probes(varied: VariedKey) -> list[str]:
+    shares, values = [i / (PROBES - 1) for i in range(PROBES)], varied.values
+    if isinstance(values, ValueRange):
+        return [values.at(share) for share in shares]
+    return [values[round(share * (len(values) - 1))] for share in shares]

@@ -1,0 +1,239 @@
+"""A study: many runs of a scenario in the twin, each with other values, one row each.
+
+Rule 1: a row is a run, so it can be had again with `decmesh run`, to the bit.
+Rule 2: what is done is written down at once, by the digest of what was run. Whoever is killed goes
+        on from there, and a study with more values takes the old rows.
+Rule 3: what goes wrong with a run is a row, too: a scenario that cannot be, a run that ends its
+        process. None of them stops the others.
+Rule 4: rows are in the order of the grid, whoever was first.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from math import isfinite
+from operator import attrgetter
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from decmesh.launch.emulation import check_emulation
+from decmesh.metrics.summary import summary
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.load import load
+from decmesh.scenario.stimulus_notes import stimulus_notes
+from decmesh.studies.run_status import FAILED, status_of, stored_status
+from decmesh.studies.study.design import Point, cell_of
+from decmesh.studies.study.fault_free import first_baseline_differs
+from decmesh.studies.study.journal import DIGEST, Entry
+from decmesh.studies.study.measures import (
+    COVERED_BY,
+    FurtherMeasures,
+    LatencyMeasures,
+    bus_measures,
+    further_measures,
+    latency_measures,
+    mcu_measures,
+    measures,
+    of_variables,
+    outcome_measures,
+)
+from decmesh.studies.study.overlaps import SettingOrder
+from decmesh.studies.sweep import Experiment, Sweep, journal_key
+from module_agent.firmware.config import Source
+from plant_server.session.record import DIVERGED, FELL
+from protocol.process.stopping import StoppedError
+from protocol.robot.scenario import Scenario, ScenarioError
+
+SEED = "run.seed"
+NOTES_MAX = 10
+SUMMARY = "summary"
+"""Key of the optional run summary in a row. It is nested, so tables omit it."""
+SETTLING_TIMES = ("settling_paper_s", "settling_band_s")
+FURTHER = FurtherMeasures._fields
+BASELINE = "baseline"
+"""Key of a journal entry whose `FURTHER` measures compare with the run without any fault."""
+Row = dict[str, Any]
+"""A run: what was set for it, by key, and then what came of it, by the names in `measures`."""
+
+
+class StudyPiece(NamedTuple):
+    """A run that is to be done."""
+
+    number: int
+    """Its place among those that were asked for with it."""
+    scenario: Scenario
+    further: bool
+    """Whether to measure what takes another run, too."""
+    summarise: bool = False
+    """Whether to include the run summary."""
+    measured: tuple[str, ...] = ()
+    """The measures that the user asked for. A stored result without one is computed again."""
+    optimising: bool = False
+    """Whether the verdicts select a solution, so that those of earlier releases do not suffice."""
+
+
+class Study:
+    """Runs a scenario with whatever values it is asked for."""
+
+    def __init__(
+        self,
+        source: str,
+        settings: Sequence[str],
+        sweep: Sweep[StudyPiece, Row],
+        *,
+        seeds: int = 1,
+        further: bool = False,
+        summarise: bool = False,
+        measured: Sequence[str] = (),
+        optimising: bool = False,
+        on_row: Callable[[Row], object] = lambda _row: None,
+        on_note: Callable[[str], object] = lambda _line: None,
+    ) -> None:
+        """`settings` are for all runs. Seeds count up from the scenario's `run.seed`.
+
+        `further`: measure what takes another run for each, too. `on_note` receives each distinct
+        warning about a stimulus file, up to `NOTES_MAX`.
+        """
+        self.rows: list[Row] = []
+        """Of all that was asked for until now, in that order."""
+        self.complete = True
+        """Whether nothing of it was stopped."""
+        self._source = source
+        self._settings = list(settings)
+        self._order = SettingOrder(source, settings)
+        self._sweep = sweep
+        self._piece = partial(
+            StudyPiece,
+            further=further,
+            summarise=summarise,
+            measured=tuple(measured),
+            optimising=optimising,
+        )
+        self._seeds = seeds
+        self._on_row = on_row
+        self._on_note = on_note
+        self._notes: set[str] = set()
+        self._tried: set[Source] = set()
+
+    @property
+    def folder(self) -> Path:
+        """Where results belong."""
+        return self._sweep.folder
+
+    def run(self, points: Sequence[Point]) -> list[Row]:
+        """Do the runs of these points that the journal does not know; a row for each and each seed.
+
+        Raises `StoppedError` when that comes up meanwhile; `rows` has what was done until then.
+        """
+        if self._seeds > 1:
+            first = load(self._source, self._settings, self._may_import).run.seed
+            seeds = range(first, first + self._seeds)
+            points = [{**point, SEED: str(seed)} for point in points for seed in seeds]
+        found: dict[int, Row] = {}
+
+        def keep(number: int, result: Row, digest: str | None = None) -> None:
+            varied = {key: cell_of(value) for key, value in points[number].items()}
+            found[number] = {**varied, **result, DIGEST: digest}
+            self._on_row(found[number])
+
+        def pieces() -> Iterator[StudyPiece]:
+            """Scenarios are checked when there is somebody to run them."""
+            for number, point in enumerate(points):
+                try:
+                    scenario = load(self._source, self.settings_of(point), self._may_import)
+                    check_emulation(scenario)
+                except ScenarioError as error:
+                    keep(number, failure(str(error)))
+                    continue
+                self._report_notes(scenario)
+                yield self._piece(number, scenario)
+
+        self._sweep.run(
+            pieces(), lambda piece, row: keep(piece.number, row, piece.scenario.digest.hex())
+        )
+        self.complete = self._sweep.complete
+        rows = [found[number] for number in sorted(found)]
+        self.rows += rows
+        if not self.complete:
+            raise StoppedError
+        return rows
+
+    def settings_of(self, point: Point) -> list[str]:
+        """What `--set` makes of the scenario to get a run."""
+        return self._order.of(point)
+
+    def _report_notes(self, scenario: Scenario) -> None:
+        for note in stimulus_notes(scenario):
+            if note not in self._notes and len(self._notes) <= NOTES_MAX:
+                self._notes.add(note)
+                last = len(self._notes) > NOTES_MAX
+                self._on_note("further warnings about stimulus files are omitted" if last else note)
+
+    def _may_import(self, source: Source) -> bool:
+        """A controller is tried once, and not for every run."""
+        new = source not in self._tried
+        self._tried.add(source)
+        return new
+
+
+def play(piece: StudyPiece) -> Row:
+    """Run a scenario in the twin, and measure it."""
+    try:
+        run = simulated(piece.scenario)
+        status = status_of(run)
+        result = (
+            measures(run)._asdict()
+            | latency_measures(run)
+            | mcu_measures(run)
+            | bus_measures(run)
+            | of_variables(run)
+        )
+        if piece.further:
+            result |= further_measures(run)._asdict()
+        if piece.summarise:
+            result[SUMMARY] = summary(run, mode="twin")
+    except Exception as error:  # noqa: BLE001 - one run is not worth all the others
+        return failure(f"{type(error).__name__}: {error}")
+    numbers = {
+        name: None if isinstance(value, float) and not isfinite(value) else value
+        for name, value in result.items()
+    }
+    ended = {"ending": status.ending, **outcome_measures(run)._asdict()}
+    row = {**ended, **numbers, "state_sha256": run.state_sha256, "verdicts": status.verdicts}
+    return row if status.failure is None else row | failure(status.failure)
+
+
+def failure(why: str) -> Row:
+    """What stands for a run that was none."""
+    return {"ending": FAILED, "failure": " ".join(why.split())}
+
+
+def _encode(row: Row) -> Entry | None:
+    if row["ending"] == FAILED:
+        return None
+    return row if row.keys().isdisjoint(FURTHER) else {**row, BASELINE: "fault-free"}
+
+
+def _decode(piece: StudyPiece, entry: Entry) -> Row:
+    outdated = BASELINE not in entry and first_baseline_differs(piece.scenario)
+    dropped = (BASELINE, *(FURTHER if outdated else ()))
+    entry = {name: value for name, value in entry.items() if name not in dropped}
+    latency = set(LatencyMeasures._fields).intersection(piece.measured)
+    latency |= {COVERED_BY[name] for name in latency if name in COVERED_BY}
+    if missing := {"ending", *latency, *(FURTHER if piece.further else ())} - entry.keys():
+        raise KeyError(missing)
+    if piece.optimising and "fell" not in entry:  # Its release did not detect a collapsed posture.
+        raise KeyError("fell")
+    status = stored_status(piece.scenario, entry)
+    if status.ending in (FELL, DIVERGED):  # Earlier releases stored settling times for these.
+        entry = entry | {name: None for name in entry if name.endswith(SETTLING_TIMES)}
+    return entry | {"fell": int(status.ending == FELL), "verdicts": status.verdicts}
+
+
+SCENARIO_RUNS = Experiment[StudyPiece, Row](
+    task=play,
+    scenario=attrgetter("scenario"),
+    key=lambda piece: journal_key(piece.scenario),
+    encode=_encode,
+    decode=_decode,
+    lost=lambda _piece, error: failure(str(error)),
+)

@@ -1,0 +1,116 @@
+"""A study as a table for a terminal."""
+
+from collections.abc import Iterator, Sequence
+
+from rich.table import Table
+
+from decmesh.studies.fall_rate import (
+    FALLEN,
+    FALLEN_LEGEND,
+    HEADING,
+    LEFT_OUT,
+    fall_rate,
+    rate_text,
+)
+from decmesh.studies.study.groups import StudyGroup
+from decmesh.studies.tables import titled_table
+
+LINES_MAX = 50
+"""Further points are only in the files."""
+LOWER_BOUND = "≥"
+
+
+def study_table(
+    title: str, keys: Sequence[str], measured: Sequence[str], groups: Sequence[StudyGroup]
+) -> Table:
+    """Return a line for each group, with the mean and range of each measure."""
+    table = titled_table(title)
+    falls = any(group.fell for group in groups)
+    headings = [key.replace(".", ".\n") for key in keys]
+    headings += [name.replace("_", "_\n", 1) for name in measured]
+    for heading in (*headings, *([HEADING] if falls else []), "complete"):
+        table.add_column(heading, justify="right", overflow="fold")
+    shown = groups[:LINES_MAX]
+    warned = any(group.failed or group.verdicts for group in shown)
+    if warned:
+        table.add_column("warnings")
+    for group in shown:
+        table.add_row(
+            *map(str, group.values.values()),
+            *(_cell(group, name) for name in measured),
+            *([rate_cell(group)] if falls else []),
+            f"{group.complete}/{group.runs}",
+            *([_warnings(group)] if warned else []),
+        )
+    return table
+
+
+def table_notes(groups: Sequence[StudyGroup]) -> Iterator[str]:
+    """Yield the lines below `study_table`: its marks, and the points that it omits."""
+    yield from mark_legend(groups[:LINES_MAX])
+    if any(None in group.spreads.values() for group in groups[:LINES_MAX]):
+        yield "A dash means that no run has a value for the measure."
+    if len(groups) > LINES_MAX:
+        yield f"The table shows the first {LINES_MAX} of {len(groups):,} points; runs.csv has all."
+    if fell := sum(group.fell for group in groups):
+        runs = fell + sum(group.complete for group in groups)
+        rate = rate_text(fall_rate(fell, runs))
+        yield f"{fell:,} of {runs:,} runs fell; fall rate in % (95 % Clopper-Pearson CI): {rate}."
+
+
+def mark_legend(groups: Sequence[StudyGroup]) -> Iterator[str]:
+    """Yield a line for each mark that the cells of these groups have."""
+    known = [spread for group in groups for spread in group.spreads.values() if spread]
+    falls = any(group.fell for group in groups)
+    if any(one.left_out for one in known) or (falls and any(map(_rate_is_partial, groups))):
+        yield f"{LEFT_OUT} leaves out runs that failed, diverged or have no value for the measure."
+    if any(one.fallen for one in known):
+        yield FALLEN_LEGEND
+    if any(one.lower_bound for one in known):
+        yield f"{LOWER_BOUND} lower bound: a run ended before the next correct decision."
+
+
+def marks(group: StudyGroup, name: str) -> str:
+    """Return the marks that follow the value of a measure."""
+    spread = group.spreads[name]
+    if spread is None:
+        return ""
+    return (LEFT_OUT if spread.left_out else "") + (FALLEN if spread.fallen else "")
+
+
+def rate_cell(group: StudyGroup) -> str:
+    """Format the fall rate of a group."""
+    return rate_text(group.fall_rate) + (LEFT_OUT if _rate_is_partial(group) else "")
+
+
+def _rate_is_partial(group: StudyGroup) -> bool:
+    return 0 < group.complete + group.fell < group.runs
+
+
+def _warnings(group: StudyGroup) -> str:
+    counts = {"failed": group.failed} | group.verdicts
+    return ", ".join(
+        kind if count == group.runs else f"{kind} ({count})"
+        for kind, count in counts.items()
+        if count
+    )
+
+
+def _cell(group: StudyGroup, name: str) -> str:
+    spread, lines = group.spreads[name], ["-"]
+    if spread is not None:
+        mean, least, most = map(_number, (spread.mean, spread.least, spread.most))
+        bound = LOWER_BOUND if spread.lower_bound else ""
+        lines = [bound + mean + marks(group, name)]
+        if least != most:
+            lines[0] += f" ({least} to {bound}{most})"
+        if spread.left_out:
+            lines.append(f"{group.runs - spread.left_out} of {group.runs} runs")
+    if name in group.elections_covered and group.elections:
+        lines.append(f"{group.elections_covered[name]:,} of {group.elections:,} elections")
+    return "\n".join(lines)
+
+
+def _number(value: float) -> str:
+    """Round to three significant digits, without an exponent below a million."""
+    return f"{float(f'{value:.3g}'):g}"

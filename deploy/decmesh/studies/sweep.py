@@ -1,0 +1,174 @@
+"""The runner of all studies: independent cases on a worker pool, resumable from a journal.
+
+Each result is appended to the journal as soon as it arrives, under the key of its case. A case
+whose key is already there is not run again, unless an input of its custom code has changed
+(`user_inputs`). Results do not depend on the number of workers.
+"""
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from functools import partial
+from hashlib import sha256
+from importlib.metadata import version
+from pathlib import Path
+from typing import Generic, TypeVar
+
+from decmesh.launch.emulation import built_in_firmware_hashes
+from decmesh.launch.workers import Crew, LostWorkError, insist
+from decmesh.studies import user_inputs
+from decmesh.studies.study.journal import Entry, Journal
+from protocol.robot.canonical_json import canonical_json
+from protocol.robot.scenario import Scenario
+
+Case = TypeVar("Case")
+Result = TypeVar("Result")
+Done = tuple[int, Result, user_inputs.Inputs | None]
+"""The number of a case, its result, and the inputs of its custom code if it has any."""
+INPUTS = "custom_inputs"
+
+
+def journal_key(scenario: Scenario, **inputs: object) -> str:
+    """Identify a result by its scenario and any other inputs (JSON values) that affect it.
+
+    Inputs that are None are omitted, so a new input that defaults to None keeps existing journals
+    valid. Without inputs, an external engine or emulation, the key is the scenario digest.
+    """
+    if scenario.run.engine == "mujoco":
+        inputs["mujoco"] = version("mujoco")
+    inputs["firmware"] = built_in_firmware_hashes(scenario) or None
+    given = {name: value for name, value in sorted(inputs.items()) if value is not None}
+    if not given:
+        return scenario.digest.hex()
+    return sha256(scenario.digest + canonical_json(given)).hexdigest()
+
+
+@dataclass(frozen=True, kw_only=True)
+class Experiment(Generic[Case, Result]):
+    """How to run, identify and store one kind of case."""
+
+    task: Callable[[Case], Result]
+    """Runs in a worker, so it must be picklable."""
+    key: Callable[[Case], str]
+    """Must cover every input that affects the result; see `journal_key`."""
+    encode: Callable[[Result], Entry | None]
+    """Returns None for a result that should be retried on resuming."""
+    decode: Callable[[Case, Entry], Result]
+    """Raises KeyError, TypeError or ValueError for an unusable entry; the case then runs again."""
+    lost: Callable[[Case, LostWorkError], Result] = insist
+    """Supplies the result of a case that kills its workers. By default the sweep fails."""
+    scenario: Callable[[Case], Scenario] | None = None
+    """Required if a case can have custom code. Must be picklable."""
+    custom_folder: Callable[[Case], Path | None] | None = None
+    """Replaces `scenario` for cases that have none: the folder of a case's custom code."""
+
+    @property
+    def folder_of(self) -> Callable[[Case], Path | None]:
+        """A picklable function that gives the folder of a case's custom code, if it has any."""
+        return self.custom_folder or partial(_scenario_folder, self.scenario)
+
+    @property
+    def work(self) -> Callable[[tuple[int, Case]], Done[Result]]:
+        """The function for the worker pool of a `Sweep`."""
+        return partial(_run_case, self.task, self.folder_of)
+
+
+def _scenario_folder(scenario: Callable[[Case], Scenario] | None, case: Case) -> Path | None:
+    return None if scenario is None else user_inputs.custom_folder(scenario(case))
+
+
+def _run_case(
+    task: Callable[[Case], Result],
+    folder_of: Callable[[Case], Path | None],
+    piece: tuple[int, Case],
+) -> Done[Result]:
+    number, case = piece
+    folder = folder_of(case)
+    if folder is None:
+        return number, task(case), None
+    with user_inputs.observed(folder) as inputs:
+        result = task(case)
+    return number, result, inputs
+
+
+class Sweep(Generic[Case, Result]):
+    """Runs the cases of one experiment."""
+
+    def __init__(
+        self,
+        experiment: Experiment[Case, Result],
+        journal: Journal,
+        crew: Crew[tuple[int, Case], Done[Result]],
+        on_change: Callable[[str], object] = lambda _name: None,
+    ) -> None:
+        """`on_change` receives, once each, the changed inputs that invalidate stored results."""
+        self.complete = False
+        """Whether the last `run` finished without being interrupted."""
+        self._experiment = experiment
+        self._journal = journal
+        self._crew = crew
+        self._on_change = on_change
+        self._changed: set[str] = set()
+
+    @property
+    def folder(self) -> Path:
+        """The output folder, which contains the journal."""
+        return self._journal.folder
+
+    def run(
+        self, cases: Iterable[Case], on_result: Callable[[Case, Result], object]
+    ) -> list[Result]:
+        """Return the results in the order of `cases`; if interrupted, only the finished ones.
+
+        Cases are consumed as workers become free. `on_result` also receives reused results.
+        """
+        results: dict[int, Result] = {}
+        running: dict[int, tuple[Case, str]] = {}
+
+        def pending() -> Iterator[tuple[int, Case]]:
+            for number, case in enumerate(cases):
+                key = self._experiment.key(case)
+                stored = self._stored(case, key)
+                if stored is None:
+                    running[number] = case, key
+                    yield number, case
+                else:
+                    results[number] = stored
+                    on_result(case, stored)
+
+        def finish(done: Done[Result]) -> None:
+            number, result, inputs = done
+            case, key = running.pop(number)
+            if (entry := self._experiment.encode(result)) is not None:
+                self._journal.write(key, entry if inputs is None else {**entry, INPUTS: inputs})
+            results[number] = result
+            on_result(case, result)
+
+        def lost(piece: tuple[int, Case], error: LostWorkError) -> Done[Result]:
+            number, case = piece
+            return number, self._experiment.lost(case, error), None
+
+        _, self.complete = self._crew.do(pending(), finish, lost)
+        return [results[number] for number in sorted(results)]
+
+    def _stored(self, case: Case, key: str) -> Result | None:
+        if (found := self._journal.find(key)) is None:
+            return None
+        entry = dict(found)
+        inputs = entry.pop(INPUTS, None)
+        try:
+            return self._experiment.decode(case, entry) if self._current(case, inputs) else None
+        except (KeyError, TypeError, ValueError):
+            return None
+
+    def _current(self, case: Case, inputs: object) -> bool:
+        """Whether the stored inputs of a case's custom code are known and unchanged."""
+        folder = self._experiment.folder_of(case)
+        if folder is None:
+            return True
+        if not isinstance(inputs, dict):
+            return False
+        changed = user_inputs.changed(inputs, folder)
+        for name in sorted(set(changed) - self._changed):
+            self._changed.add(name)
+            self._on_change(name)
+        return not changed

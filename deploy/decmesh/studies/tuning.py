@@ -1,0 +1,113 @@
+"""Tune a scenario's servo gains: search with a fast model, then verify with the real boards."""
+
+from collections.abc import Callable, Collection
+from typing import Any, NamedTuple
+
+from decmesh.scenario.reading import WrittenScenario
+from decmesh.studies.standing import StandingVerdict, standing
+from decmesh.studies.tuning_cost import (
+    FELL,
+    INVALID,
+    RESOLVE_WORK,
+    Evaluation,
+    evaluate,
+    tick_work,
+)
+from decmesh.studies.tuning_gains import (
+    KINDS,
+    Gain,
+    Kind,
+    Values,
+    scenario_with,
+    tree_with,
+    tunable_gains,
+)
+from decmesh.studies.tuning_search import Search
+from protocol.robot.scenario import Scenario, ScenarioError
+
+BUDGET = 1_200_000
+"""Work for one search, in the unit of `Evaluation.work`."""
+VERIFY_MIN_S, VERIFY_MAX_S = 15.0, 30.0
+"""The verification run lasts as long as the scenario, within these limits."""
+VERIFIED_MAX, VERIFY_BUDGET = 3, 400_000
+"""No further candidate is verified after this many, or after this much work."""
+
+
+class Progress(NamedTuple):
+    """The state of a search after an evaluation."""
+
+    share: float
+    """The fraction of the budget that is spent, from 0 to 1."""
+    candidates: int
+    best_cost: float
+
+
+class Tuned(NamedTuple):
+    """The best gains found, and whether the robot stands with them."""
+
+    tree: dict[str, Any]
+    """The scenario's tables with the tuned values."""
+    changes: list[tuple[Gain, float]]
+    """Each changed gain with its new value."""
+    initial_cost: float
+    cost: float
+    candidates: int
+    standing: StandingVerdict
+
+
+def tuned(
+    source: WrittenScenario,
+    kinds: Collection[Kind] = KINDS,
+    *,
+    budget: int = BUDGET,
+    on_progress: Callable[[Progress], None] = lambda _progress: None,
+) -> Tuned:
+    """Tune a valid lockstep scenario. The result depends only on the arguments."""
+    gains = tunable_gains(source.tree, kinds)
+
+    def evaluated(values: Values) -> Evaluation:
+        try:
+            result = evaluate(scenario_with(source, gains, values))
+        except ScenarioError:  # For example, gains that are too stiff for `run.substeps`.
+            result = Evaluation(INVALID, RESOLVE_WORK)
+        share = min(1.0, (search.work + result.work) / budget)
+        costs = [*search.costs.values(), result.cost]
+        on_progress(Progress(share, len(costs), min(costs)))
+        return result
+
+    search = Search(gains, evaluated, budget)
+    search.run()
+    best, verdict = _verified(search, lambda values: scenario_with(source, gains, values))
+    return Tuned(
+        tree_with(source.tree, gains, best),
+        [(gain, value) for gain, value in zip(gains, best, strict=True) if value != gain.start],
+        search.costs[search.accepted[0]],
+        search.costs[best],
+        len(search.costs),
+        verdict,
+    )
+
+
+def _verified(
+    search: Search, resolve: Callable[[Values], Scenario]
+) -> tuple[Values, StandingVerdict]:
+    """Return the best candidate that passes verification, or else the one that stays up longest.
+
+    The fallbacks are earlier improvements, evenly spaced back to the first that did not fall. If
+    all fell, it is the initial gains: a slower linear growth does not always delay the fall.
+    """
+    *earlier, best = search.accepted
+    fallbacks = [values for values in earlier if search.costs[values] < FELL] or search.accepted[:1]
+    places = [len(fallbacks) * i // (VERIFIED_MAX - 1) for i in reversed(range(VERIFIED_MAX - 1))]
+    verdicts: dict[Values, StandingVerdict] = {}
+    work = 0.0
+    for values in dict.fromkeys([best, *(fallbacks[place] for place in places)]):
+        scenario = resolve(values)
+        duration_s = scenario.run.ticks * scenario.run.tick_s
+        verdicts[values] = standing(scenario, min(max(duration_s, VERIFY_MIN_S), VERIFY_MAX_S))
+        if verdicts[values].stands:
+            return values, verdicts[values]
+        work += verdicts[values].simulated_s / scenario.run.tick_s * tick_work(scenario)
+        if work > VERIFY_BUDGET:
+            break
+    return max(verdicts.items(), key=lambda entry: entry[1].simulated_s)

@@ -1,0 +1,133 @@
+"""The cost that tuning minimises. Every candidate has one, and lower is always better.
+
+    cost                candidate
+    below FELL          does not fall: time-weighted mean deviation in degrees, times any penalties
+    FELL to 2 FELL      falls, diverges or has a controller fault; later is better
+    UNSTABLE and above  is linearly unstable and is not simulated; slower growth is better
+
+The deviation is |controlled variable - reference| + RATE_S |joint rate|, summed over the joints.
+Weighting it with time (the ITAE criterion) favours a short settling time, but unlike a settling
+time it is defined for a body that never settles. The rate term penalises oscillation.
+"""
+
+from math import inf, isfinite, log1p
+from typing import NamedTuple
+
+import numpy as np
+from msgspec import structs
+
+from decmesh.launch.twin import run_twin
+from decmesh.metrics.verdicts import posture_verdicts
+from decmesh.recording.trajectory import Trajectory, trajectory
+from decmesh.stability.closed_loop import ClosedLoop
+from decmesh.stability.damping import growth_at_margin_per_s
+from decmesh.stability.gains import with_upright_gains
+from module_agent.firmware.config import board_config
+from module_agent.firmware.file_fields import extra_features
+from plant_server.session.record import COMPLETE
+from protocol.robot.events import BoardFault, ReferenceChange
+from protocol.robot.hardware import GRAVITY_M_S2
+from protocol.robot.scenario import Scenario
+from protocol.robot.sole import plausible_sole
+
+FELL, UNSTABLE, INVALID = 1e4, 3e4, 1e5
+RATE_S = 0.25
+SOLE_SHARE = 0.8
+"""Using more than this share of the sole is penalised, which leaves room for disturbances."""
+PENALTY = 20.0
+"""Relative cost of using one more whole sole, of a missing gain margin, or of a lost posture."""
+TRIAL_S, AFTER_EVENT_S, TRIAL_MAX_S = 6.0, 4.0, 30.0
+"""A trial lasts until some time after the last event, within these limits."""
+STATES_MAX = 300
+"""Above this size, simulating is cheaper than computing eigenvalues."""
+PYTHON_WORK, RESOLVE_WORK, STATES_SQUARED_PER_WORK = 5, 200, 12
+"""Work estimates. The unit is one tick of one C board with its share of the plant."""
+
+
+class Evaluation(NamedTuple):
+    """The cost of a candidate, and the work spent on it."""
+
+    cost: float
+    work: int
+    """Estimated rather than timed, so that a search does not depend on the machine's speed."""
+
+
+def evaluate(scenario: Scenario) -> Evaluation:
+    """Screen a candidate with the linear model, then simulate it if it is stable."""
+    custom = any(board.controller is not None for board in scenario.boards)
+    # Near upright, fixed gains match automatic ones, and they allow the faster C boards.
+    trial = scenario if custom else with_upright_gains(scenario)
+    work, penalty = RESOLVE_WORK * len(scenario.boards), 1.0
+    loop = ClosedLoop(trial)
+    if not custom and loop.states <= STATES_MAX and not any(b.estimators for b in trial.boards):
+        solve_work = len(loop.modes) * loop.states**2 // STATES_SQUARED_PER_WORK
+        growth_per_s, at_margin_per_s = _growth_rates_per_s(loop)
+        work += solve_work * (1 if growth_per_s >= 0.0 else 4)
+        if growth_per_s >= 0.0:
+            return Evaluation(min(UNSTABLE + log1p(growth_per_s), INVALID), work)
+        if at_margin_per_s >= 0.0:
+            penalty += PENALTY * (1.0 + log1p(at_margin_per_s))
+    run = simulate(trial, trial_s(scenario))
+    return Evaluation(run_cost(run, penalty), work + run.ticks * tick_work(trial))
+
+
+def trial_s(scenario: Scenario) -> float:
+    """Return how long each candidate is simulated."""
+    times_s = [event.tick * scenario.run.tick_s for event in scenario.events]
+    ends_s = [time_s + AFTER_EVENT_S for time_s in times_s if time_s < TRIAL_MAX_S]
+    return min(max([TRIAL_S, *ends_s]), TRIAL_MAX_S)
+
+
+def simulate(scenario: Scenario, duration_s: float) -> Trajectory:
+    """Run a scenario in-process for this long, whatever its own duration."""
+    ticks = max(1, round(duration_s / scenario.run.tick_s))
+    timed = structs.replace(scenario, run=structs.replace(scenario.run, ticks=ticks))
+    return trajectory(timed, *run_twin(timed))
+
+
+def tick_work(scenario: Scenario) -> int:
+    """Estimate the work of one tick."""
+    configs = [board_config(scenario, joint) for joint in scenario.joints]
+    in_python = sum(bool(extra_features(one)) or len(one.standing) > 1 for one in configs)
+    steps = (scenario.run.substeps + 3) // 4
+    return steps * len(configs) + (PYTHON_WORK - 1) * in_python
+
+
+def run_cost(run: Trajectory, penalty: float = 1.0) -> float:
+    """Return the cost of a simulated run; `penalty` multiplies it if the body stands."""
+    faults = [tick for tick, event in run.events if isinstance(event, BoardFault)]
+    if run.ending != COMPLETE or faults:
+        return FELL * (2.0 - max(0, min([run.ticks, *faults])) / run.scenario.run.ticks)
+    penalty += PENALTY * max(0.0, _sole_share(run) - SOLE_SHARE)
+    penalty += PENALTY * any(posture_verdicts(run))
+    cost = penalty * _deviation_deg(run)
+    return min(cost, FELL) if isfinite(cost) else FELL
+
+
+def _growth_rates_per_s(loop: ClosedLoop) -> tuple[float, float]:
+    """Return the growth rate at the nominal gains, and the worst one within the gain margin."""
+    try:
+        with np.errstate(all="ignore"):
+            nominal = loop.worst(loop.tuning).growth_per_s
+            return nominal, nominal if nominal >= 0 else growth_at_margin_per_s(loop, loop.tuning)
+    except (ArithmeticError, ValueError):  # Ill-conditioned: the simulation decides alone.
+        return -inf, -inf
+
+
+def _deviation_deg(run: Trajectory) -> float:
+    references = np.tile([board.reference_rad for board in run.scenario.boards], (run.ticks, 1))
+    for tick, event in run.events:
+        if isinstance(event, ReferenceChange):
+            references[max(tick, 0) :, event.board] = event.reference_rad
+    deviations = np.abs(run.controlled_rad - references) + RATE_S * np.abs(run.rates_rad_s[1:])
+    weights = np.arange(1, run.ticks + 1)
+    return float(np.degrees((deviations.sum(axis=1) * weights).sum() / weights.sum()))
+
+
+def _sole_share(run: Trajectory) -> float:
+    """Return the largest share of the sole that the ankle torque needs under the static weight."""
+    boards = run.scenario.boards
+    sole = boards[0].foot or plausible_sole(boards)
+    weight_n = GRAVITY_M_S2 * sum(board.link.mass_kg for board in boards)
+    pressure_m = -run.torques_nm[:, 0] / weight_n
+    return float(max(pressure_m.max() / sole.ahead_m, -pressure_m.min() / sole.behind_m))

@@ -1,0 +1,236 @@
+"""Read numeric tables as spreadsheets, numpy, pandas and R save them.
+
+The header or the first row of numbers determines the delimiter; lines above it are titles. Only
+the requested columns are parsed, and they share one decimal mark. A number such as 1,234 is
+rejected unless another one shows that the mark is not a thousands separator.
+"""
+
+import re
+from collections.abc import Container, Sequence
+from dataclasses import dataclass
+from itertools import islice, pairwise, zip_longest
+from math import isfinite
+from pathlib import Path
+
+from decmesh.tabular.table_rows import (
+    DELIMITERS,
+    SPACES,
+    TableError,
+    TableRow,
+    TextLine,
+    cells_of,
+    column_key,
+    leading,
+    read_lines,
+    rows_of,
+)
+
+_NUMBER = re.compile(r"[+-]?(?:\d++(?:[.,]\d++|\.)?|[.,]\d++)(?:[eE][+-]?\d++)?")
+_GROUPED = re.compile(r"[+-]?[1-9]\d{0,2}([.,'\u2019\s])\d{3}(?:\1\d{3})*(?:(?!\1)[.,]\d+)?")
+_AMBIGUOUS = re.compile(r"[+-]?[1-9]\d{0,2}[.,]\d{3}")
+_INDEX_NAME = re.compile(r"|unnamed_\d+|index|idx|id|no|nr|row|sample|frame")
+_LOOK_ALIKES = str.maketrans(
+    "\u2010\u2011\u2012\u2013\u2212\uff0d\uff0b\uff0e", "------+.", "\u200b\u200e\u200f\u2060\ufeff"
+)
+_PAIR = 2
+
+
+@dataclass(frozen=True)
+class NumberTable:
+    """The cells of a table."""
+
+    names: list[str]
+    """One for each column; empty where the file has none."""
+    rows: list[TableRow]
+    delimiter: str
+
+    def has_numbers(self, column: int) -> bool:
+        """Whether any cell of a column is a number."""
+        return any(is_number(row.cell(column)) for row in self.rows)
+
+    def is_index(self, column: int) -> bool:
+        """Whether a column is named like an index and counts the rows."""
+        named = _INDEX_NAME.fullmatch(column_key(self.names[column])) is not None
+        return named and _counts([row.cell(column) for row in self.rows])
+
+    def place(self, row: int, column: int) -> str:
+        """Describe the position of a cell in the file."""
+        name = f" ({self.names[column][:40]})" if self.names[column] else ""
+        return f"line {self.rows[row].line}, column {column + 1}{name}"
+
+    def numbers(self, columns: Sequence[int]) -> list[list[float]]:
+        """Parse columns to finite numbers, one list for each. Raises `TableError`."""
+        texts = {column: [_plain(row.cell(column)) for row in self.rows] for column in columns}
+        for row in range(len(self.rows)):
+            for column in columns:
+                text = texts[column][row]
+                if not (_NUMBER.fullmatch(text) and isfinite(float(text.replace(",", ".")))):
+                    raise self._error(row, column, "is not a finite number; correct the cell")
+        self._check_decimal_mark(texts)
+        return [[float(text.replace(",", ".")) for text in texts[column]] for column in columns]
+
+    def _check_decimal_mark(self, texts: dict[int, list[str]]) -> None:
+        certain = {
+            mark
+            for mark in ".,"
+            for cells in texts.values()
+            if any(mark in text and not _AMBIGUOUS.fullmatch(text) for text in cells)
+        }
+        if not certain and self.delimiter != ";":
+            certain = {"."}
+        for column, cells in texts.items():
+            for row, text in enumerate(cells):
+                if _AMBIGUOUS.fullmatch(text) and certain != {text[-4]}:
+                    raise self._error(
+                        row,
+                        column,
+                        f"is ambiguous; write {text[:-4]}{text[-3:]} or {text}0, and use one"
+                        " decimal mark throughout",
+                    )
+
+    def _error(self, row: int, column: int, problem: str) -> TableError:
+        cell = self.rows[row].cell(column)
+        shown = repr(cell[:40]) if cell else "the empty cell"
+        return TableError(f"{self.place(row, column)}: {shown} {problem}")
+
+
+def is_number(cell: str) -> bool:
+    """Whether a cell is a number with either decimal mark."""
+    return _NUMBER.fullmatch(_plain(cell)) is not None
+
+
+def read_named_table(path: Path, keys: Container[str], rows_max: int) -> NumberTable | None:
+    """Read a table whose header has one of the `column_key`s; None if there is no such header.
+
+    The header may be a comment, as numpy writes it. Raises OSError and `TableError`.
+    """
+    lines = read_lines(path, rows_max)
+    found = _find_header(lines, keys)
+    if found is None:
+        return _with_unit_row(lines, keys, rows_max)
+    place, delimiter = found
+    names, body = _names(lines[place], delimiter), lines[place + 1 :]
+    first = next((line for line in body if not line.is_comment), None)
+    if first and lines[place].is_comment and len(cells_of(first, delimiter)) == 1:
+        fitting = (other for other in DELIMITERS if len(cells_of(first, other)) == len(names))
+        delimiter = next(fitting, delimiter)
+    return _table(names, _rows(body, delimiter, rows_max), delimiter)
+
+
+def _names(line: TextLine, delimiter: str) -> list[str]:
+    """Split a header. Between spaces, a unit in brackets belongs to the name before it."""
+    names: list[str] = []
+    for cell in cells_of(line, delimiter):
+        if names and delimiter == SPACES and cell.startswith(("(", "[")):
+            names[-1] += f" {cell}"
+        else:
+            names.append(cell)
+    return names
+
+
+def _with_unit_row(
+    lines: Sequence[TextLine], keys: Container[str], rows_max: int
+) -> NumberTable | None:
+    """Read a table whose header is a row of names above a row of units, as loggers write it."""
+    for place, (above, below) in enumerate(pairwise(leading(lines))):
+        for delimiter in DELIMITERS:
+            bare, units = cells_of(above, delimiter), cells_of(below, delimiter)
+            if len(units) > len(bare) or (delimiter == SPACES and len(units) < len(bare)):
+                continue
+            names = [" ".join(pair).strip() for pair in zip_longest(bare, units, fillvalue="")]
+            if len(names) >= _PAIR and any(column_key(name) in keys for name in names):
+                return _table(names, _rows(lines[place + 2 :], delimiter, rows_max), delimiter)
+    return None
+
+
+def read_matrix(path: Path, width: int, rows_max: int) -> NumberTable | None:
+    """Read a table with about `width` numbers per row and an optional header; None if no numbers.
+
+    Raises OSError and `TableError`.
+    """
+    lines = read_lines(path, rows_max)
+    for place, line in enumerate(leading(lines)):
+        for delimiter in () if line.is_comment else DELIMITERS:
+            cells = cells_of(line, delimiter)
+            count = sum(map(is_number, cells))
+            if count >= width // 2 or count == len(cells) >= _PAIR:
+                above = cells_of(lines[place - 1], delimiter) if place else []
+                return _matrix(above, _rows(lines[place:], delimiter, rows_max), delimiter, width)
+    return None
+
+
+def _matrix(above: list[str], rows: list[TableRow], delimiter: str, width: int) -> NumberTable:
+    first = rows[0].cells
+    if len(first) >= width and _counts(first[-width:]):  # pandas numbers unnamed columns.
+        return _table(first, rows[1:], delimiter)
+    return _table(above if len(above) >= len(first) else [""] * len(first), rows, delimiter)
+
+
+def _find_header(lines: Sequence[TextLine], keys: Container[str]) -> tuple[int, str] | None:
+    """Find the last header above the data; a comment counts only if there is no other."""
+    found = None
+    for place, line in enumerate(leading(lines)):
+        if line.is_comment and found and not lines[found[0]].is_comment:
+            continue
+        splits = {delimiter: _names(line, delimiter) for delimiter in DELIMITERS}
+        for delimiter, cells in splits.items():
+            if len(cells) >= _PAIR and any(column_key(cell) in keys for cell in cells):
+                found = place, delimiter
+                break
+        else:
+            numeric = any(sum(map(is_number, cells)) >= _PAIR for cells in splits.values())
+            if found and numeric and not line.is_comment:
+                break
+    return found
+
+
+def _rows(lines: Sequence[TextLine], delimiter: str, rows_max: int) -> list[TableRow]:
+    found = rows_of(lines, delimiter)
+    rows = list(islice(found, 1))
+    unit_rows = sum(not any(map(is_number, row.cells)) for row in rows)
+    rows += islice(found, rows_max + unit_rows)
+    if len(rows) > rows_max + unit_rows:
+        raise TableError(f"line {rows[-1].line}: more than {rows_max:,} rows; shorten the file")
+    return rows
+
+
+def _table(names: list[str], rows: list[TableRow], delimiter: str) -> NumberTable:
+    """Reject rows whose cells may have shifted into other columns."""
+    longer = delimiter != "," and all(len(row.cells) == len(names) + 1 for row in rows)
+    if longer and _counts([row.cells[0] for row in rows]) and rows[0].cells[0] == "1":
+        names = ["", *names]  # R writes no header cell for its row names.
+    table = NumberTable(names, rows, delimiter)
+    width = len(names)
+    shortest = min((len(row.cells) for row in rows), default=width)
+    optional = range(shortest, width) if delimiter != SPACES else range(0)
+    needed = next((c + 1 for c in reversed(optional) if table.has_numbers(c)), optional.start)
+    for line, cells in rows:
+        if len(cells) > width:
+            fix = "quote a decimal comma" if delimiter == "," else "check the delimiters"
+            raise TableError(
+                f"line {line}, column {width + 1}: {len(cells)} cells, expected {width}; name"
+                f" every column, and {fix}"
+            )
+        if len(cells) < (width if delimiter == SPACES else needed):
+            name = f" ({names[len(cells)][:40]})" if names[len(cells)] else ""
+            raise TableError(
+                f"line {line}, column {len(cells) + 1}{name}: the value is missing; fill it in"
+            )
+    return table
+
+
+def _counts(cells: Sequence[str]) -> bool:
+    """Whether cells are consecutive integers."""
+    if len(cells) < _PAIR or not re.fullmatch(r"[0-9]{1,18}", cells[0]):
+        return False
+    return all(cell == str(number) for number, cell in enumerate(cells, int(cells[0])))
+
+
+def _plain(cell: str) -> str:
+    """Remove a trailing comment, look-alike characters and unambiguous thousands separators."""
+    text = cell.partition(" #")[0].rstrip()
+    if not text.isascii():
+        text = text.translate(_LOOK_ALIKES).strip()
+    if (grouped := _GROUPED.fullmatch(text)) and not _AMBIGUOUS.fullmatch(text):
+        return text.replace(grouped[1], "")
+    return text

@@ -1,0 +1,1 @@
+"""Terminal text for the results of a run."""

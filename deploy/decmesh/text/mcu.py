@@ -1,0 +1,47 @@
+"""The load of emulated boards in words."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from decmesh.recording.mcu_load import McuLoad
+
+CAVEAT = "Cycles are estimated from instruction counts; peripherals are not emulated."
+BOARDS_SHOWN = 8
+FUNCTIONS_SHOWN = 3
+
+
+def percent(share: float) -> str:
+    """Format a load or a share."""
+    return f"{100 * share:,.0f} %"
+
+
+def kilobytes(size_bytes: int) -> str:
+    """Format a size in units of 1,000 bytes."""
+    return f"{size_bytes / 1000:.1f} kB"
+
+
+def profile_line(load: McuLoad, functions: int | None = None) -> str:
+    """List the most expensive functions with their shares."""
+    shown = list(load.functions.items())[:functions]
+    return ", ".join(f"{name} {percent(share)}" for name, share in shown)
+
+
+def mcu_lines(boards: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
+    """Yield the terminal lines for a summary's `mcu`, busiest board first."""
+    loads = {joint: McuLoad(**values) for joint, values in boards.items()}
+    for joint in sorted(loads, key=lambda joint: -loads[joint].load_max)[:BOARDS_SHOWN]:
+        load = loads[joint]
+        yield (
+            f"{joint}: load p50 {percent(load.load_p50)}, p99 {percent(load.load_p99)},"
+            f" max {percent(load.load_max)}; overruns {load.overruns:,} in {load.ticks:,} ticks"
+        )
+        yield (
+            f"  stack {kilobytes(load.stack_bytes)}, flash {kilobytes(load.flash_bytes)},"
+            f" RAM {kilobytes(load.ram_bytes)}"
+        )
+        if load.functions:
+            yield f"  {profile_line(load, FUNCTIONS_SHOWN)}"
+    if len(loads) > BOARDS_SHOWN:
+        yield f"{len(loads) - BOARDS_SHOWN} more boards; see summary.json"
+    if loads:
+        yield CAVEAT

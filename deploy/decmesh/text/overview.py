@@ -1,0 +1,144 @@
+"""The result of a run for the terminal: termination, warnings, consensus rounds and latency."""
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any
+
+from rich.table import Table
+from rich.text import Text
+
+from decmesh.metrics.bus import bus_lines
+from decmesh.metrics.consensus_summary import Percentiles
+from decmesh.metrics.heals import heal_lines
+from decmesh.metrics.indices import NEVER
+from decmesh.metrics.plugs import plug_lines
+from decmesh.metrics.summary import Summary
+from decmesh.metrics.verdicts import warning_lines
+from decmesh.tabular.percentiles import histogram_percentiles
+from decmesh.text.mcu import mcu_lines
+
+MODES = {"twin": "in-process", "processes": "separate processes"}
+
+
+def overview(run: Summary, title: str = "Result") -> Table:
+    """Lay out the result in two columns; `title` labels the first row."""
+    grid = Table.grid(padding=(0, 2, 0, 0))
+    grid.add_column(no_wrap=True, style="bold", min_width=len("Distributed"))
+    grid.add_column()
+    ending = f"{run['ending']} after {run['ticks']:,} ticks ({run['simulated_s']:g} s simulated)"
+    grid.add_row(title, Text(ending))
+    for warning in warning_lines(run["verdicts"]):
+        grid.add_row("Warning", Text(warning), style="yellow")
+    for label, line in _consensus_rows(run):
+        grid.add_row(label, line)
+    tick_s = run["simulated_s"] / max(run["ticks"], 1)
+    for line in plug_lines(run.get("plugs", []), tick_s):
+        grid.add_row("Plug", Text(line))
+    for line in heal_lines(run.get("heals", []) if run["consensus"] else [], tick_s):
+        grid.add_row("Heal", Text(line))
+    for line in bus_lines(run.get("bus")):
+        grid.add_row("Bus", Text(line))
+    for number, line in enumerate(mcu_lines(run.get("mcu") or {})):
+        grid.add_row("" if number else "MCU", Text(line))
+    if run["ticks_per_s"] is not None:
+        grid.add_row("Speed", f"{run['ticks_per_s']:,.0f} ticks/s, {MODES[run['mode']]}")
+    return grid
+
+
+def _consensus_rows(run: Summary) -> Iterator[tuple[str, str]]:
+    consensus = run["consensus"]
+    if consensus is None:
+        yield "Consensus", "elections are disabled; all joints move at once"
+        return
+    if not consensus["epochs"]:
+        yield "Consensus", "no election was completed"
+        yield from _leader_rows(consensus)
+        return
+    histogram = consensus["rounds_to_agreement"]
+    agreed = Counter({int(rounds): n for rounds, n in histogram.items() if rounds != NEVER})
+    elections = _counted(consensus["epochs"], "election")
+    yield "Consensus", f"{agreed.total():,} of {elections} reached agreement"
+    yield "Winners", _winners(consensus)
+    if agreed:
+        median, most = histogram_percentiles(agreed, (50, 100))
+        covered = coverage_text(agreed.total(), consensus["epochs"])
+        yield "Rounds", f"median {median}, max {most} to reach agreement ({covered})"
+    yield from _latency_rows(consensus)
+    yield from _leader_rows(consensus)
+    if messages := consensus.get("messages_per_election"):
+        size = consensus["bytes_per_election"]
+        yield "Messages", f"{percentile_text(messages)} per election"
+        if size:
+            yield "Bytes", f"{percentile_text(size)} per election"
+
+
+def _latency_rows(consensus: dict[str, Any]) -> Iterator[tuple[str, str]]:
+    for label, goal, key in (
+        ("Latency", "agreement", "latency_ms"),
+        ("Decision", "decision", "decision_ms"),
+    ):
+        if simulated := consensus.get(key):
+            covered = key_coverage_text(consensus, key)
+            yield label, f"{percentile_text(simulated)} ms to {goal} (simulated, {covered})"
+        if wall := consensus.get(f"wall_{key}"):
+            covered = key_coverage_text(consensus, f"wall_{key}")
+            yield "", f"{percentile_text(wall, '.2f')} ms (wall clock, {covered})"
+
+
+def _leader_rows(consensus: dict[str, Any]) -> Iterator[tuple[str, str]]:
+    if not consensus.get("time_to_leader_ms"):
+        return
+    epochs = _counted(consensus["time_to_leader_samples"], "epoch")
+    yield "Leader", f"{leader_text(consensus)} ms to a leader ({epochs})"
+    if note := lower_bound_text(consensus):
+        yield "", note
+
+
+def leader_figures(consensus: dict[str, Any]) -> dict[str, str]:
+    """Format each percentile of the time to leader, with `≥` before a lower bound."""
+    bounds = consensus["time_to_leader_lower_bound"]
+    return {
+        name: f"{'≥' if bounds[name] else ''}{value:,.10g}"
+        for name, value in consensus["time_to_leader_ms"].items()
+    }
+
+
+def leader_text(consensus: dict[str, Any]) -> str:
+    """Format the time to leader, e.g. `p50 2, p99 ≥300, max ≥400`."""
+    return ", ".join(f"{name} {value}" for name, value in leader_figures(consensus).items())
+
+
+def lower_bound_text(consensus: dict[str, Any]) -> str:
+    """Explain the `≥` of `leader_figures`; empty if there is none."""
+    if not (samples := consensus["time_to_leader_lower_bound_samples"]):
+        return ""
+    return f"≥: lower bound; no correct decision followed {_counted(samples, 'epoch')}"
+
+
+def coverage_text(covered: int, elections: int) -> str:
+    """State how many elections a figure covers, e.g. `50 elections` or `4 of 50 elections`."""
+    total = _counted(elections, "election")
+    return total if covered == elections else f"{covered:,} of {total}"
+
+
+def key_coverage_text(consensus: dict[str, Any], key: str) -> str:
+    """Return `coverage_text` for a key of a summary's `consensus`."""
+    return coverage_text(consensus["elections_covered"][key], consensus["epochs"])
+
+
+def percentile_text(values: Percentiles, digits: str = ",.10g") -> str:
+    """Format percentiles, e.g. `p50 2, p99 3, max 5`."""
+    return ", ".join(f"{name} {value:{digits}}" for name, value in values.items())
+
+
+def _winners(consensus: dict[str, Any]) -> str:
+    outcomes = {"enabled_1": "exactly one", "enabled_0": "none", "enabled_2_or_more": "several"}
+    return ", ".join(
+        f"{winners} in {_counted(consensus[key], 'election')}"
+        for key, winners in outcomes.items()
+        if consensus[key]
+    )
+
+
+def _counted(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"

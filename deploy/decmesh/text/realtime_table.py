@@ -1,0 +1,91 @@
+"""How a run in realtime kept its time, for a terminal: a row for each board, and a verdict."""
+
+from collections.abc import Iterator
+from typing import Any
+
+from rich.console import Group
+from rich.table import Table
+from rich.text import Text
+
+from decmesh.text.overview import coverage_text
+
+MISSED_SHARE_MAX = 0.01
+"""With more deadlines missed than this, the host was too slow for the rates that were asked for."""
+
+
+COLUMNS = {
+    "period": "period_ms",
+    "computing": "busy_ms",
+    "torque age": "torque_age_ms",
+    "decision": "decision_ms",
+}
+
+
+def realtime_table(realtime: dict[str, Any]) -> Group:
+    """Draw the `realtime` part of a summary."""
+    table = Table(
+        "board",
+        "missed",
+        *COLUMNS,
+        box=None,
+        title="Realtime timing in ms (median/p99/max)",
+        title_justify="left",
+        title_style="bold",
+    )
+    for joint, board in realtime["boards"].items():
+        missed = (
+            f"{board['late'] + board['skipped']} of {board['periods']}" if board["periods"] else "-"
+        )
+        table.add_row(joint, missed, *(_spread(board[key]) for key in COLUMNS.values()))
+    return Group(table, *map(Text, _decision_coverage(realtime)), Text(verdict(realtime)))
+
+
+def _decision_coverage(realtime: dict[str, Any]) -> Iterator[str]:
+    """State how many elections the column `decision` covers, if any were held."""
+    joints: dict[str, list[str]] = {}
+    for joint, board in realtime["boards"].items():
+        decided, missed = board.get("epochs_decided"), board.get("epochs_missed")
+        if decided or missed:
+            joints.setdefault(coverage_text(decided, decided + missed), []).append(joint)
+    if joints:
+        covered = "; ".join(f"{text} ({', '.join(names)})" for text, names in joints.items())
+        yield f"Decision times cover {covered}."
+
+
+def verdict(realtime: dict[str, Any]) -> str:
+    """Name the silent links, then state whether the host was fast enough."""
+    boards = realtime["boards"]
+    slow = {
+        joint: board["missed_share"]
+        for joint, board in boards.items()
+        if (board["missed_share"] or 0.0) > MISSED_SHARE_MAX
+    }
+    troubles = [f"{joint} missed {share:.1%} of its deadlines" for joint, share in slow.items()]
+    if realtime["slipped_s"]:
+        troubles.append(f"the plant slipped {realtime['slipped_s']:.2f} s behind the wall clock")
+    stale = sum(board["torque_stale_ticks"] for board in boards.values())
+    links = list(dict.fromkeys(entry["link"] for entry in realtime.get("silent_links", ())))
+    untraced = [joint for joint, board in boards.items() if board.get("periods") == 0]
+    sentences = []
+    if links:
+        noun = "Link" if len(links) == 1 else "Links"
+        sentences.append(f"{noun} {', '.join(links)} went silent while the boards were running.")
+    if troubles:
+        lead = "Separately, the" if links else "The"
+        sentences.append(
+            f"{lead} host was too slow for the configured rates: {'; '.join(troubles)}."
+        )
+    elif not untraced:
+        sentences.append("The host kept up with the configured rates.")
+    if untraced:
+        sentences.append(
+            f"No traces arrived from {', '.join(untraced)}, so timing is unknown there."
+        )
+    if stale:
+        cause = "" if troubles else ", after a short stall or a fault on a link to the plant"
+        sentences.append(f"A torque command had expired in {stale} ticks{cause}.")
+    return " ".join(sentences)
+
+
+def _spread(spread: dict[str, float | None]) -> str:
+    return "/".join("-" if value is None else f"{value:.1f}" for value in spread.values())

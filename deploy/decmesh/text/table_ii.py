@@ -1,0 +1,283 @@
+"""The paper's Table II ("Dynamic performance") beside the measured values.
+
+Published values are copied as printed, and each index keeps the paper's definition. Where that
+definition is uninformative, an extra row gives an alternative. `NOTES_PAGE` explains deviations.
+"""
+
+from collections.abc import Iterator, Sequence
+from io import StringIO
+from typing import NamedTuple
+
+from rich import box
+from rich.console import Group
+from rich.table import Table
+from rich.text import Text
+
+from decmesh.metrics.papers import PAPERS_SHA256
+from decmesh.metrics.summary import Summary
+from decmesh.progress import PlainConsole
+from decmesh.text.abbreviations import meanings
+from plant_server.session.record import DIVERGED, FELL
+
+TEXT_COLUMNS = 92
+RELATIVE = 0.10
+ABSOLUTE_S = 0.05
+ROUNDING = 1e-9
+MET = "✓"
+MISSING = "—"
+NOT_MET = "*"
+NOT_SETTLED = "did not settle"
+NOTES_PAGE = "deploy/docs/paper-reproduction.md"
+
+
+class PublishedIndex(NamedTuple):
+    """What Table II prints for one index."""
+
+    original: float
+    distributed: float
+
+
+PAPER: dict[tuple[str, str], PublishedIndex] = {
+    ("TS", "overshoot_deg"): PublishedIndex(2.5118, 2.1166),
+    ("TS", "rise_s"): PublishedIndex(0.80, 0.84),
+    ("TS", "settling_paper_s"): PublishedIndex(9.99, 9.99),
+    ("KNEE", "overshoot_deg"): PublishedIndex(3.4765, 0.0),
+    ("KNEE", "rise_s"): PublishedIndex(0.07, 0.31),
+    ("KNEE", "settling_paper_s"): PublishedIndex(9.99, 9.99),
+    ("BS", "overshoot_deg"): PublishedIndex(0.0961, 0.3075),
+    ("BS", "rise_s"): PublishedIndex(0.81, 0.86),
+    ("BS", "settling_paper_s"): PublishedIndex(9.99, 9.99),
+    ("", "positive"): PublishedIndex(196.72, 68.25),
+}
+"""Lippi, Molinari, Seel: "Distributed Bio-inspired Humanoid Posture Control", Table II.
+
+Its energy, "the integral of the mechanical power provided at the joints", is compared with the
+positive one.
+"""
+
+
+class IndexRow(NamedTuple):
+    """One index: its key in a summary, what the table calls it, and how it is written."""
+
+    key: str
+    label: str
+    unit: str
+    """Written straight after the number."""
+    decimals: int
+
+
+ROWS = (
+    IndexRow("overshoot_deg", "overshoot", "°", 4),
+    IndexRow("rise_s", "rise time", " s", 2),
+    IndexRow("rise_90_s", "rise time, 90 %", " s", 2),
+    IndexRow("settling_paper_s", "settling time", " s", 2),
+    IndexRow("settling_band_s", "settling, 2 % band", " s", 2),
+)
+ENERGY_ROWS = (
+    IndexRow("positive", "energy, positive", " J", 2),
+    IndexRow("absolute", "energy, absolute", " J", 2),
+    IndexRow("net", "energy, |net|", " J", 2),
+)
+COM = "CoM"
+PATH_ROWS = (
+    IndexRow("forward_cm", "forward excursion", " cm", 2),
+    IndexRow("enclosed_cm2", "enclosed area", " cm²", 2),
+    IndexRow("path_over_chord", "path/chord ratio", "", 3),
+    IndexRow("backtrack_cm", "backtrack", " cm", 2),
+)
+"""No part of the paper's table, which has no number for the shape that it speaks of."""
+
+NOT_THE_PAPERS = "This run differs from the paper's experiment, so published values are not shown."
+
+
+class ColumnRun(NamedTuple):
+    """A summary and which of the paper's two columns it belongs to."""
+
+    column: int
+    summary: Summary
+
+
+class Footnote(NamedTuple):
+    """A footnote: its mark and what it says."""
+
+    mark: str
+    text: str
+
+
+def performance_table(original: Summary | None, distributed: Summary | None) -> Table:
+    """Table II with the paper's value beside ours, for either controller or both."""
+    runs = _runs(original, distributed)
+    compared = any(run.summary["papers"] for run in runs)
+    table = Table(
+        box=box.SIMPLE_HEAD, title="Dynamic performance", title_style="bold", padding=(0, 1, 0, 0)
+    )
+    table.add_column("Variable", no_wrap=True)
+    table.add_column("Index", no_wrap=True)
+    for run in runs:
+        title = _TITLES[run.column]
+        if compared:
+            table.add_column(f"{title}\npaper", justify="right", no_wrap=True)
+        ours = "\ndecmesh\u00a0\u00a0" if compared else f"{title}\u00a0\u00a0"
+        table.add_column(ours, justify="right", no_wrap=True)
+    for name, rows in sections(runs):
+        for row in rows:
+            pairs = [cells(name, row, run) for run in runs]
+            row_cells = [cell for pair in pairs for cell in pair[0 if compared else 1 :]]
+            first = name if row is rows[0] else ""
+            table.add_row(first, row.label, *row_cells, end_section=row is rows[-1])
+    return table
+
+
+def notes(original: Summary | None, distributed: Summary | None) -> list[Footnote]:
+    """Explain the marks in the table."""
+    return notes_on(_runs(original, distributed))
+
+
+def notes_on(runs: Sequence[ColumnRun]) -> list[Footnote]:
+    """Explain the marks in a table of any number of runs."""
+    found = [Footnote(MISSING, "Reference not reached, or not settled when the run ended.")]
+    if any(run.summary["papers"] for run in runs):
+        found.append(Footnote(MET, "Within 10 % or 0.05 s of the paper."))
+    if _any_not_met(runs):
+        found.append(Footnote(NOT_MET, f"Differs from the paper; see {NOTES_PAGE}."))
+    changed = [
+        run.summary["scenario"] in PAPERS_SHA256 and not run.summary["papers"] for run in runs
+    ]
+    if any(changed):
+        found.append(Footnote("Note", NOT_THE_PAPERS))
+    return found
+
+
+def path_line(original: dict[str, float | None], distributed: dict[str, float | None]) -> str:
+    """Describe how elections change the shape of the centre-of-mass path."""
+    changes: dict[str, list[str]] = {"reduce": [], "increase": [], "do not change": []}
+    for row in PATH_ROWS:
+        before, after = original[row.key], distributed[row.key]
+        if before is not None and after is not None:
+            verb = "reduce" if after < before else "increase" if after > before else "do not change"
+            changes[verb].append(row.label)
+    clauses = [f"{verb} the {_joined(labels)}" for verb, labels in changes.items() if labels]
+    return f"CoM path: elections {'; they '.join(clauses)}."
+
+
+def report(original: Summary | None, distributed: Summary | None) -> Group:
+    """Render the table, its footnotes and the comparison of the CoM paths."""
+    runs = _runs(original, distributed)
+    footnotes = _listed([*_variables(runs), *notes_on(runs)], style="dim")
+    parts = Group(performance_table(original, distributed), footnotes)
+    if original and distributed and original["papers"] and distributed["papers"]:
+        line = path_line(original["com_path"], distributed["com_path"])
+        parts.renderables.extend([Text(), Text(line)])
+    return parts
+
+
+def text(original: Summary | None, distributed: Summary | None) -> str:
+    """Write the report as plain text, without colours."""
+    out = StringIO()
+    console = PlainConsole(file=out, width=TEXT_COLUMNS, color_system=None, force_terminal=False)
+    console.print(report(original, distributed))
+    lines = (line.rstrip() for line in out.getvalue().splitlines())
+    return "\n".join(lines).replace("\u00a0", " ") + "\n"
+
+
+def meets(key: str, ours: float | None, paper: float) -> bool:
+    """Whether one of our numbers is within 10 % or, for a time, 0.05 s of the paper's."""
+    return ours is not None and abs(ours - paper) <= margin(key, paper) + ROUNDING
+
+
+def margin(key: str, paper: float) -> float:
+    """How far off one of our numbers may be to meet the paper's."""
+    relative = RELATIVE * abs(paper)
+    return max(relative, ABSOLUTE_S) if key.endswith("_s") else relative
+
+
+_TITLES = ("Original", "Distributed")
+
+
+def _runs(original: Summary | None, distributed: Summary | None) -> list[ColumnRun]:
+    return [
+        ColumnRun(column, summary)
+        for column, summary in enumerate((original, distributed))
+        if summary is not None
+    ]
+
+
+def sections(runs: Sequence[ColumnRun]) -> Iterator[tuple[str, tuple[IndexRow, ...]]]:
+    """Names of the controlled variables, then "" for energies and `COM`, with the rows of each."""
+    for name in dict.fromkeys(name for run in runs for name in run.summary["indices"]):
+        yield name, ROWS
+    yield "", ENERGY_ROWS
+    yield COM, PATH_ROWS
+
+
+def value_of(name: str, key: str, run: ColumnRun) -> float | None:
+    """Our number for one row of a section."""
+    beside = {"": "energy_j", COM: "com_path"}
+    found = run.summary
+    values = found[beside[name]] if name in beside else found["indices"].get(name, {})
+    value: float | None = values.get(key)
+    return abs(value) if key == "net" and value is not None else value
+
+
+def _variables(runs: Sequence[ColumnRun]) -> list[Footnote]:
+    """Explain the abbreviations in the table's first column."""
+    names = (name for name, _ in sections(runs) if name)
+    return [
+        Footnote(name, f"{meaning[0].upper()}{meaning[1:]}.")
+        for name, meaning in meanings(names).items()
+    ]
+
+
+def _published(name: str, key: str, run: ColumnRun) -> float | None:
+    printed = PAPER.get((name, key)) if run.summary["papers"] else None
+    return None if printed is None else printed[run.column]
+
+
+def _any_not_met(runs: Sequence[ColumnRun]) -> bool:
+    return any(
+        not meets(row.key, value_of(name, row.key, run), paper)
+        for name, rows in sections(runs)
+        for row in rows
+        for run in runs
+        if (paper := _published(name, row.key, run)) is not None
+    )
+
+
+def cells(name: str, row: IndexRow, run: ColumnRun) -> tuple[Text, Text]:
+    """Write the paper's value and ours, with a mark where there is something to compare."""
+    value = value_of(name, row.key, run)
+    ours = Text(measured(name, row, run))
+    published = _published(name, row.key, run)
+    if published is None:
+        return Text(), ours.append("\u00a0\u00a0")
+    paper = Text(written(row, published), style="dim")
+    if meets(row.key, value, published):
+        return paper, ours.append(f" {MET}", style="green")
+    return paper, ours.append(f" {NOT_MET}", style="yellow")
+
+
+def measured(name: str, row: IndexRow, run: ColumnRun) -> str:
+    """Format a measured value. A run that fell or diverged has no settling time."""
+    if row.key.startswith("settling") and run.summary["ending"] in (FELL, DIVERGED):
+        return NOT_SETTLED
+    return written(row, value_of(name, row.key, run))
+
+
+def written(row: IndexRow, value: float | None) -> str:
+    """Write a value with its unit."""
+    return MISSING if value is None else f"{value:.{row.decimals}f}{row.unit}"
+
+
+def _listed(lines: Sequence[Footnote], style: str) -> Table:
+    """Write marks on the left, text on the right."""
+    grid = Table.grid(padding=(0, 2, 0, 0), pad_edge=False)
+    grid.add_column(no_wrap=True)
+    grid.add_column()
+    for line in lines:
+        grid.add_row(f" {line.mark}", line.text, style=style)
+    return grid
+
+
+def _joined(labels: Sequence[str]) -> str:
+    *others, last = labels
+    return f"{', '.join(others)} and {last}" if others else last

@@ -1,0 +1,81 @@
+"""The release that wrote a recording, and what a replay must know to be compared with it."""
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from decmesh.upgrade import wire1
+from module_agent.firmware.firmware import Actuation
+from protocol.robot.events import Event, SensorFault
+from protocol.robot.scenario import Scenario
+from protocol.robot.sensors import EXACT
+
+RECORDED_WIRE = "recorded_wire"
+"""The fact that an upgrade adds: the wire version that frame sizes and checksums refer to."""
+RELEASED_CONTROLLERS = {
+    "f74580ded77a2838671817cfd20d4a4f802096fb1ddd9a1fb5229c11c01885ed": "computed_torque.py",
+    "9f8a1ee23c2a52a2afce831b8126d1b5d3202c4b84eab72f0919b4833262c12c": "computed_torque.py",
+    "e4046c973eb35f5b51040a8cb9ea86164b544b61d736cba853308d7019c2b3f5": "hysteresis.py",
+    "3fc95d6f0024bcd3dd0779f78ad0c1d7974f391e3067e78ba430f6f324615d39": "hysteresis.py",
+}
+"""Hashes of the built-in example controllers in earlier releases. Today's files replace them."""
+
+
+class BehaviourFix(NamedTuple):
+    """A bug fix that changes the course of some runs."""
+
+    description: str
+    affects: Callable[[Scenario, Sequence[Event]], bool]
+    """Whether a run can be affected, given its scenario and its events so far."""
+
+
+def _has_motor_lag(scenario: Scenario, _events: Sequence[Event]) -> bool:
+    return any(board.actuator.lag_s for board in scenario.boards)
+
+
+def _has_imperfect_sensors(scenario: Scenario, events: Sequence[Event]) -> bool:
+    faulty = any(isinstance(event, SensorFault) for event in events)
+    return faulty or any(board.sensors != EXACT for board in scenario.boards)
+
+
+FIXES_SINCE_WIRE_1 = (
+    BehaviourFix(
+        "motor lag: a tick now applies the mean of the first-order response, not its end value",
+        _has_motor_lag,
+    ),
+    BehaviourFix(
+        "stuck-sensor detection: the cross-check signal must now keep changing for 20 ticks,"
+        " a joint that reverses is not stuck, and boards with overruns are checked too",
+        _has_imperfect_sensors,
+    ),
+)
+FLOAT_SUM_FIX = BehaviourFix(
+    "summation order: floats are now added one by one, as version 0.1.0 did only on Python 3.11",
+    lambda _scenario, _events: True,
+)
+
+
+class Origin:
+    """Maps replayed frames to the form in which the recording's release sent them."""
+
+    def __init__(self, facts: Mapping[str, Any]) -> None:
+        self.upgraded = facts.get(RECORDED_WIRE) == wire1.OLD_VERSION
+        self._later_fixes = [*FIXES_SINCE_WIRE_1] if self.upgraded else []
+        match facts:
+            case {"versions": {"decmesh": "0.1.0" | None, "python": str(python)}}:
+                if not python.startswith("3.11."):
+                    self._later_fixes.append(FLOAT_SUM_FIX)
+
+    def link_frame(self, payload: bytes) -> bytes:
+        """Return the bytes that the recorded size and checksum of a link frame refer to."""
+        return wire1.downgrade_link(payload) if self.upgraded else payload
+
+    def actuation(self, output: Actuation) -> Actuation:
+        """Give a board's torque frame the checksums that its link frames had in the release."""
+        if not self.upgraded:
+            return output
+        torque = wire1.with_receipts_of(output.torque, [*map(wire1.downgrade_link, output.links)])
+        return Actuation(torque, output.links, output.faults)
+
+    def fixes(self, scenario: Scenario, events: Sequence[Event]) -> list[str]:
+        """Describe the later bug fixes that can explain a mismatch after these events."""
+        return [fix.description for fix in self._later_fixes if fix.affects(scenario, events)]

@@ -1,1 +1,0 @@
-"""Generate documentation tables, test vectors and C tables: `python -m deploy.generated`."""

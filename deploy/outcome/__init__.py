@@ -1,1 +1,0 @@
-"""Results of a run: performance indices, tables, figures and `summary.json`."""

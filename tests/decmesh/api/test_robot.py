@@ -1,0 +1,124 @@
+"""`import decmesh`: a program's robot moves as any other, and so do its recordings."""
+
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pytest
+
+import decmesh
+from decmesh import packages
+from tests.decmesh import recordings
+from tests.recorded import first_difference, read_spool_of
+
+SHORT = {"run.duration_s": 0.2}
+
+
+def digest(result: Any) -> str:
+    return str(result.summary["state_sha256"])
+
+
+def test_a_run_from_python_is_that_of_the_command_line() -> None:
+    result = decmesh.run("paper", set=SHORT, seed=3)
+    assert digest(result) == recordings.run("paper", "run.duration_s=0.2").state_sha256
+    assert (result.scenario.run.seed, result.ending) == (3, "complete")
+    assert repr(result) == "<Result of paper: complete after 0.2 s, 200 ticks>"
+
+
+def test_stepping_by_any_number_of_ticks_is_the_same_run() -> None:
+    robot = decmesh.Robot("paper", set=SHORT)
+    assert (robot.tick, robot.joints) == (0, ["ankle", "knee", "hip"])
+    assert np.degrees(robot.orientations_rad) == pytest.approx([-4.0, -8.0, 33.0])
+    while robot.step(7):
+        assert robot.time_s == pytest.approx(robot.tick * 1e-3)
+    assert robot.over
+    assert not robot.fallen
+    assert not robot.step()
+    result = robot.result()
+    assert digest(result) == digest(decmesh.run("paper", set=SHORT))
+    assert (robot.angles_rad == result.ticks.angles_rad[-1]).all()
+    assert (robot.rates_rad_s == result.ticks.rates_rad_s[-1]).all()
+    assert (robot.torques_nm == result.ticks.torques_nm[-1]).all()
+    assert (robot.enabled == (result.ticks.enabled[-1] > 0)).all()
+
+
+@pytest.mark.slow
+def test_what_is_done_to_it_takes_effect_in_the_next_tick_and_replays(tmp_path: Path) -> None:
+    robot = decmesh.Robot("paper", set=SHORT)
+    robot.step(50)
+    robot.push(np.float64(40.0), duration_s=0.02)
+    robot.do("cut", link="ankle-knee", duration_s=0.03)
+    robot.do("unplug", joint="hip")
+    robot.step(100)
+    result = robot.result()
+    happened = [(event.tick, event.what) for event in result.events if event.tick > 0]
+    assert happened[:4] == [(50, "push"), (51, "link"), (51, "sides"), (52, "unplug")]
+    assert result.events[-1].time_s == pytest.approx(0.08)
+    assert result.ending == "stopped"
+    spool = read_spool_of(result.save(tmp_path / "run"))
+    assert first_difference(spool) is None
+    assert digest(decmesh.load(tmp_path / "run")) == digest(result)
+
+
+def test_a_folder_with_something_in_it_is_left_alone(tmp_path: Path) -> None:
+    (tmp_path / "mine.txt").touch()
+    with pytest.raises(FileExistsError, match="is not empty"):
+        decmesh.run("paper", set=SHORT).save(tmp_path)
+    assert [path.name for path in tmp_path.iterdir()] == ["mine.txt"]
+
+
+@pytest.mark.parametrize(
+    ("what", "event", "complaint"),
+    [
+        ("push", {"segment": "arm", "force_n": 1.0}, "unknown segment 'arm'"),
+        ("push", {"segment": "trunk", "force_n": "1"}, "force_n: Input should be a valid number"),
+        ("plug", {"joint": "knee"}, "knee is plugged in already"),
+        ("unload", {"segment": "trunk", "mass_kg": 99.0}, "trunk: "),
+        ("sing", {}, "'sing'"),
+    ],
+)
+def test_what_cannot_be_done_is_said(what: str, event: dict[str, Any], complaint: str) -> None:
+    with pytest.raises(decmesh.EventError, match=complaint):
+        decmesh.Robot("paper").do(what, **event)
+
+
+def test_a_robot_that_has_not_moved_has_no_result() -> None:
+    with pytest.raises(ValueError, match="no ticks"):
+        decmesh.Robot("paper").result().summary  # noqa: B018 - it is made when it is asked for
+
+
+def test_realtime_needs_processes() -> None:
+    with pytest.raises(decmesh.ScenarioError, match="realtime needs processes"):
+        decmesh.Robot("paper", set={"run.mode": "realtime"})
+
+
+def test_arrays_have_the_shapes_that_they_say() -> None:
+    result = decmesh.run("paper", set=SHORT)
+    assert result.ticks.orientations_rad.shape == (201, 3)
+    assert result.epochs is not None
+    assert result.epochs.w_rad.shape == (2, 3)
+    assert set(result.indices) == {"TS", "KNEE", "BS"}
+    assert decmesh.run("paper", set={**SHORT, "election.enabled": False}).epochs is None
+
+
+@pytest.mark.processes
+def test_with_a_process_for_each_board_the_motion_is_the_same() -> None:
+    result = decmesh.run("paper", set=SHORT, processes=True)
+    assert digest(result) == digest(decmesh.run("paper", set=SHORT))
+    assert result.summary["mode"] == "processes"
+
+
+def test_a_stranger_in_the_place_of_our_packages_is_an_import_error(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.delitem(vars(decmesh), "run", raising=False)
+    monkeypatch.setitem(packages.LANDMARKS, "protocol", "absent.py")
+    with pytest.raises(ImportError, match="package protocol"):
+        decmesh.run  # noqa: B018 - it is imported when it is asked for
+
+
+def test_what_is_offered_is_what_there_is() -> None:
+    assert dir(decmesh) == decmesh.__all__
+    assert all(getattr(decmesh, name) is not None for name in decmesh.__all__)
+    with pytest.raises(AttributeError, match="has no attribute 'fly'"):
+        decmesh.fly  # noqa: B018 - as above

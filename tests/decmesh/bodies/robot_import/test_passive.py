@@ -1,0 +1,97 @@
+"""Imported springs, dampers and friction exert the torques that they do in the source."""
+
+import tomllib
+from math import radians
+
+import pytest
+
+from decmesh.bodies.robot_import.choice import guessed
+from decmesh.bodies.robot_import.conversion import converted
+from decmesh.bodies.robot_import.model import RobotError, read
+from decmesh.bodies.robot_import.passive import Passive
+from decmesh.bodies.robot_import.remarks import remarks
+from decmesh.bodies.robot_import.scenario import standing
+from decmesh.scenario.load import load
+from tests.decmesh.bodies.robot_import.bipeds import mjcf, urdf
+from tests.decmesh.bodies.robot_import.test_fidelity import KNEE_LIMIT, edited
+
+KNEE = 'axis="0.0 1.0 0.0" range="-0.1 2.0"'
+
+
+def with_knees(one, other):
+    before, between, after = mjcf().split(KNEE)
+    return before + one + between + other + after
+
+
+def knee(text):
+    return guessed(read(text))[0].links[1]
+
+
+@pytest.mark.parametrize(
+    "spelling",
+    [
+        'axis="0 1 0" range="-0.1 2" springref="2"',
+        'axis="0 -1 0" range="-2 0.1" springref="-2"',
+        'axis="0 1 0" range="0.4 2.5" ref="0.5" springref="2.5"',
+    ],
+)
+def test_a_spring_at_rest_at_full_flexion_stays_there(spelling):
+    link = knee(with_knees(*[f'{spelling} stiffness="7"'] * 2))
+    assert link.stops_rad == pytest.approx((-2.0, 0.1))
+    assert link.passive == pytest.approx(Passive(14.0, -2.0))
+
+
+def test_unequal_legs_act_in_parallel():
+    one = f'{KNEE} stiffness="3" springref="0.4" damping="1" frictionloss="0.5"'
+    link = knee(with_knees(one, f'{KNEE} stiffness="1" damping="2"'))
+    assert link.passive == pytest.approx(Passive(4.0, -0.3, 3.0, 0.5))
+
+
+def test_disabled_elements_are_not_imported():
+    text = with_knees(*[f'{KNEE} stiffness="3" damping="1" frictionloss="0.5"'] * 2)
+    flags = '<option><flag spring="disable" damper="disable" frictionloss="disable"/></option>'
+    assert knee(edited(text, "<worldbody>", flags + "<worldbody>")).passive == Passive()
+
+
+def test_a_negative_damper_is_named_and_left_out():
+    model = read(with_knees(f'{KNEE} damping="-1"', KNEE))
+    chain, _ = guessed(model)
+    assert chain.links[1].passive == Passive()
+    assert any("negative" in note and "knee_a" in note for note in remarks(model, chain))
+
+
+def test_a_rest_angle_in_the_wrong_unit_is_rejected():
+    chain, _ = guessed(read(with_knees(*[f'{KNEE} stiffness="3" springref="45"'] * 2)))
+    with pytest.raises(RobotError, match="springref"):
+        standing(chain)
+
+
+def test_a_damper_that_no_step_can_integrate_is_rejected():
+    chain, _ = guessed(read(with_knees(*[f'{KNEE} damping="1e7"'] * 2)))
+    with pytest.raises(RobotError, match=r"damping.*knee.*--joints"):
+        standing(chain)
+
+
+@pytest.mark.parametrize(("springref", "leans"), [(0.2, True), (-0.2, False)])
+def test_the_reference_leans_against_a_spring_that_pulls_towards_the_heel(springref, leans):
+    ankle = 'range="-0.9 0.6"'
+    text = edited(mjcf(), ankle, f'{ankle} stiffness="10" springref="{springref}"')
+    board = tomllib.loads(converted(read(text), "biped.xml").text)["board"][0]
+    assert board["reference_deg"] == (pytest.approx(0.7, abs=0.2) if leans else 0.0)
+
+
+def test_the_scenario_holds_the_sums_and_enough_substeps(tmp_path):
+    text = edited(urdf(), KNEE_LIMIT, KNEE_LIMIT + '<dynamics damping="300" friction="1.5"/>')
+    written = converted(read(text), "biped.urdf").text
+    tables = [board.get("passive") for board in tomllib.loads(written)["board"]]
+    assert tables == [None, {"damping_nm_s_rad": 600.0, "friction_nm": 3.0}, None]
+    (path := tmp_path / "biped.toml").write_text(written, encoding="utf-8")
+    scenario = load(str(path))
+    assert scenario.boards[1].friction_nm == 3.0
+    assert scenario.run.substeps > 1
+
+
+def test_the_rest_angle_is_written_in_degrees():
+    text = with_knees(*[f'{KNEE} stiffness="3" springref="{radians(20.0)}"'] * 2)
+    board = tomllib.loads(converted(read(text), "biped.xml").text)["board"][1]
+    assert board["passive"] == {"stiffness_nm_rad": 6.0, "rest_deg": -20.0}

@@ -1,0 +1,130 @@
+"""Bodies with awkward proportions get a posture, a delay and gains with which they stand."""
+
+import json
+import tomllib
+
+import pytest
+from typer.testing import CliRunner
+
+from decmesh.bodies.robot_import.choice import named
+from decmesh.bodies.robot_import.model import RobotError, read
+from decmesh.bodies.robot_import.scenario import scenario, simplifications, standing
+from decmesh.cli.application import app
+from decmesh.scenario.load import load
+from decmesh.stability.closed_loop import ClosedLoop
+from decmesh.stability.damping import growth_at_margin_per_s
+from decmesh.studies.standing import standing as verdict_on
+
+TALL = [(6, 0.4), (12, 0.4), (45, 0.7)]
+"""Mass and length of each segment, from the ground up."""
+LIGHT_LEGS = [(0.4, 0.1), (0.5, 0.1), (3.5, 0.3)]
+LONG_SPINE = [(0.3, 0.17), (0.3, 0.17), (0.6, 0.1), (0.4, 0.13), (1, 0.1), (0.2, 0.1)]
+
+
+def mjcf(segments, stops_deg=None, limits_nm=None, top_forward_m=0.0):
+    """A column of rods on a fixed foot, with joints j0, j1, ..."""
+    bodies, motors, below_m = "", "", 0.05
+    for i, (mass_kg, length_m) in enumerate(segments):
+        stops = (stops_deg or {}).get(i, "-90 90")
+        forward_m = top_forward_m if i == len(segments) - 1 else 0.0
+        bodies += (
+            f'<body name="b{i}" pos="0 0 {below_m}"><joint name="j{i}" axis="0 1 0"'
+            f' range="{stops}"/><inertial pos="{forward_m} 0 {length_m / 2}" mass="{mass_kg}"'
+            f' diaginertia="{f"{mass_kg * length_m**2 / 12} " * 3}"/>'
+        )
+        limit_nm = (limits_nm or {}).get(i, 300)
+        motors += f'<motor joint="j{i}" ctrlrange="{-limit_nm} {limit_nm}"/>'
+        below_m = length_m
+    world = f"<worldbody>{bodies}{'</body>' * len(segments)}</worldbody>"
+    return f"<mujoco>{world}<actuator>{motors}</actuator></mujoco>"
+
+
+def chain(segments, **changes):
+    return named(read(mjcf(segments, **changes), "x"), [f"j{i}" for i in range(len(segments))])
+
+
+def loaded(robot, folder):
+    path = folder / "robot.toml"
+    path.write_text(scenario(robot, "column.xml", []), encoding="utf-8")
+    return load(str(path))
+
+
+def assert_stands_within_limits(found):
+    verdict = verdict_on(found, 1.5)
+    assert (verdict.problems, verdict.stable_with_elections) == ((), True)
+    assert not [note for note in verdict.notes if "reached" in note]
+
+
+@pytest.mark.parametrize(("segments", "delay_ms"), [(TALL, 10), (LIGHT_LEGS, 4), (LONG_SPINE, 4)])
+def test_the_delay_suits_the_body(segments, delay_ms, tmp_path):
+    robot = standing(chain(segments))
+    found = loaded(robot, tmp_path)
+    assert robot.delay_ms == delay_ms
+    for board in found.boards:
+        assert board.lumped_delay_ticks * found.run.tick_s == pytest.approx(delay_ms / 1e3)
+    loop = ClosedLoop(found)
+    assert growth_at_margin_per_s(loop, loop.tuning) < 0.0
+    assert_stands_within_limits(found)
+
+
+@pytest.mark.parametrize(("delay_ms", "tick_ms"), [(3, 1), (2.5, 0.5), (1, 0.5), (0.3, 0.1)])
+def test_a_given_delay_is_kept_and_gets_a_tick(delay_ms, tick_ms, tmp_path):
+    found = loaded(standing(chain(LIGHT_LEGS), delay_ms), tmp_path)
+    assert found.run.tick_s == pytest.approx(tick_ms / 1e3)
+    assert {board.lumped_delay_ticks for board in found.boards} == {round(delay_ms / tick_ms)}
+
+
+@pytest.mark.parametrize("delay_ms", [0, 0.1, 3.14, 1e6])
+def test_an_impossible_delay_is_rejected(delay_ms):
+    with pytest.raises(RobotError, match="--delay"):
+        standing(chain(LIGHT_LEGS), delay_ms)
+
+
+def test_a_body_without_stable_gains_gets_advice_that_works():
+    segments = [(2e-3, 0.3), (1e-3, 0.3), (20, 0.5)]
+    robot = standing(chain(segments))
+    names = robot.notes[-1].split("--joints ")[1].split(",")
+    assert len(standing(named(read(mjcf(segments), "x"), names)).notes) == 1
+
+
+@pytest.mark.parametrize("knee_deg", [(-150, 0), (-120, -40)])
+def test_stops_are_kept_and_the_posture_is_clear_of_them(knee_deg, tmp_path):
+    low_deg, high_deg = knee_deg
+    body = chain(TALL, stops_deg={1: f"{low_deg} {high_deg}"})
+    robot = standing(body)
+    knee = tomllib.loads(scenario(robot, "column.xml", []))["board"][1]
+    assert knee["stops"] == {"low_deg": low_deg, "high_deg": high_deg}
+    assert knee["reference_deg"] == high_deg - 5
+    assert f"j1 {knee['reference_deg']:+.1f}°" in next(simplifications(body))
+    assert_stands_within_limits(loaded(robot, tmp_path))
+
+
+def test_the_verdict_names_a_joint_that_reaches_its_stop(tmp_path):
+    found = loaded(standing(chain(TALL, stops_deg={1: "-2 0"})), tmp_path)
+    assert any("end stop" in note and "j1" in note for note in verdict_on(found, 1.0).notes)
+
+
+def test_a_weak_ankle_starts_from_a_smaller_lean(tmp_path):
+    assert_stands_within_limits(loaded(standing(chain(TALL, limits_nm={0: 12})), tmp_path))
+
+
+def test_a_motor_that_cannot_hold_the_posture_is_named(tmp_path):
+    robot = standing(chain(TALL, limits_nm={2: 5}, top_forward_m=0.1))
+    assert all(fact in robot.notes[-1] for fact in ("j2", "5 N m", "torque_limit_nm"))
+    verdict = verdict_on(loaded(robot, tmp_path), 1.5)
+    assert any("torque limit" in note and "j2" in note for note in verdict.notes)
+
+
+def test_stops_that_prevent_balance_are_named():
+    body = chain(TALL, stops_deg={0: "20 40", 1: "0 40", 2: "0 40"})
+    assert "ahead of j0" in list(simplifications(body))[-1]
+
+
+def test_the_command_writes_a_robot_that_falls_and_names_a_working_delay(tmp_path):
+    source, result = tmp_path / "column.xml", tmp_path / "robot.toml"
+    source.write_text(mjcf(LIGHT_LEGS), encoding="utf-8")
+    options = ["--out", str(result), "--joints", "j0,j1,j2", "--delay", "20ms", "--json"]
+    facts = json.loads(CliRunner().invoke(app, ["import", str(source), *options]).stdout)
+    assert not facts["stands"]
+    assert any("--delay 4ms" in remark for remark in facts["remarks"])
+    assert {board.lumped_delay_ticks for board in load(str(result)).boards} == {20}

@@ -1,0 +1,163 @@
+"""What each host of a robot gets: what it needs, and nothing that is another's."""
+
+import re
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+
+from decmesh.failure import FailedError
+from decmesh.hosts import folders
+from decmesh.hosts.compose import compose_obstacle, containers
+from decmesh.hosts.libraries import pinned
+from decmesh.hosts.parts import HostPart, keys_of, parts, placed
+from decmesh.launch.certificates import key_files
+from decmesh.scenario.load import load
+from module_agent.firmware.config import board_config
+from module_agent.process import configuration
+from plant_server.__main__ import board_command
+from protocol.robot.scenario import Scenario, ScenarioError
+
+HOSTS = ("rig.board_host=10.0.{n}.1", "rig.host=10.0.0.1", "rig.security=open")
+
+
+def on_hosts(*settings: str, source: str = "paper") -> Scenario:
+    return placed(load(source, ["rig.security=open", *settings]))
+
+
+def divided(scenario: Scenario) -> list[HostPart]:
+    return parts(scenario, keys_of(scenario, now=datetime.now(UTC), valid_days=1))
+
+
+def written(folder: Path, files: dict[str, bytes]) -> Path:
+    for name, content in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_bytes(content)
+    return folder / "board.json"
+
+
+def test_a_board_is_what_it_is_in_the_scenario(tmp_path: Path) -> None:
+    scenario = on_hosts(*HOSTS, source="human-delay")
+    for part in divided(scenario)[1:]:
+        own = configuration.load(written(tmp_path / part.name, part.files))
+        assert own.board == board_config(scenario, part.name)
+
+
+def test_a_board_knows_no_more_of_the_others_than_where_its_neighbours_live() -> None:
+    ankle = divided(on_hosts(*HOSTS))[1].files["board.json"].decode()
+    assert "10.0.0.1" in ankle
+    assert "10.0.2.1" in ankle
+    assert "10.0.3.1" not in ankle, "the hip is nobody that the ankle dials"
+    assert "trunk" not in ankle
+
+
+def test_who_has_no_host_is_called_after_its_joint() -> None:
+    scenario = on_hosts()
+    assert scenario.rig.host == "plant"
+    assert [scenario.rig.addresses[joint].host for joint in scenario.joints] == scenario.joints
+    assert scenario.digest == load("paper").digest
+    assert placed(scenario) == scenario
+
+
+def test_each_host_has_its_own_certificate_and_no_other() -> None:
+    scenario = placed(load("paper"))
+    plant, ankle, *_ = divided(scenario)
+    assert {name for name in ankle.files if "keys" in name} == {"keys/ca.pem", "keys/ankle.pem"}
+    assert "keys/operator.pem" in plant.files
+    assert not any(f"keys/{joint}.pem" in plant.files for joint in scenario.joints)
+
+
+def test_keys_that_a_robot_has_are_divided(tmp_path: Path) -> None:
+    scenario = load("paper", [*HOSTS[:2], "rig.security=mtls", f"rig.keys={tmp_path}"])
+    with pytest.raises(FailedError, match=r"ca\.pem: No such file or directory.*decmesh keys"):
+        divided(scenario)
+    made = key_files(scenario, now=datetime.now(UTC), valid_days=1)
+    written(tmp_path, made)
+    knee = divided(scenario)[2]
+    assert knee.files["keys/knee.pem"] == made["knee.pem"]
+    own = configuration.load(written(tmp_path / "knee", knee.files))
+    assert own.rig.keys == str(tmp_path / "knee" / "keys")
+
+
+@pytest.mark.slow
+def test_files_of_a_controller_come_along(tmp_path: Path) -> None:
+    scenario = on_hosts(source="computed-torque")
+    part = next(
+        part for part in divided(scenario) if "controllers/computed_torque.py" in part.files
+    )
+    own = configuration.load(written(tmp_path, part.files)).board.controller
+    assert own is not None
+    assert Path(own.path) == tmp_path / "controllers" / "computed_torque.py"
+    assert Path(own.path).is_file()
+
+
+def test_a_board_that_is_somebody_elses_program_is_refused() -> None:
+    command = 'board.0.command=["./ankle"]'
+    with pytest.raises(FailedError, match="program of ankle"):
+        divided(on_hosts(command))
+
+
+@pytest.mark.parametrize(
+    ("content", "complaint"),
+    [
+        (b"", "Input data was truncated"),
+        (b"[2, null, null]", "invalid board configuration"),
+        (b"\xff", "invalid board configuration"),
+    ],
+)
+def test_what_is_none_is_one_line(tmp_path: Path, content: bytes, complaint: str) -> None:
+    (tmp_path / "board.json").write_bytes(content)
+    with pytest.raises(ScenarioError, match=complaint) as raised:
+        configuration.load(tmp_path / "board.json")
+    assert "\n" not in str(raised.value)
+    with pytest.raises(ScenarioError, match="No such file"):
+        configuration.load(tmp_path / "nothing.json")
+
+
+def test_another_version_of_the_wire_is_refused(tmp_path: Path) -> None:
+    file = written(tmp_path, divided(on_hosts())[1].files)
+    file.write_bytes(file.read_bytes().replace(b"[\n 3,", b"[\n 2,", 1))
+    with pytest.raises(ScenarioError, match="run decmesh deploy again"):
+        configuration.load(file)
+
+
+def test_containers_share_a_network_only_where_there_is_a_cable() -> None:
+    text = containers(on_hosts())
+    assert "  ankle:\n" in text
+    assert "networks: [plant-ankle, ankle-knee]" in text
+    assert "ankle-hip" not in text
+
+
+def test_many_cables_get_subnets_of_their_own(monkeypatch):
+    assert "subnet" not in containers(on_hosts())
+    monkeypatch.setattr("decmesh.hosts.compose.AUTOMATIC_SUBNETS_MAX", 4)
+    assert len(set(re.findall(r"subnet: ([\d.]+/29)", containers(on_hosts())))) == 5
+
+
+def test_fixed_addresses_get_no_compose_file_and_boards_restart_without_root(tmp_path, monkeypatch):
+    scenario, robot = on_hosts(*HOSTS), tmp_path / "robot"
+    assert compose_obstacle(on_hosts()) is None
+    assert "10.0.0.1" in compose_obstacle(scenario)
+    folders.write(scenario, [part._replace(packages=()) for part in divided(scenario)], robot)
+    assert not (robot / "compose.yaml").exists()
+    unit = (robot / "knee" / "decmesh-knee.service").read_text().splitlines()
+    assert {"Restart=always", "User=decmesh"} <= set(unit)
+    assert "Restart=" not in (robot / "plant" / "decmesh-plant.service").read_text()
+    assert "\nUSER 10001\n" in (robot / "knee" / "Containerfile").read_text()
+    exported = re.search(r"export (\w+)='(.*)'", (robot / "plant" / "start").read_text())
+    monkeypatch.setenv(*exported.groups())
+    assert board_command("scenario.json", [], "knee").startswith("./start in the folder knee")
+
+
+def test_a_wheel_for_one_python_version_is_pinned_only_for_that_version():
+    pin, elsewhere = pinned("numpy")
+    assert re.fullmatch(r'numpy==[\d.]+; python_version == "3\.\d+"', pin)
+    assert re.fullmatch(r'numpy>=[\d.]+; python_version != "3\.\d+"', elsewhere)
+
+
+def test_libraries_are_pinned_with_all_that_they_need() -> None:
+    found = pinned("rich")
+    names = [one.partition("==")[0] for one in found]
+    assert "rich" in names
+    assert "Pygments" in names
+    assert all("==" in one for one in found)

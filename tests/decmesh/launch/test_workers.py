@@ -1,0 +1,128 @@
+"""Work on all cores: the same results as on one, none lost in silence, nothing left behind."""
+
+import os
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from multiprocessing import active_children
+from pathlib import Path
+
+import pytest
+
+from decmesh.failure import FailedError
+from decmesh.launch.machine import cores
+from decmesh.launch.workers import LocalCrew
+from protocol.process.stopping import StoppedError
+from tests.decmesh.launch.pieces import die, die_once, square
+from tests.system.rig import alive, children_of, eventually
+
+pytestmark = pytest.mark.processes
+
+STOPPABLE = """
+import sys, time
+from decmesh.launch.workers import LocalCrew
+from protocol.process.stopping import stop_on_signals
+
+
+if __name__ == "__main__":
+    stop_on_signals()
+    with LocalCrew(time.sleep) as crew:
+        print(crew.do([0.01, 60.0, 60.0], lambda _: print("one", flush=True)))
+"""
+
+
+def work_off(work, pieces, on_result):
+    with LocalCrew(work) as crew:
+        return crew.do(pieces, on_result)
+
+
+def test_every_piece_is_done_once() -> None:
+    told: list[int] = []
+    results, complete = work_off(square, range(50), told.append)
+    assert complete
+    assert results == told
+    assert sorted(results) == [number * number for number in range(50)]
+
+
+def test_no_work_needs_no_workers() -> None:
+    assert work_off(square, [], print) == ([], True)
+
+
+@pytest.mark.slow
+def test_what_is_done_when_it_is_stopped_is_kept_and_no_worker_stays() -> None:
+    told: list[int] = []
+
+    def stop_after_two(result: int) -> None:
+        told.append(result)
+        if len(told) == 2:
+            raise StoppedError
+
+    results, complete = work_off(square, range(50), stop_after_two)
+    assert not complete
+    assert results == told
+    assert len(told) == 2
+    assert active_children() == []
+
+
+def test_a_worker_that_is_killed_is_replaced_and_nothing_is_lost(tmp_path: Path) -> None:
+    results, complete = work_off(die_once, [(tmp_path, number) for number in range(10)], print)
+    assert complete
+    assert sorted(results) == list(range(10))
+
+
+def test_what_every_worker_dies_of_is_given_up() -> None:
+    with pytest.raises(FailedError, match="a worker ended with code -9"):
+        work_off(die, range(10), lambda _: None)
+    assert active_children() == []
+    with LocalCrew(die) as crew:
+        results, complete = crew.do(range(10), print, lambda piece, _error: -piece)
+    assert complete
+    assert sorted(results) == [-3, 0, 1, 2, 4, 5, 6, 7, 8, 9]
+
+
+def test_pieces_are_taken_when_there_is_somebody_to_do_them() -> None:
+    taken: list[int] = []
+    waiting: list[int] = []
+
+    def pieces() -> Iterator[int]:
+        for number in range(20):
+            taken.append(number)
+            yield number
+
+    results, _ = work_off(square, pieces(), lambda _: waiting.append(len(taken) - len(waiting)))
+    assert len(results) == 20
+    assert max(waiting) <= cores()
+
+
+def started(tmp_path: Path) -> "subprocess.Popen[str]":
+    script = tmp_path / "stoppable.py"
+    script.write_text(STOPPABLE)
+    child = subprocess.Popen(
+        [sys.executable, str(script)],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+        env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},
+    )
+    assert child.stdout is not None
+    assert child.stdout.readline() == "one\n"
+    return child
+
+
+def test_a_ctrl_c_that_everybody_sees_keeps_what_is_done(tmp_path: Path) -> None:
+    """A terminal sends it to the workers as well; only the parent answers, without a traceback."""
+    child = started(tmp_path)
+    os.killpg(child.pid, signal.SIGINT)
+    out, err = child.communicate(timeout=30)
+    assert (out, err, child.returncode) == ("([None], False)\n", "", 0)
+
+
+def test_workers_end_with_a_parent_that_is_killed(tmp_path: Path) -> None:
+    child = started(tmp_path)
+    workers = children_of(child.pid)
+    assert workers
+    child.kill()
+    child.communicate(timeout=30)
+    eventually(lambda: not any(map(alive, workers)))

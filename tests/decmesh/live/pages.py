@@ -1,0 +1,139 @@
+"""Drive the live page in a browser."""
+
+import json
+import signal
+import subprocess
+import sys
+from contextlib import contextmanager
+from threading import Thread
+
+import pytest
+
+from decmesh.live.server import PageServer
+from tests.decmesh.browser import PROGRAM, Browser
+from tests.system.rig import eventually
+
+NEEDS_BROWSER = pytest.mark.skipif(
+    PROGRAM is None, reason="needs chromium (Debian: apt-get install chromium)"
+)
+CONSOLE = {"Runtime.consoleAPICalled", "Runtime.exceptionThrown", "Log.entryAdded"}
+SLOW = ["--pace", "0.001"]
+"""One tick per second, so that the page pauses the run long before it ends."""
+
+
+class Page:
+    """Each wait is for a state of the page, never for a duration."""
+
+    def __init__(self, browser: Browser) -> None:
+        self.browser = browser
+
+    def wait(self, script):
+        eventually(lambda: self.browser.evaluate(f"!!({script})"))
+
+    def wait_for(self, selector, text=""):
+        """Wait until an element exists and contains a text."""
+        self.wait(f"{self._first(selector)}?.textContent.includes({json.dumps(text)})")
+
+    def each(self, selector, expression):
+        """Evaluate an expression of `e` for all matching elements."""
+        elements = f"[...document.querySelectorAll({json.dumps(selector)})]"
+        return self.browser.evaluate(f"{elements}.map((e) => {expression})")
+
+    def texts(self, selector):
+        return self.each(selector, "e.textContent")
+
+    def count(self, selector):
+        return len(self.each(selector, "0"))
+
+    def visible(self, selector):
+        return any(self.each(selector, "e.checkVisibility()"))
+
+    def boxes(self, selector):
+        """Return the bounding boxes of the matching elements that are displayed."""
+        found = self.each(selector, "e.checkVisibility() && e.getBoundingClientRect().toJSON()")
+        return [box for box in found if box]
+
+    def click(self, selector, result=None):
+        """Click with the mouse; wait for the result of the command that this sends."""
+        self.browser.click(selector)
+        if result is not None:
+            self.wait_for("#result", f"decmesh {result}")
+
+    def command(self, line, result="takes effect in tick"):
+        self.browser.evaluate(f"{self._first('#line')}.value = {json.dumps(line)}")
+        self.click("#console button", f"{line}: {result}")
+
+    def tick(self):
+        return int(self.texts("#clock")[0].rpartition(" ")[2].replace("\N{MINUS SIGN}", "-"))
+
+    def step(self, ticks):
+        """Advance a paused run, and wait for the last of the ticks."""
+        end = self.tick() + ticks
+        self.command(f"step {ticks}", "running from tick")
+        eventually(lambda: self.tick() == end)
+
+    def pause(self):
+        """Pause a `SLOW` run once the page has released it, and lift its speed limit."""
+        self.wait_for("#clock", "tick")
+        eventually(lambda: self.tick() > 0 and self.texts("#mode") == ["Live"])
+        self.click("#pause", "pause: paused")
+        self.wait_for("#mode", "Paused")
+        self.command("pace 1000", "paused")
+
+    def check_console_and_requests(self, address):
+        """No errors, and no request to another server."""
+        events = self.browser.events
+        assert [event for event in events if event["method"] in CONSOLE] == []
+        sent = [one["params"] for one in events if one["method"] == "Network.requestWillBeSent"]
+        urls = {one["request"]["url"] for one in sent}
+        assert [url for url in urls if not url.startswith((address, "data:", "blob:"))] == []
+
+    @staticmethod
+    def _first(selector):
+        return f"document.querySelector({json.dumps(selector)})"
+
+
+@contextmanager
+def opened(browser, address):
+    browser.events.clear()
+    browser.open(address, 1280, 800)
+    page = Page(browser)
+    try:
+        page.wait_for(".boards td")
+        yield page
+        page.check_console_and_requests(address)
+    finally:
+        browser.open("about:blank", 1280)
+
+
+@contextmanager
+def shown(browser, exhibit):
+    """Serve an exhibit from this process, and open its page."""
+    with PageServer(exhibit) as server:
+        Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        try:
+            with opened(browser, server.address) as page:
+                yield page
+        finally:
+            server.shutdown()
+
+
+@contextmanager
+def live_run(browser, scenario, folder, *options, codes=(0,), realtime=False):
+    """Start `decmesh run --live`, open its page and pause a lockstep run."""
+    clock = ["--realtime"] if realtime else SLOW
+    words = ["run", scenario, "--live", "--out", str(folder), *clock, *options]
+    command = [sys.executable, "-m", "decmesh", *words]
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as launcher:
+        try:
+            with opened(browser, launcher.stderr.readline().strip()) as page:
+                if not realtime:
+                    page.pause()
+                yield page
+            for _ in folder.parent.glob(f"{folder.name}*/run.mcap"):
+                next(line for line in launcher.stderr if "Press Ctrl-C" in line)
+            launcher.send_signal(signal.SIGINT)
+            assert launcher.wait(120.0) in codes
+        finally:
+            launcher.terminate()
+            launcher.communicate()

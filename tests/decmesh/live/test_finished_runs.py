@@ -1,0 +1,53 @@
+"""The routes of finished runs, without a browser."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from decmesh.live.finished_runs import HEADLINES, FinishedRuns, outcome_view
+from decmesh.live.recorded_run import RecordedRun
+from decmesh.live.server import Request
+from plant_server.session.endings import RUN_ENDS
+from tests.decmesh.recordings import recording, run
+
+
+@pytest.fixture(scope="module")
+def short():
+    return recording(run("paper", "run.duration_s=0.05"))
+
+
+@pytest.mark.parametrize(
+    ("ending", "severity"),
+    [("complete", "good"), ("stopped", "good"), ("fell", "bad"), ("diverged", "bad")],
+)
+def test_the_outcome_gives_the_time_and_does_not_repeat_the_ending(short, ending, severity):
+    view = outcome_view(replace(short, trajectory=replace(short.trajectory, ending=ending)))
+    assert "0.050 s" in view.headline
+    assert (view.severity, view.warnings) == (severity, [])
+
+
+def test_every_ending_has_a_headline():
+    assert set(HEADLINES) == {row.ending for row in RUN_ENDS}
+
+
+def test_a_run_is_repeated_once_and_only_by_its_launcher(short):
+    started = []
+    runs = FinishedRuns([(Path(), short)], lambda: started.append(True))
+    runs.again(Request({}))
+    runs.again(Request({}))
+    assert started == [True]
+    with pytest.raises(ValueError, match="--live"):
+        FinishedRuns([(Path(), short)]).again(Request({}))
+
+
+def test_an_unknown_run_is_rejected(short):
+    with pytest.raises(ValueError, match="run 1"):
+        FinishedRuns([(Path(), short)]).outcome(Request({"run": 1}))
+
+
+def test_a_link_that_stays_cut_is_shown_as_cut_at_the_end(tmp_path):
+    file = tmp_path / "cut.toml"
+    file.write_text('extends = "paper"\nevent = [{ at_s = 0.01, do = "cut", link = "all" }]')
+    cut = RecordedRun("cut", recording(run(str(file), "run.duration_s=0.05")))
+    assert {link.look for link in cut.at(50).links} == {"cut"}

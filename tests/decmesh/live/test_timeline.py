@@ -1,0 +1,230 @@
+"""The timeline's figures, cells and messages, of a growing spool and of its recording."""
+
+import json
+import math
+from collections import Counter
+from dataclasses import replace
+from functools import cache
+
+import msgspec
+import numpy as np
+import pytest
+
+from decmesh.live.epoch_cells import epoch_cells
+from decmesh.live.live_timeline import LiveTimeline
+from decmesh.live.recorded_run import RecordedRun
+from decmesh.live.recorded_timeline import recorded_routes
+from decmesh.live.server import Request
+from decmesh.metrics.election_latency import election_latency
+from decmesh.metrics.summary import summary
+from decmesh.recording.epochs import epochs
+from decmesh.recording.trajectory import PER_TICK, STATES
+from plant_server.spool import spool as spool_module
+from plant_server.spool.spool import SpoolWriter
+from tests.decmesh.recordings import read_back
+from tests.decmesh.spools import by_the_wall, spool
+
+pytestmark = pytest.mark.slow
+
+SHORT = ("run.duration_s=0.5", "election.period_s=0.05")
+FAULTS = (
+    'event=[{at_s=0, do="faults", link="all", loss=0.2},'
+    ' {at_s=0.04, do="faults", link="knee-hip", delay_ms=2},'
+    ' {at_s=0.09, do="cut", link="ankle-knee", duration_s=0.1},'
+    ' {at_s=0.203, do="unplug", joint="knee"}, {at_s=0.29, do="plug", joint="knee"}]'
+)
+CUT = 'event=[{at_s=0.12, do="cut", link="ankle-knee", duration_s=0.2}]'
+RUNS = {
+    "faults": lambda: spool("paper", *SHORT, FAULTS),
+    "quorum": lambda: spool("paper", *SHORT, FAULTS, "election.protocol=quorum"),
+    "event-triggered": lambda: spool("paper", *SHORT, CUT, "election.protocol=event-triggered"),
+    "wireless": lambda: spool("wireless", *SHORT),
+    "bus": lambda: spool("can-fd", *SHORT, CUT, "bus.every_ticks=2", "election.rounds=6"),
+    "realtime": lambda: by_the_wall(*SHORT, CUT),
+    "never healed": lambda: spool("paper", *SHORT, 'event=[{at_s=0.2, do="cut", link="all"}]'),
+    "overrun": lambda: spool("paper", *SHORT, "board.ankle.clock.overrun_at_s=[0.002, 0.003]"),
+    "off": lambda: spool("paper", *SHORT, "election.enabled=false"),
+}
+ELECTING = pytest.mark.parametrize("name", [name for name in RUNS if name != "off"])
+CAUSES = {"cut", "corrupt", "dropped", "void", "no receiver"}
+"""A running robot may show these as lost."""
+
+
+@cache
+def records(name):
+    return RUNS[name]()
+
+
+@cache
+def recorded(name):
+    return RecordedRun(name, read_back(records(name)))
+
+
+def get(routes, name, **numbers):
+    request = Request({key.rstrip("_"): value for key, value in numbers.items()})
+    return json.loads(msgspec.json.encode(routes[f"GET {name}"](request)))
+
+
+def followed(of, folder, monkeypatch):
+    """Return the routes of a running robot and all its cells, as its spool grows in odd steps."""
+    monkeypatch.setattr(spool_module, "CHUNK_BYTES", 6000)
+    with SpoolWriter(folder / "whole", of.scenario) as writer:
+        for record in of.ticks:
+            writer.append(record, None)
+    data, path, cells = (folder / "whole").read_bytes(), folder / "run.spool", []
+    routes = LiveTimeline(path).routes
+    assert get(routes, "epochs")["note"]
+    with path.open("wb", buffering=0) as file:
+        for start in range(0, len(data), 5001):
+            file.write(data[start : start + 5001])
+            news = get(routes, "epochs", from_=cells[-1]["end_tick"] if cells else 0)
+            cells += news.get("cells", [])
+    return routes, cells
+
+
+@ELECTING
+def test_figures_cells_and_messages_agree_with_the_summary(name):
+    run, routes = recorded(name), recorded_routes([recorded(name)])
+    expected = summary(run.run, mode="twin", recording=run.recording)
+    consensus, figures = expected["consensus"], get(routes, "figures")
+    assert figures["consensus"] == consensus
+    assert figures["bus_load"] == (expected["bus"] and expected["bus"]["load"])
+    cells = get(routes, "range")["cells"]
+    assert len(cells) == consensus["epochs"] > 5
+    assert sum(cell["failed"] for cell in cells) == figures["failed"]
+    warned = [one["message"] for one in expected["verdicts"] if one["kind"] == "failed-elections"]
+    assert figures["failed"] == (int(warned[0].split()[0]) if warned else 0)
+    rounds = Counter("never" if cell["never"] else f"{cell['rounds']:.0f}" for cell in cells)
+    assert rounds == +Counter(consensus["rounds_to_agreement"])
+    assert max(cell["latency_ms"] or 0 for cell in cells) == consensus["latency_ms"]["max"]
+    for cell in cells:
+        epoch = get(routes, "epoch", number=cell["epoch"])
+        assert epoch["enabled"] == cell["enabled"]
+        assert epoch["failed"] == cell["failed"]
+        sent = sum(message["frames"] for message in epoch["messages"])
+        assert sent == run.run.election_traffic[cell["epoch"], 0]
+
+
+@ELECTING
+def test_a_running_robot_shows_the_same_as_its_recording(name, tmp_path, monkeypatch):
+    live, cells = followed(records(name), tmp_path, monkeypatch)
+    routes = recorded_routes([recorded(name)])
+    assert cells == [{**cell, "wall_latency_ms": None} for cell in get(routes, "range")["cells"]]
+    assert get(live, "epochs")["consensus"].items() <= get(routes, "figures")["consensus"].items()
+    assert get(live, "epochs")["failed"] == get(routes, "figures")["failed"]
+    for cell in cells[:-1]:  # The last may have pending messages.
+        found, expected = (get(one, "epoch", number=cell["epoch"]) for one in (live, routes))
+        for message in found["messages"] + expected["messages"]:
+            message["status"] = "lost" if message["status"] in CAUSES else message["status"]
+        assert found == expected
+    with pytest.raises(ValueError, match="epoch 99"):
+        get(live, "epoch", number=99)
+
+
+@pytest.mark.parametrize(
+    ("name", "status"), [("event-triggered", "cut"), ("bus", "cut"), ("realtime", "lost")]
+)
+def test_exactly_the_messages_on_a_cut_link_are_missing(name, status):
+    routes = recorded_routes([recorded(name)])
+    for number, cut in ((1, set()), (4, {(0, 1), (1, 0)})):
+        messages = get(routes, "epoch", number=number)["messages"]
+        assert messages
+        for one in messages:
+            if (link := (one["sender"], one["receiver"])) != (1, 2):  # Lossy in the realtime run.
+                assert (one["status"] == status) == (link in cut)
+
+
+def test_late_and_lost_messages_are_told_apart():
+    messages = get(recorded_routes([recorded("faults")]), "epoch", number=1)["messages"]
+    found = {(one["status"], one["late_ticks"]) for one in messages}
+    assert found == {("on time", 0), ("late", 2), ("lost", 0)}
+
+
+def test_without_elections_there_are_plots_but_no_epochs(tmp_path, monkeypatch):
+    live, cells = followed(records("off"), tmp_path, monkeypatch)
+    routes = recorded_routes([recorded("off")])
+    assert cells == get(routes, "range")["cells"] == []
+    assert len(get(routes, "range")["points"]) == 500
+    for source, name in ((live, "epochs"), (routes, "figures")):
+        assert not get(source, name)["setup"]["elections"]
+        with pytest.raises(ValueError, match="elections"):
+            get(source, "epoch", number=0)
+
+
+def test_the_bus_plot_averages_to_the_load_in_the_summary():
+    routes = recorded_routes([recorded("bus")])
+    load = np.mean([point[-1] for point in get(routes, "range")["points"]]) / 100
+    assert load == pytest.approx(get(routes, "figures")["bus_load"], rel=1e-3)
+
+
+def test_the_deadline_plot_has_values_in_realtime():
+    points = get(recorded_routes([recorded("realtime")]), "range")["points"]
+    shares = np.array(points, float)[:, -3:]
+    assert np.isfinite(shares).mean() > 0.5
+    assert np.nanmin(shares) == 0 < np.nanmax(shares) <= 100
+
+
+def test_arguments_outside_the_recording():
+    routes = recorded_routes([recorded("faults")])
+    for first, end in ((10**17, 10**17 + 1), (300, 200)):
+        assert get(routes, "range", from_=first, to=end)["points"] == []
+    for name, numbers in (("epoch", {"number": 10**17}), ("range", {"robot": 1})):
+        with pytest.raises(ValueError, match=str(*numbers.values())):
+            get(routes, name, **numbers)
+
+
+class Column:
+    """Repeats a short array to any length, and logs the rows that are read."""
+
+    def __init__(self, values, rows, log):
+        self.values, self.rows, self.log = values, rows, log
+
+    def __len__(self):
+        return self.rows
+
+    def __getitem__(self, index):
+        rows, *rest = index if isinstance(index, tuple) else (index,)
+        if isinstance(rows, slice):
+            rows = np.arange(*rows.indices(self.rows))
+        self.log += [np.min(rows), np.max(rows)]
+        return self.values[(rows % len(self.values), *rest)]
+
+
+def test_a_range_of_an_hour_reads_only_its_own_rows_and_zoom_adds_detail():
+    short, hour, log = recorded("faults").recording, 3_600_000, []
+    run = replace(
+        short.trajectory,
+        **{
+            name: Column(getattr(short.trajectory, name)[:500], hour + (name in STATES), log)
+            for name in (*STATES, *PER_TICK)
+        },
+    )
+    columns = ("sent", "fate", "heard_tick")
+    links = {
+        pair: replace(link, **{name: Column(getattr(link, name), hour, log) for name in columns})
+        for pair, link in short.links.items()
+    }
+    shown = RecordedRun("hour", short)
+    shown.run, shown.recording = run, replace(short, trajectory=run, links=links, epochs=None)
+    routes, first = recorded_routes([shown]), 1_800_000
+    for ticks, bin_ticks, points in ((60_000, 60, 2000), (400, 1, 400)):
+        log.clear()
+        found = get(routes, "range", from_=first, to=first + ticks)
+        assert (min(log), max(log)) == (first, first + ticks)
+        assert (found["bin_ticks"], len(found["points"])) == (bin_ticks, points)
+    assert found["points"][7][:2] == [
+        1800.007,
+        round(math.degrees(short.trajectory.orientations_rad[7, 0]), 4),
+    ]
+
+
+def test_grouped_cells_keep_every_failure():
+    run = recorded("faults")
+    held = epochs(run.run)
+    latency = election_latency(run.run, held)
+    single = epoch_cells(held, latency, run.run.scenario.election, slice(None))
+    grouped = epoch_cells(held, latency, run.run.scenario.election, slice(None), cells_max=3)
+    assert len(grouped) == 3
+    for name in ("count", "failed", "never"):
+        assert sum(getattr(c, name) for c in grouped) == sum(getattr(c, name) for c in single) > 0
+    assert all(single[cell.epoch].failed for cell in grouped if cell.failed)

@@ -1,0 +1,141 @@
+"""The timeline in a browser, with real mouse and keyboard input."""
+
+import json
+
+import numpy as np
+import pytest
+
+from decmesh.live.exhibits import RecordedExhibit
+from decmesh.live.serving import recorded_exhibit
+from tests.commands import decmesh
+from tests.decmesh.browser import Browser
+from tests.decmesh.live.pages import NEEDS_BROWSER, live_run, shown
+from tests.system.rig import eventually
+
+pytestmark = [pytest.mark.slow, NEEDS_BROWSER]
+CUT = 'event=[{at_s=0.95, do="cut", link="ankle-knee", duration_s=0.3}]'
+STRIP, PLOT = ".tl-strip canvas", ".tl-charts canvas"
+MARGINS_PX = 52, 8
+FAILED_RGB = (0xC0, 0x34, 0x1D)
+
+
+@pytest.fixture(scope="module")
+def browser(tmp_path_factory):
+    with Browser(tmp_path_factory.mktemp("profile")) as opened:
+        yield opened
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    """Two seconds, in which the elections of epochs 10, 11 and 12 fail."""
+    out = tmp_path_factory.mktemp("runs") / "cut"
+    decmesh("run", "paper", "--twin", "--out", str(out), "--set", "run.duration_s=2", "--set", CUT)
+    return out
+
+
+@pytest.fixture(scope="module")
+def exhibit(folder):
+    return recorded_exhibit([folder])
+
+
+def view(page):
+    return page.each(".tl", "[+e.dataset.from, +e.dataset.to]")[0]
+
+
+def place(page, selector, seconds):
+    box, (first, last), (left, right) = page.boxes(selector)[0], view(page), MARGINS_PX
+    x = box["x"] + left + (seconds - first) / (last - first) * (box["width"] - left - right)
+    return x, box["y"] + 5
+
+
+def click(page, selector, seconds):
+    x, y = place(page, selector, seconds)
+    for kind in ("mouseMoved", "mousePressed", "mouseReleased"):
+        page.browser.mouse(kind, x, y, clickCount=1)
+
+
+def test_failed_elections_are_marked_and_show_their_messages(browser, folder, exhibit):
+    consensus = json.loads((folder / "summary.json").read_text())["consensus"]
+    with shown(browser, exhibit) as page:
+        page.wait_for(".tl-strip .tl-readout", "enabled")
+        assert [text.strip() for text in page.texts(".tl-figures dd")[:4]] == [
+            f"{consensus['enabled_2_or_more']} of {consensus['epochs']}",
+            "2 max 2; 17 of 20 elections",
+            "{p50:g} ms max {max:g}; 17 of 20 elections".format(**consensus["latency_ms"]),
+            "2 ms p99 302, max 302",
+        ]
+        pixels = browser.pixels()
+        places = np.array([place(page, STRIP, 0.1 * epoch + 0.07) for epoch in range(20)], int)
+        marked = (pixels[places[:, 1], places[:, 0]] == FAILED_RGB).all(axis=1)
+        assert np.flatnonzero(marked).tolist() == [10, 11, 12]
+
+        click(page, STRIP, 1.25)
+        page.wait_for(".tl-outcome", "8 messages, 4 cut")
+        assert (page.count(".tl-message"), page.count(".tl-cross")) == (8, 4)
+        eventually(lambda: page.tick() == 1202)
+        browser.press("ArrowRight")
+        page.wait_for(".tl-epoch b", "Epoch 13")
+        assert (page.count(".tl-message"), page.count(".tl-cross")) == (8, 0)
+        browser.resize(400, 800)
+        assert browser.evaluate("document.documentElement.scrollWidth") <= 400
+        browser.press("Escape")
+        assert not page.visible(".tl-epoch")
+
+
+def test_zoom_pan_cursor_and_seeking(browser, exhibit):
+    with shown(browser, exhibit) as page:
+        page.wait_for(".tl-strip .tl-readout", "enabled")
+        browser.mouse("mouseMoved", *place(page, PLOT, 0.95), button="none")
+        page.wait_for(".tl-cursor", "ankle-knee: cut")
+        browser.mouse("mouseWheel", *place(page, PLOT, 1.0), button="none", deltaX=0, deltaY=-720)
+        page.wait("document.querySelector('.tl').dataset.binTicks === '1'")
+        assert view(page) == pytest.approx([0.875, 1.125], abs=0.01)
+
+        before = view(page)[0]
+        browser.drag(PLOT, -100)
+        eventually(lambda: view(page)[0] > before + 0.03)
+        assert page.tick() == 0, "a drag is no click"
+
+        click(page, PLOT, 1.1)
+        eventually(lambda: abs(page.tick() - 1100) <= 1)
+        torques_nm = exhibit.runs[0].run.torques_nm[page.tick()]
+
+        def torques_match():
+            texts = page.texts(".tl-charts figure:nth-child(3) .tl-value")
+            values = [float(text.replace("\N{MINUS SIGN}", "-")) for text in texts]
+            return values == pytest.approx(torques_nm, rel=0.01, abs=0.002)
+
+        eventually(torques_match)
+
+
+def test_names_stay_text(browser, exhibit, monkeypatch):
+    name = "<i>a</i>"
+    marked_up = RecordedExhibit(exhibit.runs)
+    figures, about = marked_up.routes["GET figures"], marked_up.about()
+
+    def renamed(request):
+        found = figures(request)
+        return {**found, "setup": {**found["setup"], "joints": [name] * 3}}
+
+    about["robots"][0]["curves"][0].names[0] = name
+    monkeypatch.setattr(marked_up, "about", lambda: about)
+    marked_up.routes = {**exhibit.routes, "GET figures": renamed}
+    with shown(browser, marked_up) as page:
+        page.wait_for(".tl-strip .tl-readout", name)
+        browser.click(STRIP)
+        page.wait_for(".tl-outcome", name)
+        assert name in page.texts(".tl-key")[0]
+        assert page.count(".tl i") == 0
+
+
+@pytest.mark.processes
+def test_a_running_robot_shows_the_messages_lost_on_a_cut_link(browser, tmp_path):
+    with live_run(browser, "paper", tmp_path / "run", "--set", "run.duration_s=2") as page:
+        page.command("cut ankle-knee")
+        page.step(390 - page.tick())
+        page.wait_for(".tl-figures dd", "of 4")
+        click(page, STRIP, 0.35)
+        page.wait_for(".tl-outcome", "8 messages, 4 lost")
+        assert page.count(".tl-cross") == 4
+        page.command("resume", "running")
+        page.wait_for("#mode", "Recording")

@@ -1,0 +1,121 @@
+"""The shape of a path, by laws: what is straight, what is round, and what does not matter."""
+
+from itertools import pairwise
+from math import cos, pi, sin
+
+import numpy as np
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+from hypothesis.extra.numpy import arrays
+
+from decmesh.launch.twin import run_twin
+from decmesh.metrics.com_path import (
+    com_path,
+    enclosed,
+    largest_backtrack,
+    measured,
+    path_over_chord,
+)
+from decmesh.metrics.indices import samples
+from decmesh.metrics.summary import summary
+from decmesh.recording.trajectory import trajectory
+from decmesh.scenario.load import load
+from decmesh.tabular.columns import Floats
+
+LAW = settings(max_examples=200, deadline=None, derandomize=True)
+POINTS = arrays(np.float64, st.tuples(st.integers(3, 12), st.just(2)), elements=st.integers(-9, 9))
+"""Whole centimetres: no chord is so short that rounding decides whether there is one."""
+SHIFT = st.tuples(st.integers(-9, 9), st.integers(-9, 9))
+
+
+def arc(*, turn_rad: float, radius: float = 2.0, samples: int = 2001) -> Floats:
+    angles = np.linspace(0.0, turn_rad, samples)
+    return radius * np.stack([np.cos(angles), np.sin(angles)], axis=1)
+
+
+def turned(points: Floats, angle_rad: float) -> Floats:
+    c, s = cos(angle_rad), sin(angle_rad)
+    rotated: Floats = points @ np.array([[c, s], [-s, c]])
+    return rotated
+
+
+@LAW
+@given(st.lists(st.floats(0.0, 9.0), min_size=2, max_size=9), st.floats(-pi, pi))
+def test_a_straight_line_encloses_nothing_and_is_as_long_as_its_chord(
+    steps: list[float], angle_rad: float
+) -> None:
+    along = np.concatenate([[0.0], np.cumsum(np.array(steps) + 0.1)])
+    line = turned(np.stack([along, 0.0 * along], axis=1), angle_rad)
+    assert enclosed(line) == pytest.approx(0.0, abs=1e-10)
+    assert path_over_chord(line) == pytest.approx(1.0)
+    assert largest_backtrack(line) == pytest.approx(0.0, abs=1e-12)
+
+
+def test_a_circle_has_its_area_and_no_chord() -> None:
+    circle = arc(turn_rad=2.0 * pi)
+    assert enclosed(circle) == pytest.approx(pi * 4.0, rel=1e-5)
+    assert path_over_chord(circle) is None
+    assert largest_backtrack(circle) is None
+
+
+def test_half_a_circle_is_pi_halves_as_long_as_its_chord() -> None:
+    half = arc(turn_rad=pi)
+    assert enclosed(half) == pytest.approx(pi * 2.0, rel=1e-5)
+    assert path_over_chord(half) == pytest.approx(pi / 2.0, rel=1e-5)
+    assert largest_backtrack(half) == 0.0
+
+
+def test_three_quarters_of_a_circle_go_beyond_their_end_and_back() -> None:
+    """From (2, 0) by the left to (0, -2): along the chord up to 2 - sqrt(2) before and beyond."""
+    assert largest_backtrack(arc(turn_rad=1.5 * pi)) == pytest.approx(2.0 - 2.0**0.5, rel=1e-4)
+
+
+def test_a_body_that_does_not_move_has_no_shape() -> None:
+    assert measured(np.full((5, 2), 3.0)) == (3.0, 0.0, None, None)
+
+
+@LAW
+@given(POINTS, SHIFT, st.floats(-pi, pi))
+def test_shape_is_the_same_wherever_the_path_is_and_however_it_is_turned(
+    points: Floats, shift: tuple[int, int], angle_rad: float
+) -> None:
+    found, moved = measured(points), measured(turned(points, angle_rad) + np.array(shift))
+    for one, other in zip(found[1:], moved[1:], strict=True):
+        assert one == (None if other is None else pytest.approx(other, abs=1e-9))
+
+
+@LAW
+@given(POINTS, st.integers(2, 5))
+def test_more_samples_on_the_same_path_change_nothing(points: Floats, times: int) -> None:
+    shares = np.linspace(0.0, 1.0, times + 1)[1:, None]
+    more = [a + shares * (b - a) for a, b in pairwise(points)]
+    denser = measured(np.concatenate([points[:1], *more]))
+    for one, other in zip(measured(points), denser, strict=True):
+        assert one == (None if other is None else pytest.approx(other, abs=1e-9))
+
+
+@LAW
+@given(POINTS)
+def test_forwards_is_towards_the_toes(points: Floats) -> None:
+    assert measured(points).forward_cm == points[:, 0].max()
+    assert measured(points + np.array([1.0, -7.0])).forward_cm == points[:, 0].max() + 1.0
+
+
+def test_a_run_has_the_path_of_its_centre_of_mass() -> None:
+    """Limp and leaning forwards, it falls ever further: as far as its last sample."""
+    limp = [
+        f"board.{i}.{key}"
+        for i in range(3)
+        for key in ("initial_deg=30", "servo.g_servo=0", "servo.gravity_weight=0")
+    ]
+    scenario = load("paper", ["run.duration_s=0.4", "election.enabled=false", *limp])
+    run = trajectory(scenario, *run_twin(scenario))
+    found = com_path(run)
+    shank, thigh, trunk = samples(run).orientations_rad[-1]
+    # 10, 10 and 30 kg, halfway along links of 0.5 m.
+    assert found.forward_cm == pytest.approx(
+        100.0 * (0.45 * sin(shank) + 0.35 * sin(thigh) + 0.15 * sin(trunk))
+    )
+    assert found.backtrack_cm == 0.0
+    assert summary(run, mode="twin")["com_path"] == found._asdict()

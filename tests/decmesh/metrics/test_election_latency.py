@@ -1,0 +1,150 @@
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+import decmesh
+from decmesh.metrics.election_latency import election_latency
+from decmesh.metrics.summary import summary
+from decmesh.recording.epochs import epochs
+from decmesh.recording.reading import read_recording
+from decmesh.recording.time_range import TimeRange
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.load import load
+from decmesh.studies.study.measures import latency_measures, measures
+from tests.decmesh import recordings
+
+SHORT = "run.duration_s=0.5"
+
+
+def consensus(*settings, name="paper"):
+    return summary(recordings.run(name, SHORT, *settings), mode="twin")["consensus"]
+
+
+def run_of(rounds):
+    return decmesh.run("paper", set={"run.duration_s": 0.5, "election.rounds": rounds})
+
+
+def same(value):
+    return {"p50": value, "p99": value, "max": value}
+
+
+def with_events(tmp_path, events):
+    path = tmp_path / "events.toml"
+    path.write_text(f'extends = "paper"\nevent = [{events}]\n[run]\nduration_s = 0.6\n')
+    return simulated(load(str(path)))
+
+
+def test_two_hops_take_two_ticks_and_eight_messages():
+    found = consensus()
+    assert found["latency_ms"] == found["decision_ms"] == same(2.0)
+    assert found["messages_per_election"] == same(8)
+    assert found["wall_latency_ms"] is found["wall_decision_ms"] is None
+
+
+def test_delay_postpones_agreement_and_rounds_postpone_the_decision():
+    found = consensus("link.delay_ms=2", "election.rounds=9")
+    assert (found["latency_ms"], found["decision_ms"]) == (same(6.0), same(9.0))
+    assert found["messages_per_election"] == same(36)
+
+
+def test_without_agreement_there_is_only_a_time_to_decision():
+    found = consensus("link.loss=1")
+    assert (found["latency_ms"], found["decision_ms"]) == (None, same(2.0))
+
+
+def test_bytes_are_those_of_the_recorded_link_frames(tmp_path):
+    result = run_of(2)
+    links = read_recording(result.save(tmp_path / "run")).links.values()
+    sizes = sum(link.frame_bytes for link in links)
+    expected = [sizes[first : first + 2].sum() for first in result.epochs.first_tick]
+    assert result.latency.bytes.tolist() == expected
+    part = read_recording(tmp_path / "run", TimeRange(0.15, 0.45))
+    assert election_latency(part.trajectory, part.epochs).bytes.tolist() == expected[2:]
+
+
+@pytest.mark.parametrize("frame", ["full", "compact"])
+@pytest.mark.parametrize("protocol", ["event-triggered", "quorum"])
+def test_bytes_follow_the_protocol_and_the_frame(tmp_path, protocol, frame):
+    changes = {"election.protocol": protocol, "election.rounds": 4, "run.link_frame": frame}
+    result = decmesh.run("paper", set={"run.duration_s": 0.15, **changes})
+    links, silent = read_recording(result.save(tmp_path / "run")).links, result.ticks.silent
+    sizes = np.array([link.frame_bytes * (1 - silent[:, at[0]]) for at, link in links.items()])
+    sent = [sizes[:, first : first + 4] for first in result.epochs.first_tick]
+    assert result.latency.bytes.tolist() == [part.sum() for part in sent]
+    assert result.latency.messages.tolist() == [np.count_nonzero(part) for part in sent]
+
+
+def test_a_wireless_election_counts_broadcasts():
+    """All three boards send in round 0; at least the winner sends in rounds 1 and 2."""
+    found = consensus(name="wireless")
+    assert 5 <= found["messages_per_election"]["p50"] <= found["messages_per_election"]["max"] <= 7
+    assert found["bytes_per_election"] is None
+
+
+def test_wall_times_end_when_the_last_member_has_answered():
+    result = run_of(4)
+    opened_ns = 10**9 + 10**6 * np.arange(500)
+    answered_ns = opened_ns[:, None] + [100_000, 300_000, 200_000]
+    timed = replace(result._recording, opened_ns=opened_ns, answered_ns=answered_ns)
+    found = election_latency(result.ticks, result.epochs, timed)
+    assert set(found.wall_agreement_ms) == {2.3}
+    assert set(found.wall_decision_ms) == {4.3}
+
+
+def test_an_overrun_at_the_latch_delays_the_decision():
+    found = consensus("board.knee.clock.overrun_at_s=[0.102, 0.103]")
+    assert found["decision_ms"] == {"p50": 2.0, "p99": 4.0, "max": 4.0}
+
+
+def test_an_overrun_at_the_latch_does_not_fail_the_election():
+    """All boards are enabled before the first decision, and the ankle learns the maximum last."""
+    found = consensus("board.ankle.clock.overrun_at_s=[0.002]")
+    assert found["enabled_1"] == found["rounds_to_agreement"]["2"] == 5
+
+
+def test_a_board_that_is_late_when_the_epoch_opens_is_a_member():
+    run = recordings.run("paper", SHORT, "election.rounds=4", "board.hip.clock.overrun_at_s=[0.1]")
+    found = epochs(run)
+    assert found.members.all()
+    assert (found.enabled_boards == 1).all()
+    assert found.rounds_to_agreement.tolist() == [2, 3, 2, 2, 2]
+
+
+def test_a_board_that_is_always_late_prevents_agreement():
+    late_s = [tick / 1000 for tick in range(250)]
+    run = recordings.run("paper", "run.duration_s=0.25", f"board.ankle.clock.overrun_at_s={late_s}")
+    assert measures(run).agreed == 0.0
+    assert latency_measures(run)["decision_max_ms"] is None
+
+
+def test_recovery_lasts_until_the_next_correct_decision(tmp_path):
+    cut = '{at_s = 0.05, do = "cut", link = "ankle-knee", duration_s = 0.2}'
+    run = with_events(tmp_path, cut)
+    (heal,) = summary(run, mode="twin")["heals"]
+    assert heal == {"links": ["ankle-knee"], "tick": 250, "correct_election_s": 0.052}
+    assert latency_measures(run)["recovery_ms"] == 52.0
+
+
+def test_a_heal_that_leaves_another_cut_has_no_recovery(tmp_path):
+    cut = '{at_s = 0.05, do = "cut", link = "all"}, {at_s = 0.2, do = "heal", link = "knee-hip"}'
+    run = with_events(tmp_path, cut)
+    assert [heal["correct_election_s"] for heal in summary(run, mode="twin")["heals"]] == [None]
+    assert latency_measures(run)["recovery_ms"] is None
+
+
+@pytest.mark.parametrize("plug_s", [0.15, 0.289, 0.29, 0.291])
+def test_a_plugged_board_counts_from_the_end_of_its_start_up(tmp_path, plug_s):
+    events = '{at_s = 0.05, do = "unplug", joint = "knee"}, '
+    events += f'{{at_s = {plug_s}, do = "plug", joint = "knee"}}'
+    run = with_events(tmp_path, events)
+    found = epochs(run)
+    assert (found.members == (run.epoch[found.first_tick] == found.number[:, None])).all()
+    (plug,) = summary(run, mode="twin")["plugs"]
+    assert plug["correct_election_s"] == plug["first_election_s"] > 0.0
+
+
+def test_without_elections_no_latency_is_measured():
+    assert set(
+        latency_measures(recordings.run("paper", SHORT, "election.enabled=false")).values()
+    ) == {None}

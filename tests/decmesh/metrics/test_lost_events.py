@@ -1,0 +1,110 @@
+"""Events that change nothing are reported: by `check` before the run, and as warnings after it."""
+
+import json
+from dataclasses import replace
+
+import pytest
+from msgspec import structs
+
+from decmesh.cli.scenarios import check
+from decmesh.metrics.lost_events import event_warnings
+from decmesh.metrics.verdicts import RunEvidence, verdicts
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.load import load
+from decmesh.scenario.reading import available
+from decmesh.studies.standing import standing
+from protocol.robot.body_changes import Load
+from protocol.robot.events import Departure, Plug, Unplug
+from protocol.robot.scenario import ScenarioEvent
+from tests.decmesh import recordings
+
+
+def settings(*events):
+    return "run.duration_s=0.2", f"event=[{', '.join(events)}]"
+
+
+def push(at_s, force_n=5):
+    return f'{{at_s={at_s}, do="push", segment="trunk", force_n={force_n}, duration_s=0.01}}'
+
+
+def knee(do, at_s):
+    return f'{{at_s={at_s}, do="{do}", joint="knee"}}'
+
+
+def cut(duration_s):
+    return f'{{at_s=0.1, do="cut", link="all", duration_s={duration_s}}}'
+
+
+def messages(run, kind="lost-event"):
+    return [one.message for one in verdicts(RunEvidence(run, None)) if one.kind == kind]
+
+
+@pytest.mark.parametrize(
+    ("events", "expected"),
+    [
+        ((push(0.198), push(0.198)), []),
+        ((push(0.198), push(0.198), push(0.199, 7)), [("0.199 s", "+7 N", "one command per")]),
+        ((knee("unplug", 0.05), knee("plug", 0.1), knee("unplug", 0.15)), []),
+        ((knee("plug", 0.1),), [("0.1 s", "knee", "already plugged in")]),
+        ((knee("unplug", 0.05), knee("unplug", 0.1)), [("0.1 s", "knee", "not plugged in")]),
+        ((cut(0.1),), []),
+    ],
+)
+def test_check_predicts_the_lost_events_of_the_run(events, expected):
+    run = recordings.run("paper", *settings(*events))
+    for lines in (messages(run), list(event_warnings(run.scenario))):
+        assert len(lines) == len(expected)
+        for line, parts in zip(lines, expected, strict=True):
+            assert all(part in line for part in parts), line
+
+
+def test_a_fault_that_outlasts_the_run_is_only_a_note_before_it():
+    run = recordings.run("paper", *settings(cut(5.0)))
+    (note,) = event_warnings(run.scenario)
+    assert "5.1 s" in note
+    assert messages(run) == []
+
+
+def test_a_resolved_scenario_may_have_late_and_invalid_events():
+    scenario = load("paper", list(settings(push(0.1))))
+    events = (
+        ScenarioEvent(50, Load(2, -100.0, 0.2, 0.0)),
+        ScenarioEvent(200, Load(2, 1.0, 0.2, 0.0)),
+    )
+    rejected, late = messages(simulated(structs.replace(scenario, events=events)))
+    assert "0.05 s" in rejected
+    assert "no effect" in rejected
+    assert "0.2 s" in late
+    assert "run.duration_s" in late
+
+
+def test_a_plug_counts_while_the_unplugged_process_is_still_exiting():
+    run = recordings.run("paper", *settings(knee("unplug", 0.05), knee("plug", 0.1)))
+    events = [(50, Unplug(1)), (100, Plug(1)), (104, Departure(1, "unplugged"))]
+    assert messages(replace(run, events=events)) == []
+
+
+def test_an_early_ending_explains_the_events_after_it():
+    run = recordings.run("paper", *settings(push(0.15), push(0.16)))
+    early = replace(run.rows(slice(0, 100)), events=[])
+    assert messages(replace(early, ending="stopped")) == []
+    assert messages(replace(early, ending="fell")) == []
+    (fall,) = messages(replace(early, ending="fell"), "fall")
+    assert "0.15 s" in fall
+    assert "1 more" in fall
+
+
+def test_check_lists_a_lost_event_among_its_warnings(capsys):
+    given = list(settings(knee("plug", 0.1)))
+    check("paper", given, as_json=True)
+    assert any("already plugged" in one for one in json.loads(capsys.readouterr().out)["warnings"])
+
+
+def test_a_shortened_verification_loses_no_events():
+    verdict = standing(load("paper", [f"event=[{push(5.0)}]"]), 0.5)
+    assert not any("event" in line for line in (*verdict.problems, *verdict.notes))
+
+
+@pytest.mark.parametrize("name", available())
+def test_built_in_scenarios_lose_no_events(name):
+    assert list(event_warnings(load(name))) == []

@@ -1,0 +1,182 @@
+"""Recordings as somebody might make them who wishes no good, from a genuine one."""
+
+import json
+import struct
+from collections.abc import Callable, Iterator
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+from mcap.opcode import Opcode
+from mcap.reader import make_reader
+from mcap.writer import CompressionType, Writer
+from msgpack import Packer, packb
+from zstandard import ZstdCompressor
+
+from decmesh.recording.files import MCAP_MAGIC
+from plant_server.spool.chunks import ChunkWriter
+from plant_server.spool.spool import FACTS, OUTCOME, SCENARIO, TICK
+from protocol.wire.frames import VERSION
+
+Tables = dict[str, Any]
+Change = Callable[[Tables], None]
+GIB = 1 << 30
+RED = "\x1b]0;owned\x07"
+
+
+def record(opcode: int, content: bytes, length: int | None = None) -> bytes:
+    return struct.pack("<BQ", opcode, len(content) if length is None else length) + content
+
+
+def chunk(packed: bytes, size: int) -> bytes:
+    """A chunk that says that it unpacks to this size."""
+    head = struct.pack("<QQQI", 0, 0, size, 0) + struct.pack("<I", 4) + b"zstd"
+    return record(Opcode.CHUNK, head + struct.pack("<Q", len(packed)) + packed)
+
+
+@cache
+@cache
+def bomb(size: int) -> bytes:
+    """Zeros, packed without ever being all there."""
+    packing = ZstdCompressor().compressobj(size=size)
+    block = bytes(1 << 20)
+    return b"".join(packing.compress(block) for _ in range(size >> 20)) + packing.flush()
+
+
+def containers(genuine: bytes) -> Iterator[tuple[str, bytes]]:
+    """Files whose own structure lies."""
+    assert genuine.startswith(MCAP_MAGIC)
+    start, rest = genuine[: len(MCAP_MAGIC)], genuine[len(MCAP_MAGIC) :]
+    for name, length in (("4 GiB", 4 * GIB), ("2^62", 1 << 62), ("2^64", (1 << 64) - 1)):
+        yield f"a record of {name}", start + record(Opcode.SCHEMA, b"", length) + rest
+        yield f"a chunk of {name}", start + record(Opcode.CHUNK, b"", length) + rest
+    texts = struct.pack("<I", 0xFFFFFFFF) + b"x"
+    yield "a text of 4 GiB", start + record(Opcode.HEADER, texts) + rest
+    yield "a map of 4 GiB", start + record(Opcode.METADATA, struct.pack("<I", 0) + texts) + rest
+    for size in (GIB, 8 * GIB):
+        yield f"a bomb of {size}", start + chunk(bomb(size), size) + rest
+        yield f"a bomb of {size} that says less", start + chunk(bomb(size), 1000) + rest
+    small = ZstdCompressor().compress(b"x")
+    yield "a chunk that says 2^62", start + chunk(small, 1 << 62) + rest
+    unsized = ZstdCompressor(write_content_size=False).compress(b"x")
+    yield "a chunk that says 2^62 alone", start + chunk(unsized, 1 << 62) + rest
+
+
+def scenarios() -> Iterator[tuple[str, Change]]:
+    """Resolved scenarios that no file of ours becomes."""
+
+    def setting(path: str, value: Any) -> tuple[str, Change]:
+        *parents, last = path.split(".")
+
+        def change(tables: Tables) -> None:
+            place: Any = tables
+            for key in parents:
+                place = place[int(key) if isinstance(place, list) else key]
+            place[last] = value
+
+        return f"{path} = {value!r}", change
+
+    for path, values in {
+        "run.tick_s": (0, -0.001, float("nan"), float("inf"), 1e9),
+        "run.substeps": (0, 10**9),
+        "run.ticks": (0, 10**15, -1),
+        "election.period_ticks": (0, 1, 2, 10**12),
+        "election.rounds": (0, 10**12, 100),
+        "board.1.lumped_delay_ticks": (-1, 10**9),
+        "board.1.joint": (7, "", RED, "<b>knee</b>", "../../knee", "knee\n", "k" * 17),
+        "board.1.link.mass_kg": (0, -1, 1e300, float("nan")),
+        "board.1.link.length_m": (0, -1, 1e300),
+        "board.1.link.com_m": (0, -1),
+        "board.1.link.inertia_kg_m2": (-1, 1e300),
+        "board.1.controller": ({"class": RED, "sha256": "0" * 64}, {"class": "a:B"}),
+        "rig.name": (RED, "../../x"),
+        "name": (7, "x" * 10_000),
+        "link_names": (["a", "b", RED], []),
+    }.items():
+        for value in values:
+            yield setting(path, value)
+
+    def crowded(tables: Tables) -> None:
+        last = tables["board"][-1]
+        tables["board"] = [{**last, "joint": f"j{i}"} for i in range(9000)]
+        tables["link_names"] = [f"l{i}" for i in range(9000)]
+
+    yield "9,000 boards", crowded
+
+
+DEEP = "[" * 200_000 + "]" * 200_000
+ABYSS = "lists in lists in lists"
+"""In place of them in a body."""
+
+
+def rewritten(source: Path, target: Path, change: Callable[[str, Tables], None]) -> None:
+    """The same messages, but for what is changed in bodies, each of a schema of this name."""
+    with source.open("rb") as old, target.open("wb") as new:
+        reader = make_reader(old)
+        writer = Writer(new, compression=CompressionType.NONE)
+        writer.start()
+        for metadata in reader.iter_metadata():
+            writer.add_metadata(metadata.name, metadata.metadata)
+        numbers: dict[int, int] = {}
+        for schema, channel, message in reader.iter_messages(log_time_order=False):
+            assert schema is not None
+            if channel.id not in numbers:
+                number = writer.register_schema(schema.name, schema.encoding, schema.data)
+                numbers[channel.id] = writer.register_channel(channel.topic, "json", number)
+            body = json.loads(message.data)
+            change(schema.name, body)
+            text = json.dumps(body).replace(json.dumps(ABYSS), DEEP)
+            writer.add_message(numbers[channel.id], message.log_time, text.encode(), 0)
+        writer.finish()
+
+
+def in_scenario(change: Change) -> Callable[[str, Tables], None]:
+    """Change the resolved scenario of a file."""
+
+    def changed(_kind: str, body: Tables) -> None:
+        if "resolved" in body:
+            change(body["resolved"])
+
+    return changed
+
+
+def nested(field: str | None) -> Callable[[str, Tables], None]:
+    """Lists in lists in lists, in a field, or in a field of every tick."""
+
+    def changed(_kind: str, body: Tables) -> None:
+        if field is None and "tick" in body:
+            body["more"] = ABYSS
+        elif field in body:
+            body[field] = ABYSS
+
+    return changed
+
+
+def spools(resolved: bytes, tables: Tables) -> Iterator[tuple[str, list[bytes]]]:
+    """Records of spools, from the resolved scenario of a genuine one."""
+    first = packb((SCENARIO, resolved, VERSION))
+    for size in (0xFFFFFFFF, 0x7FFFFFFF, 50_000_000):
+        head = size.to_bytes(4, "big")
+        yield f"a list of {size}", [first, b"\xdd" + head]
+        yield f"a table of {size}", [first, b"\x92\x03\xdf" + head]
+        yield f"a text of {size}", [first, b"\x92\x03\xdb" + head]
+        yield f"bytes of {size}", [first, b"\x92\x03\xc6" + head]
+    yield "lists in lists", [first, b"\x91" * 100_000]
+    yield "long lists in lists", [first, b"\xdc\xff\xff" * 1000]
+    yield "facts nested deep", [first, packb((FACTS, DEEP))]
+    yield "a scenario nested deep", [packb((SCENARIO, DEEP.encode(), VERSION))]
+    yield "a tick of nothing", [first, packb((TICK,))]
+    yield "an outcome of nothing", [first, packb((OUTCOME, 1))]
+    yield "another kind", [first, packb((77, 1)), packb(7), packb([])]
+    for name, change in scenarios():
+        changed = json.loads(json.dumps(tables))
+        change(changed)
+        text = json.dumps(changed)
+        yield name, [Packer().pack((SCENARIO, text.encode(), VERSION))]
+
+
+def write_spool(path: Path, records: list[bytes]) -> None:
+    writer = ChunkWriter(path, chunk_bytes=1 << 18)
+    for one in records:
+        writer.put(one)
+    writer.close()

@@ -1,0 +1,96 @@
+"""Recordings that an MCAP tool has recompressed."""
+
+import struct
+from pathlib import Path
+
+import lz4.frame  # type: ignore[import-untyped]
+import pytest
+from mcap.opcode import Opcode
+from mcap.reader import make_reader
+from mcap.writer import CompressionType, Writer
+
+from decmesh.recording.files import MCAP_MAGIC, UnreadableError
+from decmesh.recording.mcap.container import (
+    BOMB_BYTES_MIN,
+    CHUNK_BYTES_MAX,
+    DamagedError,
+    McapContainer,
+)
+from decmesh.recording.replay.custom import RecordedParts
+from decmesh.recording.replay.verification import verify
+from decmesh.recording.source import RecordSource
+from tests.decmesh.recording.malformed import bomb, record
+from tests.decmesh.spools import spool
+from tests.recorded import read_spool_of, write_mcap
+
+
+def recompressed(folder: Path, compression: CompressionType) -> Path:
+    original, copy = folder / "run.mcap", folder / "copy.mcap"
+    write_mcap(spool("paper", "run.duration_s=0.02"), original)
+    with original.open("rb") as source, copy.open("wb") as target:
+        reader, numbers = make_reader(source), {}
+        writer = Writer(target, chunk_size=50_000, compression=compression)
+        writer.start()
+        for metadata in reader.iter_metadata():
+            writer.add_metadata(metadata.name, metadata.metadata)
+        for schema, channel, message in reader.iter_messages(log_time_order=False):
+            assert schema is not None
+            if channel.id not in numbers:
+                number = writer.register_schema(schema.name, schema.encoding, schema.data)
+                numbers[channel.id] = writer.register_channel(channel.topic, "json", number)
+            writer.add_message(numbers[channel.id], message.log_time, message.data, 0)
+        writer.finish()
+    return copy
+
+
+@pytest.mark.parametrize("compression", CompressionType)
+def test_every_standard_compression_replays(tmp_path: Path, compression: CompressionType) -> None:
+    source = RecordSource(recompressed(tmp_path, compression))
+    assert verify(source, RecordedParts(source.head)).difference is None
+
+
+@pytest.mark.parametrize("whole", [True, False], ids=["replay", "recover"])
+def test_an_unknown_compression_is_named(tmp_path: Path, *, whole: bool) -> None:
+    path = recompressed(tmp_path, CompressionType.LZ4)
+    path.write_bytes(path.read_bytes().replace(b"\3\0\0\0lz4", b"\3\0\0\0bz2"))
+    with pytest.raises(UnreadableError, match="compression 'bz2'"):
+        read_spool_of(path, whole=whole)
+
+
+def chunk(compression: bytes, packed: bytes, size: int) -> bytes:
+    head = struct.pack("<QQQII", 0, 0, size, 0, len(compression)) + compression
+    return record(Opcode.CHUNK, head + struct.pack("<Q", len(packed)) + packed)
+
+
+def problem_of(chunks: bytes, folder: Path) -> str:
+    path = folder / "run.mcap"
+    path.write_bytes(MCAP_MAGIC + chunks)
+    with path.open("rb") as file, pytest.raises(DamagedError) as raised:
+        list(McapContainer(file).batches())
+    return str(raised.value)
+
+
+ZEROS = lz4.frame.compress(bytes(9000))
+
+
+@pytest.mark.parametrize(
+    ("packed", "size", "problem"),
+    [
+        (ZEROS, CHUNK_BYTES_MAX + 1, "claims to hold"),
+        (ZEROS, 8999, "two different sizes"),
+        (ZEROS, 9001, "two different sizes"),
+        (ZEROS[:-4], 9000, "two different sizes"),
+        (b"not an lz4 frame", 9000, "LZ4"),
+    ],
+    ids=["too-large", "understated", "overstated", "truncated", "invalid"],
+)
+def test_an_invalid_lz4_chunk_is_rejected(
+    tmp_path: Path, packed: bytes, size: int, problem: str
+) -> None:
+    assert problem in problem_of(chunk(b"lz4", packed, size), tmp_path)
+
+
+@pytest.mark.slow
+def test_a_second_extremely_compressed_chunk_is_rejected(tmp_path: Path) -> None:
+    size = BOMB_BYTES_MIN + (1 << 20)
+    assert "claims to hold" in problem_of(2 * chunk(b"zstd", bomb(size), size), tmp_path)

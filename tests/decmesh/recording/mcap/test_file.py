@@ -1,0 +1,409 @@
+"""`run.mcap` holds the whole recording, byte for byte, and says what it holds."""
+
+import json
+import re
+from collections import Counter
+from collections.abc import Callable, Iterator
+from functools import cache
+from math import inf, nan
+from pathlib import Path
+from typing import Any
+
+import msgpack
+import pytest
+from mcap.reader import make_reader
+from mcap.writer import Writer
+
+from decmesh.recording.files import UnreadableError
+from decmesh.recording.mcap.channels import channels
+from decmesh.recording.mcap.reader import METADATA
+from plant_server.session.record import FELL, UndrivenJoint
+from plant_server.spool.spool import Spool
+from protocol.robot.events import EnergyLoss, MidwayDeparture
+from protocol.robot.named_events import event_from
+from protocol.robot.sensors import Readings
+from protocol.robot.structure import in_line
+from protocol.version import RELEASE
+from protocol.wire.frames import (
+    VERSION,
+    LinkFrame,
+    Observation,
+    TorqueFrame,
+    decode,
+    encode,
+    encode_link,
+    seal,
+)
+from tests.commands import decmesh
+from tests.decmesh.spools import SHORT, by_the_wall, opened_ns, spool, timed
+from tests.recorded import logical_sha256, read_spool_of, write_mcap
+
+pytestmark = pytest.mark.slow
+
+Found = dict[str, list[tuple[int, dict[str, Any]]]]
+"""By topic: time and body of each message."""
+
+
+def written(of: Spool, folder: Path) -> Path:
+    path = folder / "run.mcap"
+    write_mcap(of, path)
+    return path
+
+
+def assert_same(back: Spool, of: Spool) -> None:
+    """To the bit and to the type; only names in a dictionary have no order."""
+    assert (back.scenario, back.facts) == (of.scenario, of.facts)
+    for name, now, then in zip(Spool._fields[2:], back[2:], of[2:], strict=True):
+        assert repr(now) == repr(then), name
+
+
+def contents(path: Path) -> Found:
+    """What the library's own reader finds in a file, checksums checked."""
+    found: Found = {}
+    with path.open("rb") as file:
+        for _, channel, message in make_reader(file, validate_crcs=True).iter_messages():
+            assert channel.message_encoding == "json"
+            body = json.loads(message.data, parse_constant=_refuse)
+            assert message.publish_time == message.log_time, "one time base for all"
+            found.setdefault(channel.topic, []).append((message.log_time, body))
+    return found
+
+
+def _refuse(word: str) -> None:
+    raise AssertionError(f"{word} is no JSON")
+
+
+@pytest.mark.parametrize("name", SHORT)
+@pytest.mark.parametrize("clothed", [timed, lambda of: of], ids=["processes", "twin"])
+def test_what_is_read_back_is_the_spool_byte_for_byte(
+    tmp_path: Path, name: str, clothed: Callable[[Spool], Spool]
+) -> None:
+    of = clothed(spool(name))
+    back = read_spool_of(written(of, tmp_path))
+    assert_same(back, of)
+
+
+def test_s20_the_file_of_a_scenario_differs_in_its_facts_alone(tmp_path: Path) -> None:
+    first, second = tmp_path / "1", tmp_path / "2"
+    for folder in (first, second):
+        folder.mkdir()
+    assert written(spool(), first).read_bytes() == written(spool(), second).read_bytes()
+
+
+def odd(of: Spool) -> Spool:
+    """The same body, fallen into numbers that are none; and a board that writes long integers."""
+    ticks = list(of.ticks)
+    last = ticks[-1]
+    frame = decode(TorqueFrame, last.answers[0])._replace(torque_nm=nan, controlled_rad=-inf)
+    fields = msgpack.unpackb(last.answers[2][:-4])
+    long = b"\xdc" + len(fields).to_bytes(2, "big") + b"".join(map(_long, fields))
+    ticks[-1] = last._replace(
+        angles_rad=(nan, inf, -0.0),
+        rates_rad_s=(-inf, 1e308, 5e-324),
+        answers=(encode(frame), b"", seal(long)),
+        events=(EnergyLoss(1, nan), MidwayDeparture(1, "died")),
+    )
+    assert of.outcome is not None
+    undriven = UndrivenJoint("knee", -3, "braked", has_board=False)
+    outcome = of.outcome._replace(ending=FELL, angles_rad=(nan, nan, nan), undriven=(undriven,))
+    return of._replace(ticks=ticks, outcome=outcome)
+
+
+def _long(value: float) -> bytes:
+    """An integer in nine bytes: right, and not how we would write it."""
+    if type(value) is int and value >= 0:
+        return b"\xcf" + value.to_bytes(8, "big")
+    return bytes(msgpack.packb(value))
+
+
+def test_what_is_no_number_or_written_by_another_hand_comes_back_too(tmp_path: Path) -> None:
+    of = odd(spool())
+    path = written(of, tmp_path)
+    assert_same(read_spool_of(path), of)
+    body = contents(path)["/plant/tick"][-1][1]
+    assert body["angles_rad"] == {"ankle": "NaN", "knee": "Infinity", "hip": 0.0}
+    assert "frame_hex" in contents(path)["/hip/torque"][-1][1]
+
+
+def test_a_recording_that_was_cut_off_says_so(tmp_path: Path) -> None:
+    of = timed(spool("storm"))
+    cut = of._replace(
+        ticks=of.ticks[:137], walls=of.walls[:137], outcome=None, complete=False, reports=[]
+    )
+    path = written(cut, tmp_path)
+    assert read_spool_of(path) == cut
+    assert metadata(path)[METADATA]["complete"] == "false"
+
+
+def metadata(path: Path) -> dict[str, dict[str, str]]:
+    with path.open("rb") as file:
+        return {record.name: record.metadata for record in make_reader(file).iter_metadata()}
+
+
+def test_the_metadata_say_what_it_is_without_reading_on(tmp_path: Path) -> None:
+    of = timed(spool())
+    found = metadata(written(of, tmp_path))
+    about = found[METADATA]
+    assert about.pop("logical_sha256") == logical_sha256(of)
+    assert len(about.pop("digest")) == 64
+    assert about.pop("version") == RELEASE
+    assert about.pop("wire") == str(VERSION)
+    assert about == {"format": "4", "complete": "true", "scenario": "paper", "ticks": "300"}
+    assert found["facts"]["mode"] == "processes"
+    assert found["facts"]["clock"] == "7"
+
+
+KINDS = {"array": list, "boolean": bool, "integer": int, "number": float, "object": dict}
+
+
+def misfit(value: Any, schema: dict[str, Any]) -> str | None:
+    """What a value ought to be and is not."""
+    if "oneOf" in schema:
+        known = [one["const"] for one in schema["oneOf"]]
+        return None if value in known else f"one of {known}"
+    if schema["type"] == ["number", "string"]:
+        spelled = isinstance(value, str) and re.search(schema["pattern"], value)
+        return None if spelled else misfit(value, {"type": "number"})
+    allowed: tuple[type, ...] = (KINDS.get(schema["type"], str),)
+    if schema["type"] == "number":
+        allowed = (float, int)
+    return None if type(value) in allowed else str(schema["type"])
+
+
+def problems(value: Any, schema: dict[str, Any], where: str) -> Iterator[str]:
+    """What a JSON schema finds wrong; fields that it does not list are wrong too."""
+    for part in schema.get("allOf", ()):
+        yield from problems(value, part, where)
+    if (wanted := misfit(value, schema)) is not None:
+        yield f"{where} is {value!r}, not {wanted}"
+    elif isinstance(value, list):
+        for i, item in enumerate(value):
+            yield from problems(item, schema["items"], f"{where}[{i}]")
+    elif schema.get("properties"):  # Without any, it is an object of many shapes.
+        properties, required = schema["properties"], schema.get("required", ())
+        yield from (f"{where} lacks {name}" for name in required if name not in value)
+        for name, item in value.items():
+            if name in properties:
+                yield from problems(item, properties[name], f"{where}.{name}")
+            else:
+                yield f"{where} has {name}"
+
+
+def sensors_off() -> Spool:
+    event = '{at_s=0.01, do="sensor", joint="%s", fault="off"}'
+    events = ", ".join(event % joint for joint in ("ankle", "knee", "hip"))
+    return spool("paper", "run.duration_s=0.03", f"event=[{events}]")
+
+
+@pytest.mark.parametrize(
+    "made",
+    [lambda: timed(spool("storm")), lambda: odd(spool()), by_the_wall, sensors_off],
+    ids=["storm", "odd", "realtime", "sensors-off"],
+)
+def test_every_message_is_what_its_schema_says(tmp_path: Path, made: Callable[[], Spool]) -> None:
+    of = made()
+    path = written(of, tmp_path)
+    with path.open("rb") as file:
+        reader = make_reader(file)
+        summary, stored = reader.get_summary(), list(reader.iter_messages())
+    assert summary is not None
+    schemas = {number: json.loads(schema.data) for number, schema in summary.schemas.items()}
+    assert {channel.topic for channel in summary.channels.values()} == set(
+        channels(["ankle", "knee", "hip"], in_line(3).near, in_realtime=of.in_realtime)
+    )
+    wrong = [
+        problem
+        for _, channel, message in stored
+        for problem in problems(json.loads(message.data), schemas[channel.schema_id], channel.topic)
+    ]
+    assert wrong == []
+
+
+def test_non_finite_messages_keep_their_topic_and_order_and_replay(tmp_path: Path) -> None:
+    path = written(sensors_off(), tmp_path)
+    with path.open("rb") as file:
+        stored = list(make_reader(file).iter_messages(topics=["/knee/observation"]))
+    assert [message.sequence for *_, message in stored] == list(range(len(stored)))
+    for schema, _, message in stored:
+        assert schema is not None
+        off = json.loads(message.data)["joint_rad"] == "NaN"
+        assert schema.name == "decmesh.Observation" + ("NonFinite" if off else "")
+        listed = json.loads(schema.data)["properties"].values()
+        assert all(isinstance(field["type"], str) for field in listed), "viewers reject unions"
+    assert len({channel.id for _, channel, _ in stored}) == 2
+    assert decmesh("replay", str(path)).returncode == 0
+
+
+def descriptions(schema: dict[str, Any], where: str) -> Iterator[tuple[str, str]]:
+    """Of every field; that a joint's value is that joint's goes without saying."""
+    for name, inner in schema["properties"].items():
+        yield f"{where}.{name}", inner.get("description", "")
+        if inner["type"] == "array" and inner["items"]["type"] == "object":
+            yield from descriptions(inner["items"], f"{where}.{name}")
+
+
+def test_every_field_is_described() -> None:
+    found = [
+        field
+        for in_realtime in (False, True)
+        for kind in channels(["knee", "hip"], in_line(2).near, in_realtime=in_realtime).values()
+        for field in descriptions(kind.schema(["knee", "hip"]), kind.name)
+    ]
+    assert len(found) > 160
+    assert [name for name, about in found if not about] == []
+
+
+@cache
+def storm() -> Spool:
+    return timed(spool("storm"))
+
+
+@pytest.fixture(scope="module")
+def found(tmp_path_factory: pytest.TempPathFactory) -> Found:
+    return contents(written(storm(), tmp_path_factory.mktemp("storm")))
+
+
+def test_every_tick_of_everybody_is_there_and_at_its_time(found: Found) -> None:
+    """Its time is the body's; times of the wall are in messages."""
+    ticks = [record.tick for record in storm().ticks]
+    assert [at_ns for at_ns, _ in found["/plant/tick"]] == [10**12 + t * 10**6 for t in ticks]
+    closed_ns = [body["closed_ns"] for _, body in found["/timing"]]
+    assert closed_ns == [opened_ns(t) + 600_000 for t in ticks]
+    for board, joint in enumerate(("ankle", "knee", "hip")):
+        there = [record.tick for record in storm().ticks if record.answers[board]]
+        for topic in (f"/{joint}/observation", f"/{joint}/torque"):
+            assert [body["tick"] for *_, body in found[topic]] == there
+        assert {log_ns - 10**12 - body["tick"] * 10**6 for log_ns, body in found[topic]} == {0}
+
+
+def test_observations_and_link_frames_are_those_of_the_run(found: Found) -> None:
+    """Link frames by the CRC-32 in the receipt; observations by what the plant's tick says."""
+    for *_, body in found["/knee/link/hip"]:
+        frame = {name: body[name] for name in LinkFrame._fields[:23] if name != "heard_tick"}
+        payload = encode(LinkFrame(**frame, heard_tick=body["echo_tick"]))
+        assert int.from_bytes(payload[-4:], "little") == body["sent_crc"]
+    angles = {body["tick"]: body["angles_rad"] for *_, body in found["/plant/tick"]}
+    for *_, body in found["/knee/observation"]:
+        assert body["joint_rad"] == angles[body["tick"]]["knee"]
+        told = {*Observation._fields, *Readings._fields, "command_hex"}
+        assert set(body) == told - {"command", "readings"}
+
+
+def test_compact_link_frames_are_stored_as_received(tmp_path: Path) -> None:
+    run = spool("paper", "run.duration_s=0.02", "run.link_frame=compact")
+    bodies = [body for _, body in contents(written(run, tmp_path))["/hip/link/knee"]]
+    assert {body["frame_bytes"] for body in bodies if body["tick"] >= 0} == {43, 52}
+    for body in bodies:
+        frame = {name: body[name] for name in LinkFrame._fields[:23] if name != "heard_tick"}
+        payload = encode_link(LinkFrame(**frame, heard_tick=body["echo_tick"]), compact=True)
+        assert int.from_bytes(payload[-4:], "little") == body["sent_crc"]
+
+
+@pytest.mark.parametrize("encoding", ["full", "compact"])
+@pytest.mark.parametrize(
+    ("protocol", "key"), [("quorum", "payload"), ("event-triggered", "silent")]
+)
+def test_payload_and_silence_are_stored(
+    tmp_path: Path, encoding: str, protocol: str, key: str
+) -> None:
+    settings = f"run.link_frame={encoding}", f"election.protocol={protocol}", "election.rounds=4"
+    run = spool("paper", "run.duration_s=0.01", *settings)
+    bodies = [body for _, body in contents(written(run, tmp_path))["/hip/link/knee"]]
+    assert any(body.get(key) for body in bodies)
+    assert key not in bodies[0]
+
+
+def test_fates_are_told_in_words(found: Found) -> None:
+    fates = Counter(body["fate"] for *_, body in found["/knee/link/hip"])
+    assert set(fates) == {"heard", "late", "lost", "corrupt", "cut", "nobody", "pending"}
+    for *_, body in found["/knee/link/hip"]:
+        if body["fate"] == "heard":
+            assert body["heard_tick"] == body["tick"] + 1
+        elif body["fate"] == "late":
+            assert body["heard_tick"] > body["tick"] + 1
+        else:
+            assert body["heard_tick"] == -(2**31)
+
+
+def test_every_epoch_and_event_is_told(found: Found) -> None:
+    assert [body["epoch"] for *_, body in found["/epoch"]] == list(range(5))
+    first = found["/epoch"][0][1]
+    assert (first["began_tick"], first["members"]) == (0, ["ankle", "knee", "hip"])
+    assert list(first["w_rad"]) == list(first["y"]) == first["members"]
+    assert max(first["w_rad"].values()) == first["w_rad"]["hip"] > 0.5
+    events = [event for record in storm().ticks for event in record.events]
+    assert [
+        event_from(body["what"], body, storm().scenario) for *_, body in found["/event"]
+    ] == events
+    admitted = next(body for *_, body in found["/event"] if body["what"] == "admitted")
+    assert admitted["board"] == "ankle"
+    assert {"admitted", "link", "push", "unplug", "gone", "plug", "sides"} <= {
+        body["what"] for *_, body in found["/event"]
+    }
+
+
+def test_ten_seconds_take_less_than_30_mb(tmp_path: Path) -> None:
+    size = written(storm(), tmp_path).stat().st_size
+    assert size < 30e6 / 10_000 * len(storm().ticks) / 2, "with room to spare"
+
+
+def test_a_file_appears_when_it_is_whole_and_not_before(tmp_path: Path) -> None:
+    def stop(tick: int) -> None:
+        if tick >= 100:
+            raise KeyboardInterrupt
+
+    of, path = spool(), tmp_path / "run.mcap"
+    with pytest.raises(KeyboardInterrupt):
+        write_mcap(of, path, stop)
+    assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.parametrize("share", [0.001, 0.1, 0.5, 0.9, 0.999])
+def test_a_file_that_was_cut_is_refused_and_read_as_far_as_it_is_whole(
+    tmp_path: Path, share: float
+) -> None:
+    of = timed(spool("storm"))
+    path = written(of, tmp_path)
+    content = path.read_bytes()
+    path.write_bytes(content[: int(share * len(content))])
+    with pytest.raises(UnreadableError, match="corrupt or truncated"):
+        read_spool_of(path)
+    try:
+        back = read_spool_of(path, whole=False)
+    except UnreadableError:
+        assert share < 0.5
+        return
+    assert share >= 0.1
+    assert not back.complete
+    assert back.outcome in (None, of.outcome)
+    assert back.ticks == of.ticks[: len(back.ticks)]
+    assert len(back.ticks) > 0.8 * share * len(of.ticks) - 200
+
+
+@pytest.mark.parametrize("share", [0.3, 0.6])
+def test_a_flipped_bit_is_found(tmp_path: Path, share: float) -> None:
+    path = written(spool(), tmp_path)
+    content = bytearray(path.read_bytes())
+    content[int(share * len(content))] ^= 16
+    path.write_bytes(content)
+    with pytest.raises(UnreadableError, match="corrupt or truncated"):
+        read_spool_of(path)
+
+
+def test_other_files_are_told_from_ours(tmp_path: Path) -> None:
+    path = tmp_path / "other.mcap"
+    with path.open("wb") as file:
+        writer = Writer(file)
+        writer.start()
+        schema = writer.register_schema("other", "jsonschema", b"{}")
+        writer.add_message(writer.register_channel("/x", "json", schema), 1, b"{}", 1)
+        writer.finish()
+    with pytest.raises(UnreadableError, match="not written by decmesh"):
+        read_spool_of(path)
+    with path.open("wb") as file:
+        writer = Writer(file)
+        writer.start()
+        writer.add_metadata(METADATA, {"format": "99"})
+        writer.finish()
+    with pytest.raises(UnreadableError, match="format 99"):
+        read_spool_of(path)

@@ -1,0 +1,207 @@
+"""What `run.mcap` has for people's own viewers: by the published schemas, and true.
+
+`foxglove/schemas.json` has the schemas that Foxglove publishes, without their descriptions.
+"""
+
+import json
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pytest
+from mcap.reader import make_reader
+from mcap.writer import CompressionType, Writer
+
+from decmesh.recording.mcap.channels import channels
+from decmesh.recording.mcap.log_time import log_time_ns
+from decmesh.recording.mcap.viewers import EARTH, SUPPORT
+from decmesh.recording.posture import joint_positions_m
+from decmesh.report.sections.happenings import happenings
+from plant_server.spool.spool import Spool
+from protocol.robot.structure import in_line
+from tests.decmesh.recording.mcap.test_file import Found, contents, odd, problems, written
+from tests.decmesh.spools import by_the_wall, spool, timed
+from tests.recorded import recorded_trajectory
+
+pytestmark = pytest.mark.slow
+
+PUBLISHED = json.loads((Path(__file__).parent / "foxglove/schemas.json").read_text("utf-8"))
+FOR_VIEWERS = {
+    "/tf": "foxglove.FrameTransforms",
+    "/joint_states": "foxglove.JointStates",
+    "/scene": "foxglove.SceneUpdate",
+    "/log": "foxglove.Log",
+}
+TILTED = (
+    "tilt",
+    (
+        'event=[{do="tilt",at_s=0.02,peak_to_peak_deg=3,stimulus={kind="raised-cosine",out_s=0.1}},'
+        '{do="translation",at_s=0.05,peak_to_peak_m=0.05,stimulus={kind="ramp",out_s=0.2}}]'
+    ),
+    "run.duration_s=0.3",
+)
+
+
+@cache
+def recorded(*name: str) -> Spool:
+    return timed(spool(*name))
+
+
+@pytest.fixture(scope="module", params=[("two-arms",), TILTED, ("storm",)], ids=lambda of: of[0])
+def of(request: pytest.FixtureRequest) -> Spool:
+    return recorded(*request.param)
+
+
+@pytest.fixture
+def found(of: Spool, tmp_path: Path) -> Found:
+    return contents(written(of, tmp_path))
+
+
+@pytest.mark.parametrize(
+    "made",
+    [lambda: recorded("storm"), lambda: odd(spool()), by_the_wall],
+    ids=["storm", "odd", "realtime"],
+)
+def test_messages_are_what_the_published_schemas_say(tmp_path: Path, made: Any) -> None:
+    """Also of a body that ends in numbers that are none."""
+    path = written(made(), tmp_path)
+    with path.open("rb") as file:
+        summary = make_reader(file).get_summary()
+    assert summary is not None
+    names = {one.topic: summary.schemas[one.schema_id].name for one in summary.channels.values()}
+    assert {topic: names[topic] for topic in FOR_VIEWERS} == FOR_VIEWERS
+    found = contents(path)
+    assert set(FOR_VIEWERS) <= set(found)
+    wrong = [
+        problem
+        for topic, name in FOR_VIEWERS.items()
+        for *_, body in found[topic]
+        for problem in problems(body, PUBLISHED[name], topic)
+    ]
+    assert wrong == []
+    assert "NaN" not in json.dumps([found[topic] for topic in FOR_VIEWERS])
+
+
+def types(schema: dict[str, Any], where: str) -> Iterator[tuple[str, str | None]]:
+    """Of every field that a schema lists, its type."""
+    yield where, "integer" if "oneOf" in schema else schema["type"]
+    for name, inner in schema.get("properties", {}).items():
+        yield from types(inner, f"{where}.{name}")
+    if "items" in schema:
+        yield from types(schema["items"], f"{where}[]")
+
+
+def test_the_schemas_in_the_file_are_parts_of_the_published_ones() -> None:
+    for kind in channels(["knee", "hip"], in_line(2).near).values():
+        if kind.name in PUBLISHED:
+            published = set(types(PUBLISHED[kind.name], kind.name))
+            assert set(types(kind.schema(["knee", "hip"]), kind.name)) <= published
+
+
+def test_every_schema_is_one_that_viewers_take() -> None:
+    """Objects that list their properties, and arrays of anything but arrays."""
+
+    def check(schema: dict[str, Any], where: str) -> None:
+        if schema["type"] == "object":
+            for name, inner in schema["properties"].items():
+                check(inner, f"{where}.{name}")
+        elif schema["type"] == "array":
+            assert schema["items"]["type"] != "array", where
+            check(schema["items"], f"{where}[]")
+
+    for in_realtime in (False, True):
+        for topic, kind in channels(["a", "b"], in_line(2).near, in_realtime=in_realtime).items():
+            check(kind.schema(["a", "b"]), topic)
+
+
+def placed(transforms: list[dict[str, Any]]) -> dict[str, np.ndarray[Any, Any]]:
+    """Each frame on the earth, (4, 4), as the schema defines transforms."""
+    found = {EARTH: np.eye(4)}
+    for one in transforms:
+        x, y, z, w = (one["rotation"][name] for name in "xyzw")
+        within = np.eye(4)
+        within[:3, :3] = [
+            [1 - 2 * (y * y + z * z), 2 * (x * y - z * w), 2 * (x * z + y * w)],
+            [2 * (x * y + z * w), 1 - 2 * (x * x + z * z), 2 * (y * z - x * w)],
+            [2 * (x * z - y * w), 2 * (y * z + x * w), 1 - 2 * (x * x + y * y)],
+        ]
+        within[:3, 3] = [one["translation"][name] for name in "xyz"]
+        found[one["child_frame_id"]] = found[one["parent_frame_id"]] @ within
+    return found
+
+
+def test_frames_are_where_the_links_are(of: Spool, found: Found) -> None:
+    """A hundred times a second, on a support that moves and of a body that branches."""
+    run = recorded_trajectory(of)
+    joints_m = joint_positions_m(run.scenario.boards, run.orientations_rad)
+    shown = [tick for tick in (record.tick for record in of.ticks) if tick % 10 == 0]
+    assert [at_ns for at_ns, _ in found["/tf"]] == [log_time_ns(tick, 0.001) for tick in shown]
+    for tick, (_, body) in zip(shown, found["/tf"], strict=True):
+        frames = placed(body["transforms"])
+        forward_m = 0.0 if run.support is None else run.support[max(tick, 0), 2]
+        assert frames[SUPPORT][:3, 3] == pytest.approx([forward_m, 0.0, 0.0])
+        names = run.scenario.link_names
+        for link, (name, parent) in enumerate(
+            zip(names, run.scenario.structure.parents, strict=True)
+        ):
+            x_m, z_m = joints_m[max(tick, 0), parent + 1]
+            assert frames[name][:3, 3] == pytest.approx([x_m + forward_m, 0.0, z_m])
+            lean_rad = run.orientations_rad[max(tick, 0), link]
+            assert frames[name][:3, 2] == pytest.approx([np.sin(lean_rad), 0.0, np.cos(lean_rad)])
+
+
+def test_joint_states_are_those_of_the_plant(found: Found) -> None:
+    ticks = dict(found["/plant/tick"])
+    for at_ns, body in found["/joint_states"]:
+        for name, field in (
+            ("position", "angles_rad"), ("velocity", "rates_rad_s"), ("effort", "torques_nm"),
+        ):  # fmt: skip
+            assert {one["name"]: one[name] for one in body["joints"]} == ticks[at_ns][field]
+
+
+def test_a_halo_is_around_each_board_that_may_move(of: Spool, found: Found) -> None:
+    """Whoever begins to look anywhere finds the whole scene in the last message before."""
+    scenes = dict(found["/scene"])
+    latest = found["/scene"][0][1]
+    names = of.scenario.link_names
+    for at_ns, body in found["/plant/tick"]:
+        if body["tick"] % 10:
+            continue
+        latest = scenes.get(at_ns, latest)
+        haloed = {one["id"] for one in latest["entities"] if len(one["spheres"]) > 1}
+        answers = {
+            name
+            for joint, name in zip(of.scenario.joints, names, strict=True)
+            if dict(found[f"/{joint}/torque"]).get(at_ns, {}).get("enabled")
+        }
+        assert haloed == answers
+        assert [one["id"] for one in latest["entities"]] == [SUPPORT, *names]
+
+
+def test_the_log_tells_what_the_report_tells(of: Spool, found: Found) -> None:
+    told = [body["message"] for _, body in found["/log"] if not body["message"].startswith("epoch")]
+    assert sorted(told) == sorted(one.words for one in happenings(recorded_trajectory(of)))
+    unclear = [body["epoch"] for _, body in found["/epoch"] if sum(body["y"].values()) != 1]
+    warned = [body["message"] for _, body in found["/log"] if body["message"].startswith("epoch")]
+    assert [int(words.split()[1].rstrip(":")) for words in warned] == unclear
+
+
+def test_viewers_cost_less_than_a_tenth_of_the_file(tmp_path: Path) -> None:
+    path, without = written(recorded("storm"), tmp_path), tmp_path / "without.mcap"
+    with path.open("rb") as whole, without.open("wb") as file:
+        writer = Writer(file, compression=CompressionType.ZSTD, enable_data_crcs=True)
+        writer.start()
+        numbers: dict[str, int] = {}
+        for schema, channel, message in make_reader(whole).iter_messages(log_time_order=False):
+            if schema is None or schema.name in PUBLISHED:
+                continue
+            if channel.topic not in numbers:
+                schema_id = writer.register_schema(schema.name, schema.encoding, schema.data)
+                numbers[channel.topic] = writer.register_channel(channel.topic, "json", schema_id)
+            writer.add_message(
+                numbers[channel.topic], message.log_time, message.data, message.log_time
+            )
+        writer.finish()
+    assert path.stat().st_size < 1.1 * without.stat().st_size

@@ -1,0 +1,70 @@
+"""What is measured of a run whose body changed, against the body that the plant had."""
+
+from functools import cache
+
+import numpy as np
+
+from decmesh.launch.twin import Twin
+from decmesh.metrics.foot_margin import cop_m
+from decmesh.metrics.indices import controlled_variables, samples
+from decmesh.recording.changing_body import as_it_was, bodies
+from decmesh.recording.posture import com_m
+from decmesh.recording.trajectory import Trajectory, trajectory
+from decmesh.scenario.load import load
+from decmesh.tabular.columns import Floats
+
+ON, OFF = 100, 200
+EVENTS = (
+    "event=[{at_s=0.1, do='load', segment='thigh', mass_kg=20.0, point_m=0.4},"
+    " {at_s=0.2, do='unload', segment='thigh', mass_kg=20.0, point_m=0.4}]"
+)
+
+
+@cache
+def played() -> tuple[Trajectory, Floats, Floats]:
+    """A run, and for each tick the centre of mass and the centre of pressure that the plant had."""
+    beside = [f"board.{i}.link.com_forward_m={value}" for i, value in ((0, -0.02), (1, 0.03))]
+    foot = "board.0.foot={ahead_m=9, behind_m=9}"
+    scenario = load("paper", ["run.duration_s=0.3", EVENTS, foot, *beside])
+    twin = Twin(scenario)
+    body = twin.lockstep.plant.body
+    records, coms_m, cops_m = [], [], []
+    while not twin.lockstep.plant.over:
+        twin.think()
+        if twin.lockstep.plant.tick >= 0:
+            coms_m.append(body.chain.com_m(body.angles_rad))
+        records.append(twin.lockstep.close())
+        if twin.lockstep.plant.tick > 0:
+            cops_m.append(body.foot_cop_m)
+    run = trajectory(scenario, records, twin.lockstep.plant.outcome(1.0))
+    return run, np.array(coms_m), np.array(cops_m)
+
+
+def test_the_body_of_each_time_is_known() -> None:
+    (first, before), (put_on, loaded), (taken_off, after) = bodies(played()[0])
+    assert (first, put_on, taken_off) == (0, ON, OFF)
+    masses_kg = [[board.link.mass_kg for board in boards] for boards in (before, loaded, after)]
+    assert masses_kg == [[10.0, 10.0, 30.0], [10.0, 30.0, 30.0], [10.0, 10.0, 30.0]]
+
+
+def test_the_centre_of_mass_is_that_of_the_body_as_it_was() -> None:
+    run, coms_m, _ = played()
+    found_m = as_it_was(run, np.arange(run.ticks), run.orientations_rad[:-1], com_m)
+    np.testing.assert_allclose(found_m, coms_m, atol=1e-12)
+    assert np.abs(found_m - com_m(run.scenario.boards, run.orientations_rad[:-1])).max() > 0.01
+
+
+def test_body_sway_is_that_of_the_body_as_it_was() -> None:
+    run, coms_m, _ = played()
+    (sway,) = (found for found in controlled_variables(run) if found.name == "BS")
+    there = samples(run).states
+    np.testing.assert_allclose(sway.values_rad, np.arctan2(*coms_m[there].T), atol=1e-12)
+
+
+def test_the_centre_of_pressure_is_the_one_that_the_force_plate_shows() -> None:
+    """But for the weight, which is that of the tick before: in two ticks of another body."""
+    run, _, cops_m = played()
+    apart_m = np.abs(cop_m(run) - cops_m)[20:]
+    changed = [ON - 20, OFF - 20]
+    assert np.delete(apart_m, changed).max() < 1e-3
+    assert apart_m[changed].min() > 2e-3

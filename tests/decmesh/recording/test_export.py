@@ -1,0 +1,61 @@
+"""Exported tables are for programs that know nothing of us: names for numbers, a column a field."""
+
+import json
+from math import isnan
+from pathlib import Path
+
+import numpy as np
+import pytest
+from pyarrow import parquet
+
+from decmesh.recording.reading import read_recording
+from decmesh.recording.table_files import Table, write_tables
+from protocol.robot.events import event_of, tag_of
+from protocol.robot.named_events import named
+from tests.decmesh.spools import spool, timed
+from tests.recorded import tables, write_mcap
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def events(tmp_path_factory: pytest.TempPathFactory) -> Table:
+    """Of a run in which much happens."""
+    path = tmp_path_factory.mktemp("storm") / "run.mcap"
+    of = timed(spool("storm"))
+    write_mcap(of, path)
+    return tables(read_recording(path))["events"]
+
+
+def test_an_event_has_a_column_for_each_of_its_fields_and_names_boards(events: Table) -> None:
+    of = spool("storm")
+    happened = [(r.tick, event) for r in of.ticks for event in r.events]
+    rows = zip(*(column.tolist() for column in events.values()), strict=True)
+    for (tick, event), values in zip(happened, rows, strict=True):
+        row = {name: value for name, value in zip(events, values, strict=True) if value is not None}
+        assert (row.pop("tick"), row.pop("what")) == (tick, tag_of(event))
+        assert row.pop("time_s") == pytest.approx(tick / 1000)
+        assert event_of(json.loads(row.pop("event_json"))) == event
+        expected = named(event, of.scenario)
+        expected.update(expected.pop("changes", {}))
+        assert set(row) == set(expected)
+        for name in set(row) - {"pairs", "sides"}:
+            assert row[name] == expected[name]
+    assert events["what"][0] == "admitted"
+    assert events["board"][0] == "ankle"
+    assert "knee_to_hip hip_to_knee" in events["pairs"]
+    assert "ankle knee | hip" in events["sides"]
+
+
+def test_nothing_is_empty_null_or_a_value_that_cannot_be(events: Table, tmp_path: Path) -> None:
+    """In CSV, in Parquet, and in numpy's file, which knows no nothing."""
+    for ending in ("csv", "parquet", "npz"):
+        write_tables({"events": events}, tmp_path, ending)
+    first_line = (tmp_path / "events.csv").read_text(encoding="utf-8").splitlines()[1]
+    assert first_line.startswith("-10,-0.01,admitted,,ankle,,")
+    row = parquet.read_table(tmp_path / "events.parquet").to_pylist()[0]
+    assert (row["board"], row["incarnation"], row["force_n"]) == ("ankle", 1, None)
+    with np.load(tmp_path / "events.npz") as arrays:
+        assert (arrays["board"][0], arrays["incarnation"][0]) == ("ankle", 1)
+        assert isnan(arrays["force_n"][0])
+        assert (arrays["ticks"][0], arrays["why"][0]) == (-1, "")

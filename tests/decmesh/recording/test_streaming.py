@@ -1,0 +1,129 @@
+"""Chunk sizes, disk-backed columns and time ranges do not change any value."""
+
+import json
+import tracemalloc
+from dataclasses import fields
+
+import numpy as np
+import pytest
+
+from decmesh.api.run import load
+from decmesh.failure import FailedError
+from decmesh.recording import chunk, export, source
+from decmesh.recording.mcap import container, writer
+from decmesh.recording.reading import read_recording
+from decmesh.recording.replay import window
+from decmesh.recording.table_files import write_tables
+from decmesh.recording.time_range import TimeRange
+from decmesh.tabular import columns
+from tests.decmesh.cli.test_recordings import read_csv, spooled, typed
+from tests.decmesh.spools import by_the_wall, spool, timed
+from tests.recorded import replay, tables, write_mcap
+
+pytestmark = pytest.mark.slow
+
+RUNS = {
+    "storm": lambda: timed(spool("storm")),
+    "realtime": by_the_wall,
+    "support": lambda: spool("tilt", "run.duration_s=0.4", "event.0.at_s=0.05"),
+}
+
+
+def shrink(monkeypatch):
+    """Make a short run behave like a long one."""
+    monkeypatch.setattr(chunk, "FRAMES_PER_CHUNK", 21)
+    monkeypatch.setattr(writer, "CHUNK_BYTES", 50_000)
+    monkeypatch.setattr(columns, "RESIDENT_BYTES_MAX", 256)
+    monkeypatch.setattr(columns, "BLOCK_ROWS", 37)
+    monkeypatch.setattr(source, "MARGIN_TICKS", 40)
+
+
+def exported(folder, *options):
+    typed("export", folder, "--to", "csv", *options)
+    return read_csv(folder / "ticks.csv")
+
+
+@pytest.mark.parametrize("name", RUNS)
+def test_small_chunks_give_the_same_tables_and_replay(name, tmp_path, monkeypatch):
+    write_mcap(RUNS[name](), tmp_path / "run.mcap")
+    expected, verified = tables(read_recording(tmp_path))["ticks"], typed("replay", tmp_path).stdout
+    timing = load(tmp_path).summary["realtime"]
+    shrink(monkeypatch)
+    monkeypatch.setattr(export, "CELLS_PER_BLOCK", 100)
+    write_mcap(RUNS[name](), tmp_path / "run.mcap")
+    typed("export", tmp_path, "--to", "npz")
+    with np.load(tmp_path / "ticks.npz") as arrays:
+        np.testing.assert_equal(dict(arrays), expected)
+    assert typed("replay", tmp_path, "--python-boards").stdout == verified
+    assert load(tmp_path).summary["realtime"] == timing
+
+
+@pytest.mark.parametrize("name", RUNS)
+def test_a_time_range_is_a_slice_of_the_whole_run(name, tmp_path, monkeypatch):
+    shrink(monkeypatch)
+    write_mcap(RUNS[name](), tmp_path / "run.mcap")
+    whole, part = exported(tmp_path), exported(tmp_path, "--start", "170ms", "--end", "0.3s")
+    assert part == {column: values[170:300] for column, values in whole.items()}
+    run, excerpt = load(tmp_path), load(tmp_path, start_s=0.17, end_s=0.3)
+    assert np.array_equal(excerpt.ticks.angles_rad, run.ticks.angles_rad[170:301])
+    assert excerpt.ticks.events == [entry for entry in run.ticks.events if entry[0] < 300]
+    assert (excerpt.ending, load(tmp_path, start_s=0.17).ending) == ("excerpt", "complete")
+    for field in fields(run.epochs) if run.epochs else ():
+        expected = getattr(run.epochs, field.name)[2:3]
+        np.testing.assert_equal(getattr(excerpt.epochs, field.name), expected)
+
+
+def test_a_time_range_decompresses_only_its_own_chunks(tmp_path, monkeypatch):
+    shrink(monkeypatch)
+    write_mcap(spool("paper", "run.duration_s=1"), tmp_path / "run.mcap")
+    read, original = [], container._decompressed
+    monkeypatch.setattr(container, "_decompressed", lambda one: read.append(1) or original(one))
+    read_recording(tmp_path, TimeRange(0.5, 0.52))
+    partly = len(read)
+    read_recording(tmp_path)
+    assert partly < (len(read) - partly) / 4
+
+
+@pytest.mark.parametrize(("start_s", "end_s"), [(-1, None), (0.2, 0.1), (0.3, None), (50, 60)])
+def test_an_empty_time_range_is_rejected(start_s, end_s, tmp_path):
+    write_mcap(spool(), tmp_path / "run.mcap")
+    with pytest.raises(FailedError, match=f"{start_s} s") as caught:
+        load(tmp_path, start_s=start_s, end_s=end_s)
+    assert caught.value.code == 2
+
+
+def test_a_realtime_replay_needs_only_recent_frames(monkeypatch):
+    expected = replay(by_the_wall())
+    shrink(monkeypatch)
+    for name, value in (("LOOKAHEAD_TICKS", 80), ("HISTORY_TICKS_MIN", 120), ("HISTORY_S", 0)):
+        monkeypatch.setattr(window, name, value)
+    assert replay(by_the_wall()) == expected
+
+
+def test_the_pipeline_retains_no_ticks(tmp_path, monkeypatch):
+    """A retained tick takes at least 700 bytes."""
+    shrink(monkeypatch)
+    monkeypatch.setattr("plant_server.spool.spool.CHUNK_BYTES", 4000)
+    monkeypatch.setattr("plant_server.spool.spool.PART_RECORDS", 16)
+    peaks = []
+    for ticks in (20, 300, 1300):  # The first run imports modules and fills caches.
+        file = spooled(spool("paper", f"run.duration_s={ticks / 1000}"), tmp_path / str(ticks))
+        tracemalloc.start()
+        try:
+            typed("recover", file)
+            assert json.loads(typed("replay", file.parent, "--json").stdout)["identical"]
+            peaks.append(tracemalloc.get_traced_memory()[1])
+        finally:
+            tracemalloc.stop()
+    assert peaks[2] - peaks[1] < 1000 * 350
+
+
+@pytest.mark.parametrize("ending", ["csv", "npz", "parquet"])
+def test_a_failed_export_leaves_no_file(ending, tmp_path):
+    def blocks():
+        yield {"tick": np.arange(3)}
+        raise OSError(28, "No space left on device")
+
+    with pytest.raises(OSError, match="No space"):
+        write_tables({"ticks": blocks()}, tmp_path, ending)
+    assert list(tmp_path.iterdir()) == []

@@ -1,0 +1,149 @@
+"""Names of as many letters as there may be: every figure has room, and no legend hides a curve."""
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import numpy as np
+import pytest
+from matplotlib import style
+from matplotlib.axes import Axes
+from matplotlib.backends.backend_agg import FigureCanvasAgg
+from matplotlib.figure import Figure
+from matplotlib.text import Text
+from matplotlib.transforms import Bbox
+
+from decmesh.plots.figures import STYLE, stacked
+from decmesh.recording.arrays import Recording
+from decmesh.report.compose import compose
+from decmesh.report.runs import look_at
+from decmesh.scenario.load import load
+from tests.decmesh.recordings import chain, long_names, read_back, recording, run
+from tests.decmesh.spools import SHORT
+from tests.realtime.robot import MS, Host, RealtimeRobot
+
+pytestmark = pytest.mark.slow
+
+TOUCH_PIXELS = 1.0
+"""Drawn at 300 dots an inch: less is rounding."""
+Makes = dict[str, Callable[[], Figure]]
+
+
+def makes(*recordings: Recording) -> Makes:
+    """What draws each picture of a report."""
+    runs = [look_at(of, f"run {number}", number) for number, of in enumerate(recordings, 1)]
+    _page, pictures = compose(runs)
+    return {image.name: make for image, make in zip(pictures.images, pictures.makes, strict=True)}
+
+
+def by_the_wall(name: str) -> Recording:
+    scenario = load(name, ["run.mode=realtime", *SHORT["storm"]])
+    return read_back(RealtimeRobot(scenario, Host(busy=0.05, busy_ns=12 * MS)).spool())
+
+
+@pytest.fixture(scope="module")
+def drawn(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Figure]:
+    """Every picture of runs in lockstep and in realtime, and of a chain of eleven boards."""
+    name = long_names(tmp_path_factory.mktemp("names"))
+    folder = tmp_path_factory.mktemp("chain")
+    found = {
+        **makes(recording(run(name, *SHORT["storm"]))),
+        **{f"realtime {key}": make for key, make in makes(by_the_wall(name)).items()},
+        **{f"chain {key}": make for key, make in makes(recording(chain(folder, 11, 2.0))).items()},
+        "paper motion": lambda: stacked([("", run("paper", "run.duration_s=2"))], strip=True),
+        "short foot": makes(recording(run("short-foot", "event.0.at_s=0.2", "run.duration_s=1")))[
+            "foot"
+        ],
+    }
+    with style.context(["default", STYLE]):
+        figures = {key: make() for key, make in found.items()}
+        for figure in figures.values():
+            FigureCanvasAgg(figure).draw()  # type: ignore[no-untyped-call]
+    return figures
+
+
+def shown(figure: Figure) -> Iterator[tuple[str, Bbox]]:
+    """Every text that is on a figure, and where."""
+    beyond = _beyond(figure)
+    for text in figure.findobj(Text):
+        assert isinstance(text, Text)
+        if text.get_visible() and text.get_text().strip() and text not in beyond:
+            yield text.get_text(), text.get_window_extent()
+
+
+def _beyond(figure: Figure) -> set[Text]:
+    """Numbers of axes that lie outside of the axes' limits: they are there, and not drawn."""
+    axes = [axis for one in figure.axes for axis in (one.xaxis, one.yaxis)]
+    every = {tick for axis in axes for tick in (*axis.majorTicks, *axis.minorTicks)}
+    drawn = {tick for axis in axes for tick in axis._update_ticks()}  # type: ignore[union-attr]
+    return {label for tick in every - drawn for label in (tick.label1, tick.label2)}
+
+
+def test_every_text_is_within_its_figure(drawn: dict[str, Figure]) -> None:
+    assert len(drawn) > 20
+    for name, figure in drawn.items():
+        width, height = figure.get_size_inches() * figure.dpi
+        for text, box in shown(figure):
+            place = (round(box.x0), round(box.y0), round(box.x1), round(box.y1))
+            assert box.x0 >= -TOUCH_PIXELS, f"{name}: {text!r} is cut on the left, {place}"
+            assert box.x1 <= width + TOUCH_PIXELS, f"{name}: {text!r} is cut on the right, {place}"
+            assert box.y0 >= -TOUCH_PIXELS, f"{name}: {text!r} is cut below, {place}"
+            assert box.y1 <= height + TOUCH_PIXELS, f"{name}: {text!r} is cut above, {place}"
+
+
+def curves(axes: Axes) -> Iterator[np.ndarray]:
+    """Points of lines and dots, in pixels, close enough together that none is jumped over."""
+    for line in axes.lines:
+        points = line.get_transform().transform(np.column_stack(line.get_data(orig=False)))
+        points = points[np.isfinite(points).all(axis=1)]
+        if line.get_linestyle() != "None" and len(points) > 1:
+            steps = np.linspace(0.0, 1.0, 20)[:, None, None]
+            points = (points[:-1] + steps * np.diff(points, axis=0)).reshape(-1, 2)
+        yield points
+    for dots in axes.collections:
+        yield dots.get_offset_transform().transform(np.ma.filled(dots.get_offsets(), np.nan))
+
+
+def test_no_legend_hides_a_curve(drawn: dict[str, Figure]) -> None:
+    legends = 0
+    for name, figure in drawn.items():
+        own = [(axes.get_legend(), [axes]) for axes in figure.axes if axes.get_legend()]
+        for legend, others in [*own, *((legend, figure.axes) for legend in figure.legends)]:
+            assert legend is not None
+            legends += 1
+            box = legend.get_window_extent()
+            for axes in others:
+                for points in curves(axes):
+                    hidden = box.contains(*points.T) if len(points) == 1 else _any(box, points)
+                    assert not hidden, f"{name}: the legend hides a curve"
+    assert legends > 10
+
+
+def _any(box: Bbox, points: np.ndarray) -> bool:
+    return bool(box.count_contains(points))
+
+
+def test_names_of_rows_do_not_run_into_what_they_name(drawn: dict[str, Figure]) -> None:
+    for name, figure in drawn.items():
+        for axes in figure.axes:
+            left = axes.get_window_extent().x0
+            for label in axes.get_yticklabels():
+                if label.get_text().strip() and axes.yaxis.get_ticks_position() == "left":
+                    assert label.get_window_extent().x1 <= left, f"{name}: {label.get_text()}"
+
+
+def test_shares_of_deadlines_have_a_key(drawn: dict[str, Figure]) -> None:
+    texts = [text for text, _box in shown(drawn["realtime deadlines"])]
+    assert {"missed", "0 %", "1 %", "10 %", "100 %"} <= set(texts)
+
+
+@pytest.mark.parametrize("letters", [1, 16])
+def test_the_paper_looks_as_it_did_and_others_get_the_room_that_they_need(
+    letters: int, tmp_path: Path
+) -> None:
+    name = "paper" if letters == 1 else long_names(tmp_path)
+    settings = ["run.duration_s=0.5"] if letters == 1 else SHORT["storm"]
+    with style.context(["default", STYLE]):
+        first, *_ = stacked([("", run(name, *settings))], strip=True).axes
+    place = first.get_position()
+    assert (place.x0 * 7.16 == pytest.approx(0.62)) == (letters == 1)
+    assert place.x1 * 7.16 == pytest.approx(0.62 + 2.86)

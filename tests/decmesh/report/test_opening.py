@@ -1,0 +1,82 @@
+"""The verdict and the headline figures at the top of a report."""
+
+from dataclasses import astuple, replace
+
+import pytest
+
+from decmesh.report.compose import compose
+from decmesh.report.opening import opening
+from decmesh.report.page import PageTable
+from decmesh.report.runs import look_at
+from decmesh.text.abbreviations import explained
+from protocol.robot.events import Departure
+from tests.decmesh.recordings import recording, run
+
+SHORT = "run.duration_s=1"
+FALLS = ("hotplug-limp", 'event=[{at_s=0.0, do="unplug", joint="knee"}]')
+
+
+def reported(trajectory):
+    return look_at(recording(trajectory), "folder")
+
+
+def values(trajectory):
+    return [one.value for one in opening(reported(trajectory), several=False).headlines]
+
+
+@pytest.mark.parametrize(
+    ("scenario", "changes", "severity"),
+    [
+        (("paper", SHORT), {}, "good"),
+        (("paper", SHORT), {"ending": "stopped"}, "caution"),
+        (("paper", SHORT), {"events": [(5, Departure(1, "died"))]}, "failure"),
+        (("lossy", SHORT, "link.0.loss=0.6"), {}, "caution"),
+        (FALLS, {}, "failure"),
+    ],
+)
+def test_only_a_complete_run_without_warnings_is_good(scenario, changes, severity):
+    found = opening(reported(replace(run(*scenario), **changes)), several=False)
+    assert found.severity == severity
+    assert scenario[0] in found.origin
+
+
+def test_the_headline_figures_agree_with_the_summary():
+    lossy = run("lossy", "run.duration_s=2", "link.0.loss=0.4")
+    summary = reported(lossy).summary
+    _, latency, failed, leader, overshoot = values(lossy)
+    (warning,) = (one for one in summary["verdicts"] if one["kind"] == "failed-elections")
+    assert warning["message"].startswith(f"{failed} of 20 ")
+    assert latency == f"{summary['consensus']['latency_ms']['p50']:g} ms"
+    assert leader == f"≥{summary['consensus']['time_to_leader_ms']['p50']:g} ms"
+    largest = max(one["overshoot_deg"] or 0.0 for one in summary["indices"].values())
+    assert overshoot == f"{largest:.2f}°"
+
+
+def test_the_report_marks_lower_bounds_and_states_the_elections_covered():
+    found = reported(run("paper", SHORT, 'event=[{at_s=0.2, do="cut", link="all"}]'))
+    rounds, latency, _, leader, _ = map(astuple, opening(found, several=False).headlines)
+    assert all("2 of 10 elections" in detail for detail in (rounds[2], latency[2]))
+    assert leader[1] == "≥300 ms"
+    page, _ = compose([found])
+    tables = [
+        one for section in page.sections for one in section.blocks if isinstance(one, PageTable)
+    ]
+    rows = {row[0]: list(row[1:]) for table in tables for row in table.rows}
+    assert rows["time to leader, simulated (ms)"] == ["≥300", "≥800", "≥800", "10", "8"]
+    assert rows["time to agreement, simulated (ms)"] == ["2", "2", "2", "2 of 10"]
+    assert "2 of 10 elections" in rows["time to agreement (simulated)"][0]
+    assert "lower bound" in rows["time to leader (simulated)"][0]
+
+
+def test_figures_without_a_meaning_are_blank():
+    assert values(run("paper", SHORT, "election.enabled=false"))[:4] == ["-"] * 4
+    assert values(run(*FALLS))[4] == "-"
+
+
+def test_captions_explain_the_abbreviations():
+    page, _ = compose([reported(run("paper", SHORT))])
+    figure, table = page.sections[0].blocks[:2]
+    assert page.title == "paper"
+    assert all(f" {name}: " in figure.reading for name in ("TS", "THS", "SS"))
+    assert all(f" {name}: " in table.reading for name in ("TS", "KNEE", "BS"))
+    assert explained([]) == ""

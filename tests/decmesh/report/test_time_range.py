@@ -1,0 +1,71 @@
+"""The report and playback of a time range agree with those of the whole run."""
+
+import subprocess
+import sys
+
+import pytest
+
+from decmesh.live.recorded_run import RecordedRun
+from decmesh.plots.figures import encoded
+from decmesh.recording.time_range import TimeRange
+from decmesh.report.compose import compose
+from decmesh.report.runs import read_runs
+
+pytestmark = pytest.mark.slow
+
+
+def decmesh(*arguments):
+    command = [sys.executable, "-m", "decmesh", *arguments]
+    return subprocess.run(command, capture_output=True, text=True, check=False)
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    path = tmp_path_factory.mktemp("range") / "storm"
+    assert decmesh("run", "storm", "--twin", "--out", path).returncode == 0
+    return path
+
+
+@pytest.fixture(scope="module")
+def runs(folder):
+    return [*read_runs([folder]), *read_runs([folder], TimeRange(3.05, 6.0))]
+
+
+def figure(run, name):
+    _page, pictures = compose([run], epoch=40)
+    return pictures.makes[[image.name for image in pictures.images].index(name)]()
+
+
+def test_an_epoch_is_drawn_as_in_the_whole_run(runs):
+    whole, part = (encoded(figure(run, "epoch"), "png") for run in runs)
+    assert whole == part
+
+
+def test_axes_and_events_cover_the_range(runs):
+    whole, part = runs
+    for axes in (figure(part, "motion").axes[0], *figure(part, "elections").axes):
+        assert axes.get_xlim() == pytest.approx((3.05, 6.0))
+    assert min(span.first_tick for span in part.happened) == 3050
+    assert max(span.end_tick for span in part.happened) == 6000
+    inside = [event for event in whole.happenings if 3050 <= event.tick < 6000]
+    assert [event for event in part.happenings if 0 < event.tick < 6000] == inside
+
+
+def test_playback_shows_the_same_robot(runs):
+    whole, part = (RecordedRun("", run.recording) for run in runs)
+    for tick in range(3100, 6000, 97):
+        assert part.at(tick) == whole.at(tick)
+    assert (part.at(0).tick, part.at(9000).tick) == (3050, 6000)
+    assert (part.points()[0][0], part.points()[-1][0]) == (3.05, 5.999)
+
+
+def test_the_command_reports_a_single_tick(folder):
+    done = decmesh("report", folder, "--start", "3.05s", "--end", "3.051s", "--still", "3.05s")
+    assert (done.returncode, done.stderr) == (0, "")
+    assert "from 3.05 s to 3.051 s" in (folder / "report.html").read_text(encoding="utf-8")
+
+
+def test_a_still_outside_the_range_is_rejected(folder):
+    done = decmesh("report", folder, "--start", "3s", "--still", "1s")
+    assert done.returncode == 2
+    assert "outside the time range" in done.stderr

@@ -1,0 +1,97 @@
+"""Scenario files that nobody means well: one line each, soon, and nothing of theirs on a screen."""
+
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from decmesh.scenario.load import COMPLAINTS_MAX, load
+from decmesh.scenario.reading import FILE_BYTES_MAX
+from protocol.process.exit_codes import ExitCode
+from protocol.robot.scenario import ScenarioError
+from tests.commands import decmesh
+
+BOARD = """
+[[board]]
+joint = "{joint}"
+controls = "joint-angle"
+servo = {{kp_nm_rad = 1.0, kd_nm_s_rad = 1.0}}
+link = {{name = "{joint}", mass_kg = 1.0, length_m = 1.0, com_m = 0.5}}
+"""
+TITLE = "\x1b]0;owned\x07"
+
+
+def boards(count: int) -> str:
+    return "".join(BOARD.format(joint=f"j{i}") for i in range(count))
+
+
+@pytest.mark.parametrize(
+    ("text", "line"),
+    [
+        ("x = " + "[" * 200_000, "nested too deep"),
+        ("x" + ".a" * 20_000 + " = 1", "32 parts"),
+        ("[" + "'a b' . " * 20_000 + "b]", "32 parts"),
+        ("x = {" * 20_000, "nested too deep"),
+        ("x = " + "9" * 100_000, "invalid TOML"),
+        ("#" * (FILE_BYTES_MAX + 1), "4 MiB"),
+        (boards(9000), "board: 9000 boards"),
+        ("[run]\nsubsteps = 1_000_000_000", "run.substeps: "),
+        ("[election]\nrounds = 1_000_000_000_000", "election.rounds: "),
+        ("[run]\ntick_ms = nan", "run.tick_ms: "),
+        ("[run]\ntick_ms = 0", "run.tick_ms: "),
+        ("[rig]\nname = '../../x'", "rig.name: "),
+    ],
+)
+def test_what_is_none_is_refused_at_once(tmp_path: Path, text: str, line: str) -> None:
+    path = tmp_path / "evil.toml"
+    extends = "" if "[[board]]" in text else 'extends = "paper"\n'
+    path.write_text(extends + text, encoding="utf-8")
+    started_s = time.process_time()
+    with pytest.raises(ScenarioError, match=line):
+        load(str(path))
+    assert time.process_time() - started_s < 5.0
+
+
+def test_as_many_mistakes_are_told_as_somebody_reads(tmp_path: Path) -> None:
+    path = tmp_path / "evil.toml"
+    path.write_text(boards(200).replace("1.0", "-1.0"), encoding="utf-8")
+    with pytest.raises(ScenarioError) as refused:
+        load(str(path))
+    *_, last = lines = str(refused.value).splitlines()
+    assert len(lines) == COMPLAINTS_MAX + 1
+    assert "more errors" in last
+
+
+def in_file(path: Path) -> list[str]:
+    path.write_text(BOARD.format(joint="\\u001b]0;owned\\u0007"), encoding="utf-8")
+    return [str(path)]
+
+
+def in_key(path: Path) -> list[str]:
+    path.write_text('extends = "paper"\n"\\u009bred" = 1\n', encoding="utf-8")
+    return [str(path)]
+
+
+def in_name(path: Path) -> list[str]:
+    strange = path.with_name(f"{TITLE}.toml")
+    strange.write_text('extends = "paper"\nx = 1\n', encoding="utf-8")
+    return [str(strange)]
+
+
+def in_setting(_path: Path) -> list[str]:
+    return ["paper", "--set", f"board.0.joint={TITLE}"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("where", [in_file, in_key, in_name, in_setting])
+def test_no_control_character_reaches_the_terminal(
+    tmp_path: Path, where: Callable[[Path], list[str]]
+) -> None:
+    words = where(tmp_path / "evil.toml")
+    for more in ([], ["--json"]):
+        done = decmesh("check", *words, *more)
+        assert done.returncode == ExitCode.BAD_INPUT
+        told = done.stdout + done.stderr
+        assert told.replace("\n", "").isprintable(), ascii(told)
+        assert "owned" in told or "red" in told

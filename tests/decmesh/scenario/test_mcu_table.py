@@ -1,0 +1,55 @@
+"""`[board.mcu]` is resolved without a toolchain."""
+
+import pytest
+from msgspec.structs import replace
+
+from decmesh.scenario.load import load
+from module_agent.firmware.config import board_config
+from protocol.robot.host_paths import without_host_paths
+from protocol.robot.scenario import ScenarioError, canonical, decode
+
+KNEE = "board.knee.mcu.core=cortex-m7"
+
+
+def test_cortex_m_is_the_paper_robot(monkeypatch):
+    monkeypatch.setenv("PATH", "")
+    emulated, paper = load("cortex-m"), load("paper", ["run.arithmetic=portable"])
+    assert emulated.emulated == {0, 1, 2}
+    assert tuple(replace(board, mcu=None) for board in emulated.boards) == paper.boards
+    assert (emulated.run, emulated.election) == (paper.run, paper.election)
+
+
+def test_only_an_emulated_board_switches_to_portable_arithmetic():
+    scenario = load("paper", [KNEE])
+    found = [board_config(scenario, joint).arithmetic for joint in scenario.joints]
+    assert found == ["libm", "portable", "libm"]
+
+
+def test_the_digest_covers_the_content_of_an_elf_but_not_its_path(tmp_path):
+    digests = []
+    for name, content in (("a", b"one"), ("b", b"one"), ("a", b"two")):
+        (tmp_path / name).write_bytes(content)
+        scenario = load("paper", [f"board.knee.mcu.elf={tmp_path / name}"])
+        digests.append(scenario.digest)
+    assert digests[0] == digests[1] != digests[2]
+    assert decode(canonical(without_host_paths(scenario))).rig.firmware == {"knee": "a"}
+    assert scenario.foreign == {1}
+
+
+@pytest.mark.parametrize(
+    ("setting", "facts"),
+    [
+        ("run.mode=realtime", ("board.1.mcu", "realtime")),
+        ("board.knee.command=['true']", ("board.1.mcu", "command")),
+        ("election.rule=hysteresis:Hysteresis", ("board.1.mcu", "election.rule")),
+        ("controller=computed_torque:ComputedTorque", ("board.1.mcu", "controller")),
+        ("board.knee.mcu.elf=absent.elf", ("board.knee.mcu.elf", "absent.elf")),
+        ("board.knee.mcu.clock_mhz=0", ("board.1.mcu.clock_mhz",)),
+        ("board.knee.mcu.core=avr", ("board.1.mcu.core", "cortex-m4f")),
+    ],
+)
+def test_errors_are_one_line_with_the_key(setting, facts):
+    with pytest.raises(ScenarioError) as raised:
+        load("paper", [KNEE, setting], lambda _source: False)
+    (line,) = str(raised.value).splitlines()
+    assert all(fact in line for fact in facts)

@@ -1,0 +1,100 @@
+"""Settings: a key leads to one value, or to the same value of several entries of a list."""
+
+from typing import Any
+
+import pytest
+
+from decmesh.scenario.load import load
+from decmesh.scenario.settings import change, value_of
+from protocol.robot.scenario import ScenarioError
+
+
+def body() -> dict[str, Any]:
+    return {
+        "run": {"seed": 1},
+        "board": [{"joint": "ankle", "imu": False}, {"joint": "hip", "imu": False}],
+        "event": [{"do": "push", "force_n": 1}, {"do": "cut"}, {"do": "push", "force_n": 2}],
+        "link": [{"link": "ankle-hip", "loss": 0.1}],
+    }
+
+
+def changed(*settings: str) -> dict[str, Any]:
+    tree = body()
+    assert [line for setting in settings for line in change(tree, setting)] == []
+    return tree
+
+
+def test_a_board_is_called_by_its_joint_or_its_number() -> None:
+    by_name, by_number = changed("board.hip.servo.kp=3"), changed("board.1.servo.kp=3")
+    assert by_name == by_number
+    assert by_name["board"][1]["servo"] == {"kp": 3}
+    assert by_name["board"][0] == body()["board"][0]
+
+
+def test_a_star_is_every_board() -> None:
+    boards = changed("board.*.imu=true", "board.*.servo.kp=3")["board"]
+    assert [(board["imu"], board["servo"]["kp"]) for board in boards] == [(True, 3)] * 2
+
+
+def test_events_are_called_by_what_they_do() -> None:
+    forces = [event.get("force_n") for event in changed("event.push.force_n=9")["event"]]
+    assert forces == [9, None, 9]
+
+
+@pytest.mark.parametrize(
+    ("setting", "added"),
+    [
+        ("link.loss=0.2", {"link": "all", "loss": 0.2}),
+        ("link.*.loss=0.2", {"link": "all", "loss": 0.2}),
+        ("link.ankle-hip.loss=0.2", {"link": "ankle-hip", "loss": 0.2}),
+    ],
+)
+def test_what_is_set_of_a_link_goes_over_what_the_file_says(setting: str, added: Any) -> None:
+    assert changed(setting)["link"] == [*body()["link"], added]
+    assert changed("link.0.loss=0.2")["link"] == [{"link": "ankle-hip", "loss": 0.2}]
+
+
+def test_links_of_a_scenario_without_any_can_be_made_bad_one_value_after_the_other() -> None:
+    found = load("paper", ["link.loss=0.2", "link.knee-hip.loss=0.5", "link.knee-hip.delay_ms=3"])
+    assert found.standing_link(0, 1).loss == found.standing_link(1, 0).loss == 0.2
+    assert found.standing_link(1, 2)[:1] == found.standing_link(2, 1)[:1] == (0.5,)
+    assert found.standing_link(2, 1).delay_ticks == 3
+
+
+@pytest.mark.parametrize(
+    ("setting", "instead"),
+    [
+        ("board.hipp.imu=true", "; did you mean 'hip'?"),
+        ("event.tilt.at_s=1", "; choose from push, cut"),
+        ("board.2.imu=true", ""),
+        ("link.ankle-hip.loss.x=1", ""),
+        ("run.seed.low=1", ""),
+    ],
+)
+def test_a_key_that_leads_nowhere_is_one_line_with_what_there_is(
+    setting: str, instead: str
+) -> None:
+    key = setting.partition("=")[0]
+    assert list(change(body(), setting)) == [f"--set {setting}: unknown key {key!r}{instead}"]
+
+
+def test_a_link_that_there_is_not_is_named() -> None:
+    with pytest.raises(ScenarioError, match="joint 'elbow'"):
+        load("paper", ["link.knee-elbow.loss=0.1"])
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        (".5", 0.5), ("-.5", -0.5), ("2.", 2.0), ("1.e3", 1000.0), ("007", 7), ("1_000", 1000),
+        ("False", False), ("TRUE", True), ("[.5,2., True]", [0.5, 2.0, True]),
+        ("{loss=.5}", {"loss": 0.5}), ("'a .5 True b'", "a .5 True b"), ('"a\\" 2. "', 'a" 2. '),
+        ("127.0.0.1", "127.0.0.1"), ("True .5", "True .5"), (".", "."),
+    ],
+)  # fmt: skip
+def test_numbers_and_booleans_in_common_spellings(text, expected):
+    assert repr(value_of(text)) == repr(expected)
+
+
+def test_a_description_stays_text():
+    assert changed("description=False")["description"] == "False"

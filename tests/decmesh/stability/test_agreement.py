@@ -1,0 +1,69 @@
+"""Predictions about the elections agree with runs of the firmware."""
+
+import pytest
+
+from decmesh.launch.twin import run_twin
+from decmesh.scenario.load import load
+from decmesh.stability.agreement import agreement
+from protocol.wire.frames import TorqueFrame, decode
+
+FAST = ["election.period_s=0.02", "run.duration_s=2"]
+
+
+def share_in_run(scenario):
+    """Return the share of epochs that end with several boards enabled."""
+    period, rounds = scenario.election.period_ticks, scenario.election.rounds
+    latches = [one for one in run_twin(scenario)[0] if one.tick > 0 and one.tick % period == rounds]
+    winners = [sum(decode(TorqueFrame, frame).enabled for frame in one.answers) for one in latches]
+    return sum(count > 1 for count in winners) / len(winners)
+
+
+@pytest.mark.parametrize(
+    ("name", "settings", "rounds"),
+    [
+        ("paper", ["link.delay_ms=2"], 6),
+        ("paper", ["link.knee-hip.delay_ms=3"], 5),
+        ("paper", ["link.jitter_ms=1"], 4),
+        ("paper", ["link.reorder=0.5"], 4),
+        ("paper", ["link.delay_ms=2", "election.period_s=0.004"], 6),
+        ("paper", ["link.delay_ms=1", "election.incomplete=keep-last"], 4),
+        ("paper", ['event=[{at_s=0.5, do="faults", link="all", delay_ms=2}]'], 6),
+        ("wireless", ["link.delay_ms=1"], 4),
+    ],
+)
+def test_the_advised_rounds_give_one_winner_in_every_epoch(name, settings, rounds):
+    scenario = load(name, [*FAST, *settings])
+    found = agreement(scenario)
+    assert (found.fails, found.rounds_needed) == (True, rounds)
+    assert share_in_run(scenario) > 0.0
+    fixed = load(name, [*FAST, *settings, *found.fix])
+    assert share_in_run(fixed) == 0.0
+    assert not agreement(fixed).fails
+
+
+def test_one_round_fewer_than_advised_is_not_enough():
+    assert share_in_run(load("paper", [*FAST, "link.delay_ms=2", "election.rounds=5"])) > 0.0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "settings", [["link.loss=0.2"], ["link.burst_start=0.05", "link.burst_end=0.2"]]
+)
+def test_the_expected_share_of_several_winners_is_that_of_a_run(settings):
+    """1,000 epochs have a standard error of about 0.012, and so has the prediction."""
+    scenario = load("paper", [*settings, "election.period_s=0.01"])
+    found = agreement(scenario)
+    assert not found.fails
+    assert found.several_winners == pytest.approx(share_in_run(scenario), abs=0.05)
+
+
+def test_perfect_links_and_disabled_elections_need_nothing():
+    assert agreement(load("paper"))[:4] == (2, (), False, 0.0)
+    assert agreement(load("paper", ["election.enabled=false", "link.delay_ms=2"])) is None
+
+
+def test_a_realtime_round_absorbs_one_period_of_delay():
+    def needed(delay_ms):
+        return agreement(load("paper", ["run.mode=realtime", f"link.delay_ms={delay_ms}"]))[0]
+
+    assert (needed(2), needed(3)) == (2, 4)

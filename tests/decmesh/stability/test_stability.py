@@ -1,0 +1,147 @@
+"""What would make a loop stable, and how it is said."""
+
+from pathlib import Path
+
+import pytest
+from msgspec import structs
+
+from decmesh.scenario.load import load
+from decmesh.scenario.reading import available
+from decmesh.stability.stability import stability
+from decmesh.stability.words import margins_table, verdict
+from tests.decmesh.stability.bodies import four_joints
+
+CHATTERS = ["board.2.servo.kd_nm_s_rad=150"]
+
+
+def kd(*values: float) -> list[str]:
+    return [f"board.{i}.servo.kd_nm_s_rad={value!r}" for i, value in enumerate(values)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", available(emulated=True))
+def test_every_scenario_that_comes_with_it_is_stable(name: str) -> None:
+    """Unless its controller is somebody's own, or is not linear, which is said."""
+    found = stability(load(name))
+    if name == "computed-torque":
+        assert found.stable is None
+        assert "hip" in str(found.hindrance)
+    elif name == "dec-pendulum":
+        assert found.stable is None
+        assert "ankle" in str(found.hindrance)
+    else:
+        assert found.stable is True
+
+
+@pytest.mark.slow
+def test_one_gain_eight_times_as_high_is_named_with_its_bounds() -> None:
+    scenario = load("paper", CHATTERS)
+    found = stability(scenario)
+    line = verdict(scenario, found)
+    assert found.culprit == "hip"
+    assert line.startswith("loop not stable: hip oscillates at 28 Hz")
+    assert "13.1 ms" in line
+    assert "board.2.servo.kd_nm_s_rad between 0.412 and 61.1" in line
+    assert line.endswith("or board.2.lumped_delay_ms of at most 4")
+    assert [joint.bounded for joint in found.joints] == [False, False, True]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("change", "stands"), [(0.99, True), (1.01, False)])
+def test_the_bounds_of_a_loop_that_is_not_stable_are_its_edges(
+    change: float, *, stands: bool
+) -> None:
+    found = stability(load("paper", CHATTERS)).joints[2]
+    assert found.kd_nm_s_rad is not None
+    high = found.kd_nm_s_rad.high * change
+    assert stability(load("paper", kd(116.49, 16.55, high))).stable is stands
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("delay_ms", "stands"), [(4, True), (5, False)])
+def test_so_is_the_delay(delay_ms: int, *, stands: bool) -> None:
+    settings = [*CHATTERS, f"board.2.lumped_delay_ms={delay_ms}"]
+    assert stability(load("paper", settings)).stable is stands
+
+
+@pytest.mark.slow
+def test_guessed_gains_of_four_joints_are_too_much_for_the_knee(tmp_path: Path) -> None:
+    scenario = load(four_joints(tmp_path))
+    found = stability(scenario)
+    assert (found.stable, found.culprit) == (False, "knee")
+    assert "board.1.servo.kd_nm_s_rad below 28.5" in verdict(scenario, found)
+
+
+@pytest.mark.slow
+def test_where_no_one_joint_is_to_blame_all_are_lowered(tmp_path: Path) -> None:
+    source, values = four_joints(tmp_path), (1200.0, 500.0, 500.0, 10.0)
+    scenario = load(source, kd(*values))
+    found = stability(scenario)
+    assert not any(joint.bounded for joint in found.joints)
+    assert found.kd_factor is not None
+    assert stability(load(source, kd(*(found.kd_factor * value for value in values)))).stable
+
+
+@pytest.mark.slow
+def test_where_no_damping_will_do_gains_come_from_the_body() -> None:
+    weak = [f"board.0.servo.{gain}=10" for gain in ("kp_nm_rad", "load_stiffness_nm_rad")]
+    scenario = load("paper", weak)
+    found = stability(scenario)
+    assert found.derived is not None
+    assert found.derived.kp_nm_rad == pytest.approx((465.98, 245.25, 73.57), rel=1e-3)
+    kp = [
+        f"board.{i}.servo.{gain}={value!r}"
+        for i, value in enumerate(found.derived.kp_nm_rad)
+        for gain in ("kp_nm_rad", "load_stiffness_nm_rad")
+    ]
+    assert stability(load("paper", [*kp, *kd(*found.derived.kd_nm_s_rad)])).stable
+    assert "339 ms" in verdict(scenario, found)
+
+
+@pytest.mark.slow
+def test_a_suggested_delay_is_at_least_one_tick_per_hop() -> None:
+    """This K_d needs a delay of 1 ms, but data from the hip takes 2 ms to reach the ankle."""
+    settings = ["board.0.servo.kd_nm_s_rad=12000"]
+    assert stability(load("paper", settings)).joints[0].delay_s_max is None
+
+
+def test_delays_at_their_minimum_are_not_reported_as_too_long() -> None:
+    delays = [f"board.{i}.lumped_delay_ms={100 * (2 - i)}" for i in range(3)]
+    scenario = load(
+        "paper", ["run.tick_ms=100", "run.substeps=auto", "election.period_s=1", *delays]
+    )
+    line = verdict(scenario, stability(scenario))
+    assert "2 ticks" in line
+
+
+@pytest.mark.slow
+def test_a_delay_alone_can_be_to_blame() -> None:
+    scenario = load("paper", ["board.0.lumped_delay_ms=300"])
+    line = verdict(scenario, stability(scenario))
+    assert line.endswith(" stable with board.0.lumped_delay_ms of at most 123")
+
+
+def test_a_state_that_is_too_large_is_not_judged() -> None:
+    scenario = load("paper", ["board.0.lumped_delay_ms=2000"])
+    line = verdict(scenario, stability(scenario))
+    assert "2,029" in line
+    assert "1,000" in line
+
+
+def test_nor_are_numbers_too_far_apart_to_compute_with() -> None:
+    """No file can have them: a plain `Scenario` can."""
+    scenario = load("paper")
+    stiff = structs.replace(scenario.boards[0].passive, damping_nm_s_rad=1e300)
+    ankle = structs.replace(scenario.boards[0], passive=stiff)
+    found = stability(structs.replace(scenario, boards=(ankle, *scenario.boards[1:])))
+    assert found.stable is None
+    assert "ill-conditioned" in str(found.hindrance)
+
+
+def test_the_table_has_a_row_for_each_joint() -> None:
+    scenario = load("paper")
+    table = margins_table(scenario, stability(scenario))
+    columns = [list(column.cells) for column in table.columns]
+    assert columns[0] == ["ankle", "knee", "hip"]
+    assert columns[2] == ["19.5 to 2,063", "0 to 39.3", "0.412 to 61.1"]
+    assert columns[5] == ["123 ms", "28 ms", "72 ms"]

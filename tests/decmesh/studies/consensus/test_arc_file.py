@@ -1,0 +1,143 @@
+"""Files of arcs: what they say, and what is wrong with them in one line."""
+
+from pathlib import Path
+
+import networkx as nx
+import pytest
+
+from decmesh.studies.consensus.arc_file import GraphFileOptions, read_arcs
+from decmesh.studies.consensus.graphs import Arc
+from decmesh.studies.consensus.run import grid
+
+LEG = "ankle knee  # the ankle hears the knee\nknee hip 1,3-4\n\nhip ankle\n"
+
+
+def write(folder: Path, text: str) -> Path:
+    path = folder / "leg.arcs"
+    path.write_text(text, encoding="utf-8")
+    return path
+
+
+def test_a_line_says_who_hears_whom_and_when(tmp_path: Path) -> None:
+    found = read_arcs(write(tmp_path, LEG))
+    assert found[:2] == ("leg", 3)
+    labels = found.labels
+    assert sorted(labels) == ["ankle", "hip", "knee"]
+    ankle, knee, hip = map(labels.index, ("ankle", "knee", "hip"))
+    assert set(found.arcs) == {Arc(knee, ankle), Arc(hip, knee, (1, 3, 4)), Arc(ankle, hip)}
+
+
+@pytest.mark.parametrize(
+    ("text", "complaint"),
+    [
+        ("", "leg.arcs: no arcs"),
+        ("ankle\n", "leg.arcs:1: no sender"),
+        ("# leg\nankle ankle\n", "leg.arcs: no arcs"),
+        ("a b\nb a\n\na b 2\n", "leg.arcs:4: duplicate arc"),
+        ("source,target\na,b\n\n,a\n", "leg.arcs:4: column 1"),
+        ("<graphml><graph", "leg.arcs: invalid GraphML"),
+        ('<!DOCTYPE a [<!ENTITY b "c">]><graphml/>', "entities"),
+        pytest.param("a b\n" * 300_000, "limit", id="oversized"),
+        ("0 1 0\n1 0 1\n0 1 0\n", "adjacency matrix"),
+        ("% weights\n0,2.5,0\n2.5,0,3\n0,3,0\n", "adjacency matrix"),
+        ("a b 1 2\n", "leg.arcs:1: too many fields"),
+        ("a b often\n", "leg.arcs:1: invalid rounds 'often'"),
+        ("a b 3-1\n", "invalid rounds"),
+        ("a b 0\nb a\n", "invalid rounds"),
+        ("a b 1-2000\n", "1 to 1,000"),
+        (
+            "ankle knee\nknee ankle\nhip knee\n",
+            "hip to ankle, knee; add an arc such as 'ankle hip'",
+        ),
+        ("b a\nc a\nd a\ne a\nf a\na b\n", "f to b, a, c, 2 more"),
+    ],
+)
+def test_a_slip_is_one_line_that_says_what_would_do(
+    text: str, complaint: str, tmp_path: Path
+) -> None:
+    with pytest.raises(ValueError, match=complaint) as caught:
+        read_arcs(write(tmp_path, text))
+    assert len(str(caught.value).splitlines()) == 1
+
+
+def read(path, **options):
+    """Return the arcs as (sender, receiver) with their rounds, and the printed lines."""
+    notes = []
+    found = read_arcs(path, GraphFileOptions(**options, report=notes.append))
+    arcs = {(found.labels[one], found.labels[other]): rounds for one, other, rounds in found.arcs}
+    return arcs, "\n".join(notes)
+
+
+@pytest.mark.parametrize("name", ["net.txt", "net.gz"])
+@pytest.mark.parametrize("graph", [nx.cycle_graph(4, nx.DiGraph), nx.grid_2d_graph(2, 3)])
+@pytest.mark.parametrize("save", [nx.write_edgelist, nx.write_graphml])
+def test_networkx_files_keep_their_arcs(tmp_path, save, graph, name):
+    nx.set_edge_attributes(graph, 3, "weight")
+    nx.set_edge_attributes(graph, "#fff", "colour")
+    save(graph, tmp_path / name)
+    arcs, notes = read(tmp_path / name)
+    assert {tuple(end.replace(" ", "") for end in arc): rounds for arc, rounds in arcs.items()} == {
+        tuple(str(end).replace(" ", "") for end in arc): () for arc in graph.to_directed().edges
+    }
+    assert ("undirected," in notes or "; undirected" in notes) != graph.is_directed()
+    assert "weight" in notes
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "\ufeffb a\r\nc b\r\na c\r\n",
+        "# sender, receiver\nb a\nc b\na c\n",
+        "# source,target\na,b\nb,c\nc,a\n",
+        "b,a\nc,b\na,c\n",
+        "b a 0.5\nc b 2\na c 1\n",
+        "# Directed graph\n# Nodes: 3 Edges: 5\na\tb\nb\tc\nc\ta\na\ta\na\tb\n",
+        "# FromNodeId\tToNodeId\tSign\na\tb\t1\nb\tc\t2\nc\ta\t1\n",
+        "Cables\n\n;Target;Source;Weight\n0;b;a;1\n1;c;b;2\n2;a;c;3\n;;;\n",
+        "receiver sender\nb a\nc b\na c\n",
+    ],
+)
+def test_all_forms_of_a_directed_ring_are_equal(tmp_path, text):
+    arcs, notes = read(write(tmp_path, text))
+    assert arcs == {("a", "b"): (), ("b", "c"): (), ("c", "a"): ()}
+    assert "; directed" in notes
+
+
+def test_direction_can_be_declared_or_set(tmp_path):
+    ring = "a b\nb c\nc a\n"
+    assert len(read(write(tmp_path, ring), edges="undirected")[0]) == 6
+    assert len(read(write(tmp_path, f"# Undirected graph\n# Nodes: 3 Edges: 3\n{ring}"))[0]) == 6
+    with pytest.raises(ValueError, match="not strongly connected"):
+        read(write(tmp_path, "a b\nb c\n"), edges="directed")
+
+
+def test_boards_may_be_named_like_a_header(tmp_path):
+    assert set(read(write(tmp_path, "u v\nv u\n"))[0]) == {("u", "v"), ("v", "u")}
+    assert len(read(write(tmp_path, "node1 node2\nnode2 node3\n"))[0]) == 4
+    assert len(read(write(tmp_path, "source,target\nsource,sink\n"))[0]) == 2
+
+
+@pytest.mark.parametrize(
+    ("text", "choice", "rounds", "stated"),
+    [
+        ("a b 9\nb a 9\n", None, (9,), "as a schedule"),
+        ("a b 9\nb a 9\n", "weight", (), "as weights"),
+        ("a b 9\n", None, (), "as weights"),
+        ("a b 9\n", "rounds", (9,), "as a schedule"),
+        ('from,to,rounds\na,b,"1,3"\n', None, (1, 3), "as a schedule"),
+        ("a b {'rounds': [1, 3]}\n", None, (1, 3), "as a schedule"),
+    ],
+)
+def test_the_meaning_of_a_third_column_is_stated(tmp_path, text, choice, rounds, stated):
+    arcs, notes = read(write(tmp_path, text), third_column=choice)
+    assert arcs == {("a", "b"): rounds, ("b", "a"): rounds}
+    assert stated in notes
+
+
+def test_graphs_with_one_name_stay_distinct(tmp_path):
+    paths = [tmp_path / name for name in ("net.txt", "net.csv", "line.txt", "other.txt")]
+    for path in paths:
+        path.write_text("a b\nb a\n")
+    graphs = ["line", *map(str, paths)]
+    cases = grid(boards=[3], graphs=graphs, losses=[0.0], rounds=None, epochs=1, seed=1)
+    assert [case.network for case in cases] == [*graphs[:-1], "other"]

@@ -1,0 +1,203 @@
+import json
+
+import pytest
+
+from decmesh.metrics.summary import summary
+from decmesh.studies.consensus.comparison import with_variants
+from decmesh.studies.consensus.journal import EPOCH_BATCHES
+from decmesh.studies.consensus.network import EpochBatch, pieces, play
+from decmesh.studies.consensus.over_air import air, air_grid
+from decmesh.studies.consensus.rule_network import RuleNetwork
+from decmesh.studies.consensus.run import grid, rows
+from decmesh.studies.consensus.variants import (
+    Variant,
+    parse_buses,
+    parse_delays,
+    parse_protocols,
+)
+from tests.commands import decmesh
+from tests.decmesh import recordings
+
+SWITCHING = "a b\nb a 1\nb c 2\nc b\nc d 3\nd c\nd a 1\n"
+AVERAGE = """
+from decmesh import Candidate, Vote
+
+class Average:
+    def __init__(self, config, step=0.3):
+        self.board, self.step = config.index, step
+
+    def vote(self, now):
+        if now.number == 0:
+            self.x = now.urgency
+        self.x += self.step * sum(one.payload[0] - self.x for one in now.messages)
+        own = Candidate(0.0, self.board)
+        return Vote(own, self.board == 0, payload=(self.x,), estimate=self.x, tolerance=0.01)
+"""
+SMALL = ("--graph", "line", "--boards", "3", "--loss", "0", "--epochs", "5")
+
+
+def case(
+    graph="line", boards=3, loss=0.0, *, rounds=None, protocol="max-consensus", bus="none", delay=0
+):
+    plain = grid(graphs=[graph], boards=[boards], losses=[loss], rounds=None, epochs=20, seed=3)
+    variant = Variant(*parse_protocols(protocol), *parse_buses(bus), delay, compact=bus != "none")
+    return with_variants(plain, [variant], rounds, beyond_r=False)[0]
+
+
+def row(*arguments, **options):
+    one = case(*arguments, **options)
+    return next(rows([one], map(play, pieces([one]))))
+
+
+@pytest.fixture
+def switching(tmp_path):
+    (tmp_path / "arcs.txt").write_text(SWITCHING)
+    return str(tmp_path / "arcs.txt")
+
+
+@pytest.mark.parametrize(("delay", "bus"), [(0, "none"), (2, "none"), (1, "can-fd")])
+@pytest.mark.parametrize("graph", ["ring", "random", None])
+def test_arrays_and_firmware_give_the_same_row(graph, delay, bus, switching):
+    one = case(graph or switching, 9, 0.3, delay=delay, bus=bus)
+    network = RuleNetwork(one)
+    by_arrays = play(EpochBatch(one, 0, 20))
+    by_boards = [network.run_epoch(number) for number in range(20)]
+    assert [epoch[:3] for epoch in by_boards] == [epoch[:3] for epoch in by_arrays.epochs]
+    (found,) = rows([one], [by_arrays])
+    assert {(epoch.messages, epoch.bytes, epoch.decided_ticks) for epoch in by_boards} == {
+        (found.messages_per_election, found.bytes_per_election, found.decision_ms.max)
+    }
+
+
+@pytest.mark.parametrize("delay", [0, 2])
+@pytest.mark.parametrize("protocol", ["max-consensus", "quorum"])
+def test_the_default_rounds_give_one_winner_without_loss(protocol, delay, switching):
+    assert row(switching, protocol=protocol, delay=delay).enabled_1 == 20
+    assert row("tree", 7, protocol=protocol, delay=delay).enabled_1 == 20
+
+
+def test_a_delay_costs_what_it_costs_on_the_robot():
+    run = recordings.run("paper", "run.duration_s=0.5", "link.delay_ms=2", "election.rounds=6")
+    robot, found = summary(run, mode="twin")["consensus"], row(delay=2)
+    assert found.rounds == found.latency_ms.max == robot["latency_ms"]["max"] == 6
+    assert found.messages_per_election == robot["messages_per_election"]["max"]
+
+
+def test_silence_saves_bytes_and_bus_time_but_no_rounds():
+    names = ("max-consensus", "event-triggered")
+    plain, triggered = (row(boards=8, protocol=name, bus="can") for name in names)
+    assert triggered.rounds_to_agreement == plain.rounds_to_agreement
+    assert triggered.bytes_per_election < 0.6 * plain.bytes_per_election
+    assert triggered.latency_ms.max < plain.latency_ms.max
+
+
+def test_only_the_quorum_never_has_several_winners():
+    plain, quorum = (row(boards=5, loss=0.5, protocol=name) for name in ("max-consensus", "quorum"))
+    assert plain.enabled_0 == quorum.enabled_2_or_more == 0
+    assert min(plain.enabled_2_or_more, quorum.enabled_0) > 0
+
+
+@pytest.mark.parametrize(
+    ("bus", "round_ms"),
+    [
+        # Two frames of 52 bytes and two of 30, at ten bits per byte.
+        ("uart/bit_rate=100000", 6),  # The longest frame: 540 bits.
+        ("rs485/bit_rate=100000", 18),  # 2 (560 + 340) bits.
+        ("uart/bit_rate=100000/ready_ms=0.7", 7),
+        ("rs485/bit_rate=100000/background_load=0.5", 36),
+        ("can-fd", 1),
+        ("can-fd/every_ticks=4", 4),
+    ],
+)
+def test_a_round_lasts_until_its_last_frame_has_arrived(bus, round_ms):
+    found = row(bus=bus)
+    assert found.bytes_per_election == 2 * 2 * (52 + 30)
+    assert found.decision_ms.max == 2 * round_ms
+
+
+def test_wireless_elections_count_broadcasts():
+    """All three boards send in the first round; at least the winner sends in the second."""
+    cases = air_grid(air(0.5, 0.0), [2], boards=[3], losses=[0.0], rounds=2, epochs=20, seed=1)
+    _, found = rows(cases, map(play, pieces(cases)))
+    assert 4 <= found.messages_per_election <= 5
+    assert found.bytes_per_election is None
+
+
+def test_the_journal_key_of_a_plain_case_is_that_of_earlier_releases():
+    (plain,) = grid(graphs=["line"], boards=[3], losses=[0.1], rounds=None, epochs=20, seed=3)
+    (same,) = with_variants([plain], [Variant()], None, beyond_r=True)
+    assert EPOCH_BATCHES.key(EpochBatch(same, 0, 20))[:16] == "9a7e5f6dda34e3ac"
+
+
+@pytest.mark.parametrize(
+    ("parse", "text", "named"),
+    [
+        (parse_protocols, "qourum", "quorum"),
+        (parse_protocols, "event-triggered/repeats=0", "repeats"),
+        (parse_protocols, "event-triggered/repeats", "KEY=VALUE"),
+        (parse_protocols, "absent:Rule", "absent.py"),
+        (parse_buses, "canfd", "can-fd"),
+        (parse_buses, "can/bit_rate=2000000", "1,?000,?000"),
+        (parse_buses, "rs485/arbitration=priority", "slots"),
+        (parse_buses, "can/bitrate=1", "bit_rate"),
+        (parse_buses, "uart/background_load=nan", "background_load"),
+        (lambda text: parse_delays(text, 10**6), "0.5ms", "--tick"),
+        (lambda text: parse_delays(text, 10**6), "9" * 400 + "s", "31ms"),
+    ],
+)
+def test_invalid_values_are_named(parse, text, named):
+    with pytest.raises(ValueError, match=named):
+        parse(text)
+
+
+def test_a_quorum_of_too_many_boards_is_rejected():
+    with pytest.raises(ValueError, match=r"64 .* 65"):
+        case(boards=65, protocol="quorum")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "options",
+    [
+        ("--processes", "--bus=can"),
+        ("--processes", "--protocol=quorum"),
+        ("--channel=superposition", "--delay=1ms"),
+    ],
+)
+def test_unsupported_combinations_are_rejected_by_name(options, tmp_path):
+    done = decmesh("measure", "consensus", *SMALL, *options, "--out", tmp_path / "out")
+    assert done.returncode == 2
+    assert all(option.split("=")[0] in done.stderr for option in options)
+    assert not (tmp_path / "out").exists()
+
+
+@pytest.mark.slow
+def test_a_custom_protocol_is_measured_again_when_its_code_changes(tmp_path, monkeypatch):
+    def measured():
+        options = ("--rounds", "30", "--protocol", "max-consensus,mine:Average/step=0.3")
+        done = decmesh("measure", "consensus", *SMALL, *options, "--out", "out", "--json")
+        return done, json.loads(done.stdout)["cases"]
+
+    monkeypatch.chdir(tmp_path)
+    rule = AVERAGE.replace("tolerance=0.01", "tolerance=TOLERANCE")
+    (tmp_path / "mine.py").write_text("from limits import TOLERANCE\n" + rule)
+    (tmp_path / "limits.py").write_text("TOLERANCE = 0.01")
+    _, (_, tight) = measured()
+    assert (tight["agreed_in_rounds"], tight["enabled_1"]) == (1.0, 5)
+    assert tight["latency_ms"]["max"] > 2
+    (tmp_path / "limits.py").write_text("TOLERANCE = 1.0")
+    assert measured()[1][1]["latency_ms"]["max"] == 0
+    (tmp_path / "mine.py").write_text(AVERAGE.replace("now.urgency", "1 / 0"))
+    done, cases = measured()
+    assert [one["protocol"] for one in cases] == ["max-consensus"]
+    assert done.returncode == 21
+    assert "ZeroDivisionError" in done.stderr
+
+
+def test_json_states_how_a_graph_file_was_read(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "g.txt").write_text("a b 0.5\nb c 2\n")
+    options = "--graph", "g.txt", "--loss", "0", "--epochs", "2", "--json"
+    (read,) = json.loads(decmesh("measure", "consensus", *options).stdout)["graph_files"]
+    assert "weights" in read.pop("notes")[1]
+    assert read == {"file": "g.txt", "boards": 3, "arcs": 4, "directed": False, "scheduled": False}

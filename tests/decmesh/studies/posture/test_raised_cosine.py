@@ -1,0 +1,128 @@
+"""A support that moves once: which runs are made, how they are judged, and the command."""
+
+import csv
+import dataclasses
+import json
+import subprocess
+from pathlib import Path
+
+import numpy as np
+import pytest
+from rich.console import Console
+from scipy.optimize import brentq
+
+from decmesh.launch.twin import run_twin
+from decmesh.recording.trajectory import Trajectory, trajectory
+from decmesh.scenario.load import load
+from decmesh.studies.posture.raised_cosine import StepResult, grid, judged, write_csv
+from decmesh.studies.posture.raised_cosine_figure import raised_cosine_figures
+from decmesh.studies.posture.raised_cosine_table import raised_cosine_tables
+from decmesh.studies.posture.run import BODIES
+from protocol.robot.scenario import ScenarioError
+from tests.commands import decmesh
+
+OUT_S = 0.5
+COARSE = ("run.tick_ms=2", "run.substeps=2", "event.0.at_s=0.1")
+
+
+@pytest.fixture(scope="module")
+def runs() -> dict[str, Trajectory]:
+    """The first body on both kinds of support."""
+    cases = grid(["tilt", "translation"], out_s=OUT_S, amplitude=1.0, settings=COARSE)
+    found = {}
+    for case in cases[:: len(BODIES)]:
+        scenario = load(case.scenario, list(case.settings))
+        found[case.scenario] = trajectory(scenario, *run_twin(scenario))
+    return found
+
+
+def stiff(run: Trajectory, share: float) -> Trajectory:
+    """A body that leans stiffly by a share of what its support tilts."""
+    assert run.support is not None
+    angles_rad = np.zeros_like(run.angles_rad)
+    angles_rad[:, 0] = (share - 1.0) * run.support[:, 0]
+    return dataclasses.replace(run, angles_rad=angles_rad)
+
+
+def judge(scenario: str, run: Trajectory) -> StepResult:
+    case = grid([scenario], out_s=OUT_S, amplitude=1.0, settings=COARSE)[0]
+    return judged(case, run)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("scenario", "share", "end"), [("tilt", 0.25, 0.75), ("translation", 0.0, 1.0)]
+)
+def test_a_stiff_body_answers_as_its_support_moves(
+    runs: dict[str, Trajectory], scenario: str, share: float, end: float
+) -> None:
+    """Its indicators are those of the raised cosine, whose place is (a - sin a) / 2 pi."""
+    found = judge(scenario, stiff(runs[scenario], share)).response
+    assert found is not None
+    assert found.end == pytest.approx(end, abs=1e-6)
+    assert found.overshoot_percent == pytest.approx(0.0, abs=1e-4)
+    for level, value in ((0.5, found.delay_s), (0.9, found.rise_s)):
+        turned = brentq(
+            lambda a, level=level: (a - np.sin(a)) / (2 * np.pi) - level, 0.0, 2 * np.pi
+        )
+        assert value == pytest.approx(OUT_S * turned / (2 * np.pi), abs=1e-3)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("share", [1.0, 1.2])
+def test_a_body_that_goes_with_its_support_has_no_answer(
+    runs: dict[str, Trajectory], share: float
+) -> None:
+    found = judge("tilt", stiff(runs["tilt"], share))
+    assert found.answer[-1] == pytest.approx(1.0 - share, abs=1e-9)
+    assert found.response is None
+
+
+@pytest.mark.slow
+def test_table_file_and_figure_have_every_run(runs: dict[str, Trajectory], tmp_path: Path) -> None:
+    cases = grid(["tilt", "translation"], out_s=OUT_S, amplitude=1.0, settings=COARSE)
+    results = [judged(case, runs[case.scenario]) for case in cases]
+    results[1] = results[1]._replace(response=None)
+    console = Console(width=80)
+    with console.capture() as capture:
+        for table in raised_cosine_tables(results):
+            console.print(table)
+    lines = capture.get().splitlines()
+    assert max(map(len, lines)) <= 80
+    assert sum(line.split()[:1] == ["passive"] for line in lines) == 2
+    write_csv(results, tmp_path / "steps.csv")
+    with (tmp_path / "steps.csv").open(encoding="utf-8", newline="") as file:
+        rows = list(csv.DictReader(file))
+    assert [row["body"] for row in rows] == [*BODIES, *BODIES]
+    assert (rows[1]["rise_s"], rows[3]["unit"]) == ("", "cm")
+    names = [path.name for path in raised_cosine_figures(results, tmp_path)]
+    assert names == [
+        "raised-cosine-tilt.svg", "raised-cosine-tilt.png",
+        "raised-cosine-translation.svg", "raised-cosine-translation.png",
+    ]  # fmt: skip
+
+
+def test_every_scenario_without_a_motion_is_named() -> None:
+    with pytest.raises(ScenarioError) as caught:
+        grid(["paper", "tilt", "push"], out_s=1.0, amplitude=None, settings=())
+    assert [line.split(":")[0] for line in str(caught.value).splitlines()] == ["paper", "push"]
+
+
+def posture(*arguments: str) -> subprocess.CompletedProcess[str]:
+    return decmesh("measure", "posture", *arguments)
+
+
+@pytest.mark.slow
+def test_the_command_tells_it_as_json(tmp_path: Path) -> None:
+    settings = [word for setting in COARSE for word in ("--set", setting)]
+    done = posture("tilt", "--raised-cosine", "0.5", "--out", str(tmp_path), "--json", *settings)
+    assert done.returncode == 0, done.stderr
+    told = json.loads(done.stdout)
+    assert [run["body"] for run in told["runs"]] == list(BODIES)
+    assert told["runs"][0]["end"] == pytest.approx(1.0, abs=0.2)
+
+
+def test_one_support_moves_in_one_way() -> None:
+    done = posture("--raised-cosine", "0.5", "--sines", "0.5")
+    assert done.returncode == 2
+    assert len(done.stderr.splitlines()) == 1

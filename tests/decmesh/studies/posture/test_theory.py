@@ -1,0 +1,116 @@
+"""The published equations of one pendulum, and what they are known to give.
+
+The table is that of a public DEC model, had with the benchmark's own stimulus and estimator: the
+sequence begins at its 913th sample, there are three cycles, the stimulus is scaled by its
+largest value and not by its extent (1.0045 instead of 1 degree peak to peak), and is taken four
+samples later than the answer, since that platform follows its commands so late.
+"""
+
+from itertools import pairwise
+
+import numpy as np
+import pytest
+from scipy.integrate import solve_ivp
+
+from decmesh.studies.posture.frequency_response import FrequencyResponse, frequency_response
+from decmesh.tabular.columns import Floats
+from protocol.robot.stimuli import prts_places
+from tests.decmesh.studies.posture import theory
+from tests.decmesh.studies.posture.theory import felt_rate_deg_s, pendulum_sway_deg
+
+pytestmark = pytest.mark.slow
+
+GAINS = {
+    0.5: [1.674, 1.963, 2.367, 2.591, 2.156, 1.524, 0.824, 0.499, 0.319, 0.172, 0.100],
+    1.0: [1.555, 1.826, 2.197, 2.405, 2.003, 1.414, 0.766, 0.464, 0.297, 0.159, 0.093],
+    4.0: [1.354, 1.589, 1.912, 2.092, 1.742, 1.230, 0.667, 0.404, 0.257, 0.139, 0.081],
+}
+PHASES_DEG = [13.2, -6.0, -29.3, -55.3, -90.3, -116.7, -142.3, -153.7, -160.7, -169.8, -172.6]
+"""For 1 degree."""
+STEP_S, PER_CYCLE, CYCLES = 0.01, 2000, 3
+FIRST = 912
+LATE = 4
+SCALE = 1.0045
+HALF_A_SAMPLE_S = 0.5 * STEP_S
+"""The model holds each sample of its support's angle, so that the body is moved so much later."""
+ROUNDING = 0.0005
+
+
+def tilt_deg(peak_to_peak_deg: float) -> Floats:
+    """The benchmark's stimulus, and one sample more."""
+    states = np.array(prts_places(80), dtype=float)
+    places = np.interp(np.arange(PER_CYCLE) / 25.0, np.arange(81), states)
+    begun = np.roll(places, -FIRST) - places[FIRST]
+    share: Floats = np.append(np.tile(begun, CYCLES), 0.0) / np.ptp(places)
+    return peak_to_peak_deg * share
+
+
+def response(peak_to_peak_deg: float) -> FrequencyResponse:
+    tilt = tilt_deg(peak_to_peak_deg)
+    sway = pendulum_sway_deg(tilt, STEP_S)[:-1]
+    late = np.roll(tilt[:-1], LATE)
+    return frequency_response(SCALE * late, sway, cycle_s=20.0, cycles=CYCLES)
+
+
+@pytest.mark.parametrize("peak_to_peak_deg", GAINS)
+def test_gains_are_the_published_ones_within_1_percent(peak_to_peak_deg: float) -> None:
+    apart = np.abs(response(peak_to_peak_deg).gain - GAINS[peak_to_peak_deg])
+    assert np.all(apart < 0.01 * np.array(GAINS[peak_to_peak_deg]) + ROUNDING)
+
+
+def test_phases_are_the_published_ones() -> None:
+    found = response(1.0)
+    held_deg = 360.0 * found.frequencies_hz * HALF_A_SAMPLE_S
+    assert np.allclose(found.phase_deg - held_deg, PHASES_DEG, atol=1.0)
+
+
+def test_the_gain_falls_as_the_tilt_grows() -> None:
+    """The dead band hides slow tilts, so that small ones are compensated least."""
+    gains = [response(size).gain for size in (0.5, 1.0, 2.0, 4.0)]
+    for smaller, larger in pairwise(gains):
+        assert np.all(larger < smaller)
+
+
+def test_the_dead_band_takes_its_threshold_away() -> None:
+    assert felt_rate_deg_s(np.array([0.0]))[0] == 0.0
+    fast = np.array([-50.0, 50.0])
+    assert np.allclose(
+        felt_rate_deg_s(fast), fast - np.sign(fast) * theory.THRESHOLD_DEG_S, atol=1e-3
+    )
+    slow = felt_rate_deg_s(np.array([0.1]))[0]
+    assert 0.0 < slow < 0.02
+
+
+def test_it_is_the_printed_equations_integrated() -> None:
+    """Against a general solver that is given the equations as they are printed."""
+    tilt = tilt_deg(1.0)[:401]
+    mgh = 69.0 * 9.81 * 0.93 * np.pi / 180.0
+
+    def slopes(_time_s: float, state: Floats, rate: float) -> list[float]:
+        sway, sway_rate, once, y, torque_felt, felt, support = state
+        u = -(0.55 + 1.0) * sway - 0.25 * felt + 1.0 * support + torque_felt
+        y_rate = (once - y) / 0.08
+        torque = mgh * y + 0.3 * mgh * y_rate
+        felt_rate = (
+            rate
+            + 0.5 * np.sqrt((rate - 0.3) ** 2 + 0.05 * 0.3**2)
+            - 0.5 * np.sqrt((rate + 0.3) ** 2 + 0.05 * 0.3**2)
+        )
+        acceleration = (mgh * sway + torque) / (72.8 * np.pi / 180.0)
+        torque_felt_rate = (0.1 * torque - torque_felt) / 20.0
+        return [
+            sway_rate,
+            acceleration,
+            (u - once) / 0.08,
+            y_rate,
+            torque_felt_rate,
+            felt_rate,
+            rate,
+        ]
+
+    state, found = np.zeros(7), [0.0]
+    for rate in np.diff(tilt) / STEP_S:
+        solution = solve_ivp(slopes, (0.0, STEP_S), state, args=(rate,), rtol=1e-9, atol=1e-12)
+        state = solution.y[:, -1]
+        found.append(state[0])
+    assert np.allclose(pendulum_sway_deg(tilt, STEP_S), found, atol=1e-8)

@@ -1,0 +1,177 @@
+"""A study: a row for each run, whoever does it, whatever becomes of them, and none twice."""
+
+import csv
+import json
+import os
+import signal
+import subprocess
+import sys
+from multiprocessing import active_children
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from decmesh.launch import machine
+from decmesh.launch.cluster import ClusterCrew
+from decmesh.launch.workers import LocalCrew
+from decmesh.scenario.load import load
+from decmesh.studies.study.design import points, read
+from decmesh.studies.study.journal import JOURNAL, Journal, study_folder
+from decmesh.studies.study.run import SCENARIO_RUNS, Row, Study, StudyPiece
+from decmesh.studies.sweep import Sweep
+from tests.decmesh import recordings
+from tests.decmesh.studies.study.pole import Alone, pole, rows_of
+from tests.system.rig import eventually
+
+MANY = 2000
+
+
+def seeds(count: int) -> list[dict[str, str]]:
+    return points([read(f"run.seed=1:{count}:1")])
+
+
+def test_a_row_is_a_run_that_can_be_had_again(tmp_path: Path) -> None:
+    with Journal(study_folder(tmp_path / "study", "")) as journal:
+        study = Study(
+            "paper", ["run.duration_s=0.2"], Sweep(SCENARIO_RUNS, journal, Alone()), seeds=2
+        )
+        rows = study.run([{"link.loss": "0.5"}])
+    assert [row["run.seed"] for row in rows] == [1, 2]
+    settings = ["run.duration_s=0.2", "link.loss=0.5", "run.seed=2"]
+    again = recordings.run("paper", *settings)
+    assert rows[1]["state_sha256"] == again.state_sha256 != rows[0]["state_sha256"]
+    assert rows[1]["digest"] == load("paper", settings).digest.hex()
+    assert rows[1]["TS_rise_s"] is None
+    assert rows[1]["epochs"] == 2
+
+
+def test_what_cannot_be_run_is_a_row_with_its_reason(tmp_path: Path) -> None:
+    found = rows_of(tmp_path / "study", Alone(), points([read("run.duration_s=0.01,-1")]))
+    assert [row["ending"] for row in found] == ["complete", "failed"]
+    assert "run.duration_s: input should be greater than 0" in found[1]["failure"]
+
+
+def test_what_is_done_is_not_done_again_unless_the_scenario_has_changed(tmp_path: Path) -> None:
+    folder = tmp_path / "study"
+
+    def done_of(count: int) -> int:
+        """How many runs it takes to have so many."""
+        before = len((folder / JOURNAL).read_text("utf-8").splitlines()) if folder.exists() else 0
+        assert len(rows_of(folder, Alone(), seeds(count))) == count
+        return len((folder / JOURNAL).read_text("utf-8").splitlines()) - before
+
+    assert done_of(4) == 4
+    assert done_of(4) == 0
+    assert done_of(6) == 2
+    with (folder / JOURNAL).open("a", encoding="utf-8") as journal:
+        journal.write('{"digest": "half a li')
+    assert done_of(6) == 0
+    assert done_of(7) == 1
+
+
+def test_what_takes_another_run_is_measured_when_it_is_asked_for(tmp_path: Path) -> None:
+    folder = study_folder(tmp_path / "study", "")
+    for further in (False, True, False):
+        with Journal(folder) as journal:
+            study = Study(
+                "paper",
+                ["run.duration_s=0.1"],
+                Sweep(SCENARIO_RUNS, journal, Alone()),
+                further=further,
+            )
+            (row,) = study.run([{"link.loss": "0.3"}])
+    assert row["astray_deg"] > 0.0
+    assert len((folder / JOURNAL).read_text("utf-8").splitlines()) == 2
+
+
+@pytest.mark.slow
+def test_of_2000_runs_none_is_lost_when_a_worker_is_killed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """And the rows are those of one process."""
+    monkeypatch.setattr(machine, "cores", lambda: 4)
+    killed = []
+
+    def kill_half_way(_row: Row) -> None:
+        done.append(1)
+        if len(done) == MANY // 2:
+            pid = active_children()[0].pid
+            assert pid is not None
+            killed.append(pid)
+            os.kill(pid, signal.SIGKILL)
+
+    done: list[int] = []
+    source = pole(tmp_path)
+    with (
+        LocalCrew(SCENARIO_RUNS.work) as crew,
+        Journal(study_folder(tmp_path / "together", "")) as journal,
+    ):
+        study = Study(source, [], Sweep(SCENARIO_RUNS, journal, crew), on_row=kill_half_way)
+        rows = study.run(seeds(MANY))
+    assert killed
+    assert [row["run.seed"] for row in rows] == list(range(1, MANY + 1))
+    assert rows[::10] == rows_of(tmp_path / "alone", Alone(), seeds(MANY)[::10])
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore")  # Of a library that is not ours, in its own processes.
+def test_on_a_cluster_it_is_the_same(tmp_path: Path) -> None:
+    """Also when a worker of the cluster is killed."""
+    distributed: Any = pytest.importorskip("distributed")
+    done: list[int] = []
+
+    def kill_half_way(_row: Row) -> None:
+        done.append(1)
+        if len(done) == 50:
+            os.kill(next(iter(pids.values())), signal.SIGKILL)
+
+    with distributed.LocalCluster(
+        n_workers=3, threads_per_worker=1, dashboard_address=None
+    ) as cluster:
+        with distributed.Client(cluster) as client:
+            pids = client.run(os.getpid)
+        with (
+            ClusterCrew(SCENARIO_RUNS.work, cluster.scheduler_address) as crew,
+            Journal(study_folder(tmp_path / "cluster", "")) as journal,
+        ):
+            study = Study(
+                pole(tmp_path), [], Sweep(SCENARIO_RUNS, journal, crew), on_row=kill_half_way
+            )
+            rows = study.run(seeds(100))
+    assert rows == rows_of(tmp_path / "alone", Alone(), seeds(100))
+
+
+@pytest.mark.slow
+def test_a_study_that_is_killed_goes_on_where_it_was(tmp_path: Path) -> None:
+    folder = tmp_path / "study"
+    vary = "run.seed=1:400:1"
+    command = [sys.executable, "-m", "decmesh", "study", pole(tmp_path), "--vary", vary]
+    command += ["--measure", "lean_deg", "--out", str(folder)]
+    first = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    eventually((folder / JOURNAL).exists)
+    eventually(lambda: (folder / JOURNAL).read_bytes().count(b"\n") > 50)
+    first.kill()
+    first.communicate()
+    known = (folder / JOURNAL).read_bytes().count(b"\n")
+    assert known < 400
+    second = subprocess.run(command, capture_output=True, text=True, check=True)
+    assert second.stderr.startswith(f"{folder} has {known} runs")
+    written = (folder / JOURNAL).read_text("utf-8").splitlines()
+    assert len({json.loads(line)["digest"] for line in written}) == len(written) == 400
+    with (folder / "runs.csv").open(encoding="utf-8", newline="") as file:
+        assert [row["run.seed"] for row in csv.DictReader(file)] == [str(i) for i in range(1, 401)]
+
+
+def test_an_entry_without_a_requested_latency_is_not_reused() -> None:
+    piece = StudyPiece(0, load("paper"), further=False, measured=("latency_p99_ms",))
+    with pytest.raises(KeyError, match="latency_p99_ms"):
+        SCENARIO_RUNS.decode(piece, {"ending": "complete"})
+
+
+def test_an_entry_without_verdicts_is_reused_unless_it_may_hide_a_fault() -> None:
+    entry = {"ending": "fell", "TS_settling_paper_s": 8.99}
+    row = SCENARIO_RUNS.decode(StudyPiece(0, load("paper"), further=False), entry)
+    assert row == {"ending": "fell", "fell": 1, "TS_settling_paper_s": None, "verdicts": None}
+    with pytest.raises(KeyError):
+        SCENARIO_RUNS.decode(StudyPiece(0, load("hysteresis"), further=False), entry)

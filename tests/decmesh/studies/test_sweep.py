@@ -1,0 +1,53 @@
+"""Every built-in study resumes from its journal with identical results."""
+
+import json
+
+import pytest
+
+from decmesh.scenario.load import load
+from decmesh.studies.readings.run import FITS, QUICK, cases
+from decmesh.studies.study.journal import JOURNAL
+from decmesh.studies.sweep import journal_key
+from tests.commands import decmesh
+
+
+def test_an_unused_input_keeps_the_key():
+    paper = load("paper")
+    assert journal_key(paper) == journal_key(paper, engine=None) == paper.digest.hex()
+    assert len({journal_key(paper, engine=engine) for engine in (None, "a", "b")}) == 3
+
+
+def test_the_key_covers_the_version_of_an_external_engine(monkeypatch):
+    free = load("paper", ["run.engine=mujoco"])
+    before = journal_key(free)
+    monkeypatch.setattr("decmesh.studies.sweep.version", lambda _name: "0.0")
+    assert journal_key(free) != before
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "command",
+    [
+        "measure posture --sines 1 --cycles 2",
+        "measure posture --raised-cosine 1",
+    ],
+)
+def test_resuming_repeats_only_the_damaged_case(command, tmp_path):
+    words = *command.split(), "--out", str(tmp_path), "--json"
+    first = decmesh(*words).stdout
+    tables = {path: path.read_bytes() for path in tmp_path.glob("*.csv")}
+    lost, *kept = (tmp_path / JOURNAL).read_bytes().splitlines()
+    only_key = lost.partition(b",")[0] + b"}"
+    lines = [*kept, b"5", b"{}", b"\xff", only_key, lost[:50]]
+    (tmp_path / JOURNAL).write_bytes(b"\n".join(lines))
+    assert decmesh(*words).stdout == first
+    assert {path: path.read_bytes() for path in tables} == tables != {}
+    assert (tmp_path / JOURNAL).read_bytes().splitlines() == [*lines, lost]
+
+
+@pytest.mark.slow
+def test_a_fit_survives_the_journal():
+    shipped, searched = cases(["equation"], QUICK, 1)
+    assert len(set(map(FITS.key, (shipped, searched, searched._replace(seed=2))))) == 3
+    result = FITS.task(shipped)
+    assert FITS.decode(shipped, json.loads(json.dumps(FITS.encode(result)))) == result

@@ -1,0 +1,88 @@
+"""Tuning: the cost orders all candidates, the search is bounded, and the verdict is verified."""
+
+from functools import partial
+from math import log2
+
+import pytest
+
+from decmesh.scenario.load import load, resolved
+from decmesh.scenario.reading import tree_of, written
+from decmesh.studies.standing import standing
+from decmesh.studies.tuning import tuned
+from decmesh.studies.tuning_cost import FELL, UNSTABLE, Evaluation, evaluate, run_cost, simulate
+from decmesh.studies.tuning_gains import KINDS, scenario_with, tree_with, tunable_gains
+from decmesh.studies.tuning_search import Search
+
+DRIFTING = [
+    "board.*.servo.gravity_weight=0.3",
+    "election.period_s=0.02",
+    "board.*.initial_deg=0.1",
+]
+"""Stable without elections, but not with them."""
+
+
+def test_the_cost_ranks_standing_then_falling_then_unstable():
+    def pushed(force_n):
+        push = (
+            f'event=[{{at_s=0.1, do="push", segment="trunk", force_n={force_n}, duration_s=0.5}}]'
+        )
+        return run_cost(simulate(load("paper", [push]), 2.0))
+
+    def damped(kd_nm_s_rad):
+        return evaluate(load("paper", [f"board.knee.servo.kd_nm_s_rad={kd_nm_s_rad}"])).cost
+
+    assert 0 < pushed(1) < pushed(100) < FELL < pushed(2000) < pushed(4000) < UNSTABLE
+    assert UNSTABLE < damped(200) < damped(400)
+
+
+def test_the_cost_follows_a_changed_reference():
+    changed = load("paper", ['event=[{at_s=0.0, do="reference", joint="hip", reference_deg=10}]'])
+    written_in = load("paper", ["board.hip.reference_deg=10"])
+    costs = [run_cost(simulate(scenario, 2.0)) for scenario in (changed, written_in)]
+    assert costs[0] == pytest.approx(costs[1], rel=0.1)
+
+
+def bowl(gains, values):
+    """Least at a quarter of each initial value."""
+    offsets = [log2(4.0 * value / gain.start) for gain, value in zip(gains, values, strict=True)]
+    return Evaluation(1.0 + sum(offset**2 for offset in offsets), 1)
+
+
+def test_the_search_finds_a_minimum():
+    gains = tunable_gains(tree_of("paper"), ["damping"])
+    search = Search(gains, partial(bowl, gains), budget=1000)
+    search.run()
+    assert search.accepted[-1] == pytest.approx([gain.start / 4 for gain in gains], rel=0.02)
+    assert search.work < 1000
+
+
+@pytest.mark.parametrize("budget", [1, 4])
+def test_the_search_stops_at_its_budget(budget):
+    gains = tunable_gains(tree_of("paper"), KINDS)
+    search = Search(gains, partial(bowl, gains), budget)
+    search.run()
+    assert len(search.costs) == budget
+
+
+def test_boards_that_share_a_servo_table_are_tuned_separately():
+    tree = tree_of("paper", ["board.*.servo={kd_s=0.1}"])
+    gains = tunable_gains(tree, ["damping"])
+    boards = tree_with(tree, gains, (0.2, 0.1, 0.3))["board"]
+    assert [board["servo"]["kd_s"] for board in boards] == [0.2, 0.1, 0.3]
+
+
+def test_unchanged_gains_give_the_same_scenario():
+    source = written("paper")
+    gains = tunable_gains(source.tree, KINDS)
+    same = scenario_with(source, gains, tuple(gain.start for gain in gains))
+    assert same.digest == load("paper").digest
+
+
+@pytest.mark.slow
+def test_a_robot_that_drifts_with_elections_stands_after_tuning():
+    source = written("paper")
+    before = standing(resolved(source, DRIFTING), 1.0)
+    assert (before.stands, before.stable_with_elections) == (False, False)
+    result = tuned(source, ["gravity"], budget=60_000)
+    assert (result.standing.stands, result.standing.stable_with_elections) == (True, True)
+    assert result.cost < result.initial_cost

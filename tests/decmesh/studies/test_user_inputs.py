@@ -1,0 +1,69 @@
+"""A resumed study repeats the runs whose custom code read something that has changed."""
+
+import csv
+import json
+import shutil
+
+import pytest
+
+from decmesh.studies import user_inputs
+from decmesh.studies.study.journal import JOURNAL
+from decmesh.studies.sweep import INPUTS
+from tests.commands import decmesh
+from tests.decmesh.studies.study.pole import POLE
+
+LAW = """
+import json
+from pathlib import Path
+
+import mpmath
+import study_gains
+
+class Law:
+    def __init__(self, config):
+        self.damping = json.loads(Path(__file__).with_name("damping.json").read_text())
+
+    def torque_nm(self, seen):
+        return -(study_gains.STIFFNESS * seen.error_rad + self.damping * seen.rate_rad_s)
+"""
+
+
+def study(project):
+    """Return the run's hash, the number of runs done so far, and the messages."""
+    out = project / "result"
+    done = decmesh("study", str(project / "pole.toml"), "--vary", "run.seed=1", "--out", str(out))
+    assert done.returncode == 0, done.stderr
+    with (out / "runs.csv").open() as file:
+        (row,) = csv.DictReader(file)
+    return row["state_sha256"], len((out / JOURNAL).read_text().splitlines()), done.stderr
+
+
+@pytest.mark.slow
+def test_only_a_changed_module_or_data_file_repeats_the_run(tmp_path):
+    project = tmp_path / "project"
+    project.mkdir()
+    (project / "pole.toml").write_text(f'controller = "study_law:Law"\n{POLE}')
+    (project / "study_law.py").write_text(LAW)
+    (project / "study_gains.py").write_text("STIFFNESS = 200.0")
+    (project / "damping.json").write_text("25.0")
+    first, _, _ = study(project)
+    entry = json.loads((project / "result" / JOURNAL).read_text())
+    assert {"study_gains.py", "damping.json", "library:mpmath"} <= entry[INPUTS].keys()
+
+    moved = shutil.move(project, tmp_path / "moved")
+    assert study(moved)[:2] == (first, 1)
+
+    (moved / "study_gains.py").write_text("STIFFNESS = 400.00")
+    second, runs, messages = study(moved)
+    assert (second != first, runs, "study_gains.py" in messages) == (True, 2, True)
+
+    (moved / "damping.json").write_text("30.0")
+    third, runs, messages = study(moved)
+    assert (third != second, runs, "damping.json" in messages) == (True, 3, True)
+
+
+def test_a_new_optional_file_and_another_library_version_are_changes(tmp_path):
+    inputs = {"optional.csv": user_inputs.MISSING, "library:numpy": "1.0"}
+    assert user_inputs.changed(inputs, tmp_path) == ["library:numpy"]
+    (tmp_path / "optional.csv").touch()
+    assert user_inputs.changed(inputs, tmp_path) == list(inputs)

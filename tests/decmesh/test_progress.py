@@ -1,0 +1,89 @@
+"""Bars and spinners in a terminal, with the escaping streams of the command line."""
+
+from pathlib import Path
+
+import pytest
+
+from decmesh.progress import padded_to_wrap
+from protocol.process.exit_codes import ExitCode
+from tests.screen import Screen
+
+pytestmark = pytest.mark.slow
+
+PRELUDE = """
+import os, signal, sys
+from protocol.process.streams import guard_streams
+guard_streams(output_is_result=True)
+from decmesh.progress import abandon_display, progress, spinner
+from protocol.process.stopping import StoppedError, end_at_signal, stop_on_signals
+"""
+TITLE = "a\x1b]0;title\x07b"
+
+
+def script(body: str, folder: Path) -> Screen:
+    return Screen("-c", PRELUDE + body, columns=80, cwd=folder)
+
+
+@pytest.mark.parametrize("display", [f"progress({TITLE!r}, 1)", f"spinner({TITLE!r})"])
+def test_printed_text_is_escaped_and_stays_above_the_display(tmp_path: Path, display: str) -> None:
+    body = f"""
+with {display}:
+    print({TITLE!r}, "[bold]")
+    print({TITLE!r}, file=sys.stderr)
+    print("incomplete", end="")
+"""
+    with script(body, tmp_path) as screen:
+        assert screen.finish() == 0
+    escaped = r"a\x1b]0;title\x07b"
+    assert screen.lines == [f"{escaped} [bold]", escaped, "incomplete"]
+    assert b"\x1b]" not in screen.received
+
+
+def test_redirected_output_stays_in_its_file(tmp_path: Path) -> None:
+    body = """
+sys.stdout = open("output", "w")
+with progress("work", 1):
+    print("result", flush=True)
+"""
+    with script(body, tmp_path) as screen:
+        assert screen.finish() == 0
+    assert screen.lines == []
+    assert (tmp_path / "output").read_text() == "result\n"
+
+
+@pytest.mark.parametrize(
+    "handler",
+    ["stop_on_signals()", "end_at_signal(lambda: (abandon_display(), report()))"],
+)
+def test_ctrl_c_erases_a_bar_of_full_width(tmp_path: Path, handler: str) -> None:
+    body = f"""
+import time
+report = lambda: print("stopped", file=sys.stderr)
+{handler}
+try:
+    with progress("work" * 20, 1):
+        while True:
+            time.sleep(0.01)
+except StoppedError:
+    report()
+    sys.exit({ExitCode.STOPPED:d})
+"""
+    with script(body, tmp_path) as screen:
+        screen.wait_for("workwork")
+        screen.press_ctrl_c()
+        assert screen.finish() == ExitCode.STOPPED
+    assert screen.lines == ["stopped"]
+
+
+@pytest.mark.parametrize(
+    ("line", "padded"),
+    [
+        ("short line", "short line"),
+        ("one two three four", "one two   three four"),
+        ("one eleven two", "one       eleven two"),
+        ("a longer-than-a-row b", "a longer-than-a-row b"),
+        ("漢字 漢字漢", "漢字      漢字漢"),
+    ],
+)
+def test_padding_moves_a_word_to_the_next_row(line: str, padded: str) -> None:
+    assert padded_to_wrap(line, 10) == padded

@@ -1,0 +1,87 @@
+import re
+
+import pytest
+from rich.console import Console
+
+from decmesh.metrics.summary import summary
+from decmesh.text.overview import overview
+from tests.decmesh import recordings
+
+
+@pytest.fixture(scope="module")
+def run():
+    return summary(recordings.run("paper", "run.duration_s=0.5"), mode="twin")
+
+
+def rows(run, **changes):
+    console = Console(width=200, color_system=None)
+    with console.capture() as captured:
+        console.print(overview({**run, **changes}))
+    return [line.strip().split(maxsplit=1) for line in captured.get().splitlines()]
+
+
+def numbers(line):
+    return [float(number) for number in re.findall(r"\d+(?:\.\d+)?", line)]
+
+
+def consensus(rounds):
+    epochs = sum(rounds.values())
+    return {
+        "epochs": epochs,
+        "rounds_to_agreement": rounds,
+        "enabled_0": 0,
+        "enabled_1": epochs - rounds["never"],
+        "enabled_2_or_more": rounds["never"],
+    }
+
+
+def test_the_termination_reason_comes_first(run):
+    found = rows(run)
+    assert "complete" in found[0][1]
+    assert numbers(found[0][1]) == [500, 0.5]
+    assert "Warning" not in dict(found)
+
+
+def test_simulated_and_wall_clock_times_are_named(run):
+    keys = ("latency_ms", "wall_latency_ms", "decision_ms", "wall_decision_ms")
+    keys += ("messages_per_election", "bytes_per_election")
+    times = {key: {"p50": i, "p99": 10 + i, "max": 20 + i} for i, key in enumerate(keys, 1)}
+    times["elections_covered"] = dict(zip(keys, (8, 7, 10, 9, 10, 10), strict=True))
+    found = rows(run, consensus=consensus({"1": 1, "2": 6, "5": 1, "never": 2}) | times)
+    assert [numbers(line) for _, line in found[1:4]] == [[8, 10], [8, 2], [2, 5, 8, 10]]
+    lines = [" ".join(row) for row in found[4:10]]
+    covered = [[8, 10], [7, 10], [10], [9, 10], [], []]
+    expected = [[50, i, 99, 10 + i, 20 + i, *counts] for i, counts in enumerate(covered, 1)]
+    assert [numbers(line) for line in lines] == expected
+    assert ["simulated" in line for line in lines[:4]] == [True, False, True, False]
+    assert ["wall clock" in line for line in lines[:4]] == [False, True, False, True]
+
+
+def test_the_time_to_leader_marks_its_lower_bounds(run):
+    assert "≥" not in dict(rows(run))["Leader"]
+    cut = 'event=[{at_s=0.3, do="cut", link="all"}]'
+    found = rows(summary(recordings.run("paper", "run.duration_s=0.5", cut), mode="twin"))
+    at = [label for label, _ in found].index("Leader")
+    assert found[at][1].startswith("p50 2, p99 ≥200, max ≥200 ms")
+    assert "lower bound" in found[at + 1][1]
+    assert numbers(found[at + 1][1]) == [2]
+
+
+def test_a_heal_shows_its_recovery_time(run):
+    heals = [{"links": ["ankle-knee"], "tick": 250, "correct_election_s": 0.052}]
+    assert numbers(dict(rows(run, heals=heals))["Heal"]) == [0.25, 52]
+
+
+@pytest.mark.parametrize("elections", [None, consensus({"never": 0}), consensus({"never": 10})])
+def test_no_latency_is_shown_without_agreement(run, elections):
+    found = dict(rows(run, consensus=elections))
+    assert "Consensus" in found
+    assert not {"Rounds", "Latency"} & found.keys()
+
+
+def test_warnings_precede_the_consensus_and_are_limited_per_kind(run):
+    deaths = [{"kind": "board-death", "message": f"board {i}"} for i in range(20)]
+    found = rows(run, verdicts=[*deaths, {"kind": "chatter", "message": "[bold]99"}])
+    assert [label for label, _ in found[1:12]] == ["Warning"] * 10 + ["Consensus"]
+    assert [numbers(line) for _, line in found[8:11]] == [[7], [12], [99]]
+    assert found[10][1] == "[bold]99"

@@ -1,0 +1,175 @@
+from copy import deepcopy
+
+import pytest
+
+from decmesh.metrics.summary import Summary, summary
+from decmesh.text.table_ii import (
+    NOT_SETTLED,
+    NOT_THE_PAPERS,
+    NOTES_PAGE,
+    PAPER,
+    meets,
+    notes,
+    performance_table,
+    text,
+)
+from tests.decmesh import recordings
+from tests.docs.documents import ROOT
+
+
+def run(*overrides: str) -> Summary:
+    return summary(recordings.run("paper", "run.duration_s=0.5", *overrides), mode="twin")
+
+
+@pytest.fixture(scope="module")
+def original() -> Summary:
+    return run("election.enabled=false")
+
+
+@pytest.fixture(scope="module")
+def distributed() -> Summary:
+    return run()
+
+
+def as_printed(found: Summary, column: int) -> Summary:
+    """The same run with the paper's own numbers."""
+    printed = {**deepcopy(found), "papers": True}
+    for (name, key), values in PAPER.items():
+        (printed["indices"][name] if name else printed["energy_j"])[key] = values[column]
+    return printed
+
+
+def test_the_variables_are_explained(original: Summary, distributed: Summary) -> None:
+    printed = " ".join(text(original, distributed).split())
+    for explanation in (
+        "TS Trunk in space.",
+        "KNEE Knee angle.",
+        "BS Body sway, the angle of the body's centre of mass from the vertical at the ankle.",
+        "CoM Centre of mass.",
+    ):
+        assert explanation in printed
+
+
+def test_it_has_the_rows_and_columns_of_table_2(original: Summary, distributed: Summary) -> None:
+    original, distributed = as_printed(original, 0), as_printed(distributed, 1)
+    table = performance_table(original, distributed)
+    assert [str(column.header).split("\n")[0] for column in table.columns] == [
+        "Variable", "Index", "Original", "", "Distributed", "",
+    ]  # fmt: skip
+    assert [cell for cell in table.columns[0].cells if cell] == ["TS", "KNEE", "BS", "CoM"]
+    printed = text(original, distributed)
+    for number in ("2.5118°", "2.1166°", "0.31 s", "9.99 s", "196.72 J", "68.25 J"):
+        assert number in printed
+
+
+def test_the_papers_own_numbers_are_all_met(original: Summary, distributed: Summary) -> None:
+    runs = as_printed(original, 0), as_printed(distributed, 1)
+    assert [note.mark for note in notes(*runs)] == ["—", "✓"]
+    assert text(*runs).count("✓") == 2 * len(PAPER) + 1
+
+
+def test_deviations_are_marked_and_refer_to_the_docs(
+    original: Summary, distributed: Summary
+) -> None:
+    left, right = as_printed(original, 0), as_printed(distributed, 1)
+    left["indices"]["BS"]["overshoot_deg"] = 0.4
+    right["indices"]["BS"]["overshoot_deg"] = 0.2
+    right["indices"]["KNEE"]["rise_s"] = None
+    assert NOTES_PAGE in dict(notes(left, right))["*"]
+    assert "Notes on Table II" in (ROOT / NOTES_PAGE).read_text(encoding="utf-8")
+    printed = text(left, right)
+    assert "0.4000° *" in printed
+    assert "0.2000° *" in printed
+    assert "— *" in printed
+
+
+def test_what_is_not_the_papers_run_is_not_compared_with_it(distributed: Summary) -> None:
+    """Half a second of its scenario: no column of the paper's, no tick and no reason."""
+    assert [note.mark for note in notes(None, distributed)] == ["—", "Note"]
+    assert notes(None, distributed)[-1].text == NOT_THE_PAPERS
+    printed = text(None, distributed)
+    assert "✓" not in printed
+    assert "2.1166" not in printed
+
+
+def test_beside_the_papers_run_another_has_no_paper_column_filled(
+    original: Summary, distributed: Summary
+) -> None:
+    printed = text(as_printed(original, 0), distributed)
+    assert "2.5118" in printed
+    assert "2.1166" not in printed
+    assert printed.count("✓") == len(PAPER) + 1
+
+
+def test_nothing_is_met_by_what_is_void(distributed: Summary) -> None:
+    """The knee that never rises has no overshoot to be as small as the printed one."""
+    found = as_printed(distributed, 1)
+    for key in ("overshoot_deg", "rise_s"):
+        found["indices"]["KNEE"][key] = None
+    assert text(None, found).count("✓") == len(PAPER) - 2 + 1
+    assert text(None, found).count("— *") == 2
+
+
+@pytest.mark.parametrize(("ending", "cells"), [("fell", 6), ("diverged", 6), ("complete", 0)])
+def test_a_fallen_body_has_no_settling_time(distributed: Summary, ending: str, cells: int) -> None:
+    assert text(None, {**distributed, "ending": ending}).count(NOT_SETTLED) == cells
+
+
+def test_the_shape_of_the_path_is_compared_between_both_runs_of_the_papers(
+    original: Summary, distributed: Summary
+) -> None:
+    left, right = as_printed(original, 0), as_printed(distributed, 1)
+    shape = {"forward_cm": 1.0, "enclosed_cm2": 2.0, "path_over_chord": 3.0, "backtrack_cm": None}
+    left["com_path"] = shape
+    right["com_path"] = {**shape, "enclosed_cm2": 1.5, "path_over_chord": 3.1}
+    printed = " ".join(text(left, right).split())
+    assert "reduce the enclosed area" in printed
+    assert "increase the path/chord ratio" in printed
+    assert "not change the forward excursion" in printed
+    assert "2.00 cm² 1.50 cm²" in printed
+    assert "backtrack — —" in printed
+    assert "CoM path" not in text(left, None)
+    assert "CoM path" not in text(original, distributed)
+
+
+def test_one_run_has_its_own_column_only(distributed: Summary) -> None:
+    printed = text(None, distributed)
+    assert "Distributed" in printed
+    assert "Original" not in printed
+
+
+def test_another_body_is_not_compared(distributed: Summary) -> None:
+    other = deepcopy(distributed)
+    other["indices"] = {"ELBOW": other["indices"]["KNEE"]}
+    printed = text(None, other)
+    assert "ELBOW" in printed
+    assert "decmesh" not in printed
+    assert "68.25" not in printed
+
+
+def test_plain_text_is_plain(original: Summary, distributed: Summary) -> None:
+    printed = text(original, distributed)
+    assert "\x1b" not in printed
+    assert "\u00a0" not in printed
+    assert all(line == line.rstrip() for line in printed.splitlines())
+
+
+@pytest.mark.parametrize(
+    ("key", "ours", "paper", "met"),
+    [
+        ("overshoot_deg", 2.75, 2.5, True),
+        ("overshoot_deg", 2.76, 2.5, False),
+        ("overshoot_deg", 0.0, 0.0, True),
+        ("overshoot_deg", 0.001, 0.0, False),
+        ("rise_s", 0.36, 0.31, True),
+        ("rise_s", 0.37, 0.31, False),
+        ("rise_s", None, 0.31, False),
+        ("settling_paper_s", 9.0, 9.99, True),
+        ("positive", 75.0, 68.25, True),
+        ("positive", 76.0, 68.25, False),
+    ],
+)
+def test_met_is_within_a_tenth_or_five_hundredths_of_a_second(
+    key: str, ours: float | None, paper: float, met: bool
+) -> None:
+    assert meets(key, ours, paper) is met
