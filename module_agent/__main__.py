@@ -6,11 +6,11 @@ from pathlib import Path
 
 from module_agent.firmware.config import BoardConfig, board_config
 from module_agent.process import configuration
-from module_agent.process.serving import serve
-from protocol.process.edge import run_among_controllers
+from module_agent.process.runtime import serve
 from protocol.process.exit_codes import ExitCode, refused
-from protocol.process.resolving import load, load_module
-from protocol.process.stopping import StoppedError, stop_at_end_of_input, stop_on_signals
+from protocol.process.os_errors import run_among_controllers
+from protocol.process.scenario_loader import load, load_module
+from protocol.process.stop_signals import StoppedError, stop_at_end_of_input, stop_on_signals
 from protocol.robot.modules import Module, ModuleError
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.enrolment import EnrolmentVerdict

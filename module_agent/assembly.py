@@ -8,7 +8,6 @@ from typing import Protocol
 
 from module_agent.backend import choose_backend
 from module_agent.custom.sandbox import SandboxedController, SandboxedRule
-from module_agent.firmware.authorisation import AirElection
 from module_agent.firmware.board import Board, Parts
 from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.body_view import BodyView
@@ -18,19 +17,20 @@ from module_agent.firmware.controller import Controller, ElectionRule
 from module_agent.firmware.election import Election
 from module_agent.firmware.firmware import Firmware
 from module_agent.firmware.frame_writer import FrameWriter
-from module_agent.firmware.hearing import Hearing, LinkEnd
-from module_agent.firmware.lateness import Lateness
 from module_agent.firmware.lease import LeasedElection
 from module_agent.firmware.link_model import LinkModel
-from module_agent.firmware.own_time.board import OwnTimeBoard
-from module_agent.firmware.own_time.mailbox import Mailbox
-from module_agent.firmware.own_time.translator import OwnTime
+from module_agent.firmware.link_receiver import Hearing, LinkEnd
+from module_agent.firmware.missed_deadline import Lateness
 from module_agent.firmware.protocols import PROTOCOLS
 from module_agent.firmware.quorum import Quorum
+from module_agent.firmware.realtime.board import OwnTimeBoard
+from module_agent.firmware.realtime.mailbox import Mailbox
+from module_agent.firmware.realtime.translator import OwnTime
 from module_agent.firmware.rounded_rule import RoundedRule
 from module_agent.firmware.sensing import Sensing
 from module_agent.firmware.servo import servo as our_servo
 from module_agent.firmware.superposition import Antenna
+from module_agent.firmware.wireless_consensus import AirElection
 from protocol.robot.clocks import Clock
 from protocol.robot.hardware import STEADY
 

@@ -16,21 +16,21 @@ import zenoh
 from plant_server.process.network import PlantNetwork
 from plant_server.process.runtime import PlantOptions, assemble
 from plant_server.process.zenoh_config import with_users_own
-from plant_server.session.endings import BoardLosses, exit_code
 from plant_server.session.record import COMPLETE, Outcome, last_line
 from plant_server.session.step_check import check_steps
+from plant_server.session.termination import BoardLosses, exit_code
 from plant_server.spool.facts import facts
 from plant_server.spool.folder import create_spool_folder
 from plant_server.spool.spool import SpoolWriter
 from protocol.process.addresses import network_trouble
 from protocol.process.credentials import forget_credentials, with_credentials
 from protocol.process.durations import duration_s, pace
-from protocol.process.edge import DESCRIPTORS_MIN, allow_descriptors, run_at_edge
 from protocol.process.exit_codes import ExitCode
-from protocol.process.resolving import load
+from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors, run_at_edge
 from protocol.process.rig_folder import describe_rig, registered
+from protocol.process.scenario_loader import load
 from protocol.process.start_hints import deployed_board_command
-from protocol.process.stopping import (
+from protocol.process.stop_signals import (
     StoppedError,
     ignore_signals,
     restarted_when_stuck,

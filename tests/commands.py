@@ -23,7 +23,7 @@ LOADED = (
     "zenoh", "typer", "decmesh.report.compose", "decmesh.metrics.results",
     "decmesh.recording.replay.verification",
     "decmesh.scenario.load", "decmesh.stability.stability", "decmesh.launch.processes",
-    "rich.progress", "decmesh.launch.run", "decmesh.launch.terminal_session",
+    "rich.progress", "decmesh.launch.run", "decmesh.launch.control_client",
     "decmesh.launch.cluster",
 )  # fmt: skip
 """What asks nobody how wide the terminal is."""

@@ -21,8 +21,8 @@ RUNTIME_FOLDERS = ("module_agent/process/", "plant_server/process/")
 """Where boards and plant meet the operating system and the network; nowhere else do they."""
 TALKS_TO_A_RIG = {
     "deploy/boards/smallest_board.py",
-    "deploy/decmesh/conformance/stage.py",
-    "deploy/decmesh/launch/terminal_session.py",
+    "deploy/decmesh/conformance/harness.py",
+    "deploy/decmesh/launch/control_client.py",
     "deploy/decmesh/launch/zenoh_echo.py",
     "deploy/decmesh/upgrade/adapter/bridge.py",
 }
@@ -143,7 +143,7 @@ def test_pure_code_has_no_clock_no_chance_and_no_network(clock_or_chance: str) -
 @pytest.mark.parametrize(
     "module",
     [
-        "module_agent.process.serving",
+        "module_agent.process.runtime",
         "module_agent.__main__",
         "module_agent.mcu.board",
         "module_agent.process.elector_runtime",
@@ -196,7 +196,7 @@ def test_functions_stay_readable_at_a_glance() -> None:
 
 def _module(path: Path) -> str:
     parts = path.relative_to(ROOT).with_suffix("").parts
-    return ".".join(parts).removesuffix(".__init__").replace("deploy.decmesh", "decmesh")
+    return ".".join(parts).removesuffix(".__init__").replace("decmesh", "decmesh")
 
 
 @cache

@@ -1,7 +1,7 @@
 """The tables of exit codes, and of the ways for a run to end."""
 
 from deploy.codegen.markdown import attribute_docs, table
-from plant_server.session.endings import RUN_ENDS
+from plant_server.session.termination import RUN_ENDS
 from protocol.process.exit_codes import ExitCode, refused
 from protocol.wire.enrolment import EnrolmentVerdict
 

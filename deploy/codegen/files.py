@@ -5,10 +5,10 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
-from decmesh.conformance import recipes
+from decmesh.conformance import script_builders
 from decmesh.conformance.clauses import CLAUSES
-from decmesh.conformance.recipes import Recipe, ScriptedRobot
 from decmesh.conformance.script import to_json
+from decmesh.conformance.script_builders import Recipe, ScriptedRobot
 from decmesh.scenario.load import load
 from deploy.codegen.c_tables import crc_table, wire_tables
 from protocol.robot.scenario import meaning
@@ -17,26 +17,26 @@ VECTORS, DIGEST = Path("protocol", "vectors"), "digest.json"
 ANKLE, KNEE = "ankle", "knee"
 """One neighbour is enough for most; two show who is told what."""
 SHOWN = {
-    "enrolment": (recipes.overtaken, ANKLE),
-    "election": (recipes.elections, KNEE),
-    "election-under-loss": (recipes.elections_under_loss, ANKLE),
-    "keep-last": (recipes.keep_last, ANKLE),
-    "gaps": (recipes.gaps, ANKLE),
-    "memory": (recipes.memory, ANKLE),
-    "torque": (recipes.calm, ANKLE),
-    "reference-command": (recipes.reference, ANKLE),
-    "link-command": (recipes.cut, ANKLE),
-    "own-link": (recipes.own_link, ANKLE),
-    "sensors": (recipes.bad_sensors, ANKLE),
-    "refusals": (recipes.refusals, ANKLE),
-    "said-again": (recipes.said_again, ANKLE),
-    "missing-frame": (recipes.missing_frame, KNEE),
-    "given-up": (recipes.given_up, ANKLE),
-    "hot-plug": (recipes.hot_plug, ANKLE),
-    "successor": (recipes.successor, KNEE),
-    "loss": (recipes.loss, ANKLE),
-    "bursts": (recipes.bursts, ANKLE),
-    "late-frames": (recipes.late_frames, ANKLE),
+    "enrolment": (script_builders.overtaken, ANKLE),
+    "election": (script_builders.elections, KNEE),
+    "election-under-loss": (script_builders.elections_under_loss, ANKLE),
+    "keep-last": (script_builders.keep_last, ANKLE),
+    "gaps": (script_builders.gaps, ANKLE),
+    "memory": (script_builders.memory, ANKLE),
+    "torque": (script_builders.calm, ANKLE),
+    "reference-command": (script_builders.reference, ANKLE),
+    "link-command": (script_builders.cut, ANKLE),
+    "own-link": (script_builders.own_link, ANKLE),
+    "sensors": (script_builders.bad_sensors, ANKLE),
+    "refusals": (script_builders.refusals, ANKLE),
+    "said-again": (script_builders.said_again, ANKLE),
+    "missing-frame": (script_builders.missing_frame, KNEE),
+    "given-up": (script_builders.given_up, ANKLE),
+    "hot-plug": (script_builders.hot_plug, ANKLE),
+    "successor": (script_builders.successor, KNEE),
+    "loss": (script_builders.loss, ANKLE),
+    "bursts": (script_builders.bursts, ANKLE),
+    "late-frames": (script_builders.late_frames, ANKLE),
 }
 """What each file is made by, and for which joint."""
 

@@ -7,11 +7,11 @@ from typing import Any
 
 from deploy.codegen.markdown import table
 from protocol.wire.board_file import BoardFile
+from protocol.wire.control_requests import TerminalRequest
 from protocol.wire.enrolment import EnrolmentReply, EnrolmentRequest
 from protocol.wire.fields import Field, fields
 from protocol.wire.frames import KINDS
 from protocol.wire.link_frame import FLOAT64_MAX
-from protocol.wire.terminals import TerminalRequest
 
 PLAIN = {int: "int", float: "float", str: "str", bytes: "bin"}
 JSON = {int: "integer", float: "number", str: "string"}

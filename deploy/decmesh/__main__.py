@@ -14,7 +14,7 @@ YOUNG_OBJECTS_MAX = 50_000
 def main() -> NoReturn:
     """Run the command line. A shadowed package or missing library is reported in one line."""
     insist_on_ours()
-    from protocol.process.edge import run_at_edge  # noqa: PLC0415 - only after the check
+    from protocol.process.os_errors import run_at_edge  # noqa: PLC0415 - only after the check
 
     # The matrices are small, and idle BLAS threads would take cores from the robot.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")

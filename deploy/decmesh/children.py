@@ -18,7 +18,7 @@ from typing import IO, Any, NamedTuple, Self
 
 import psutil
 
-from protocol.process.stopping import undisturbed
+from protocol.process.stop_signals import undisturbed
 
 STOP_PATIENCE_S = 1.5
 """How long children may take to go by themselves before they are killed."""

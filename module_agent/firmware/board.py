@@ -23,8 +23,8 @@ from module_agent.firmware.election import Election, Gossip, HeardGossip
 from module_agent.firmware.estimators import TiltEstimate
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.firmware.frame_writer import FrameWriter, Statement
-from module_agent.firmware.hearing import LinkEnd
-from module_agent.firmware.lateness import Lateness
+from module_agent.firmware.link_receiver import LinkEnd
+from module_agent.firmware.missed_deadline import Lateness
 from module_agent.firmware.sensing import Sensing
 from protocol.robot.body_changes import LinkSheetOrder, heard_of
 from protocol.robot.bus import BusOrder

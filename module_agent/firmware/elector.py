@@ -20,10 +20,10 @@ from module_agent.firmware.consensus import MaxConsensus
 from module_agent.firmware.controller import Candidate
 from module_agent.firmware.election import Election, Gossip, HeardGossip
 from module_agent.firmware.frame_writer import NOTHING_SEEN
-from module_agent.firmware.hearing import Hearing
 from module_agent.firmware.link_model import LinkModel
-from protocol.robot.chance import draw
+from module_agent.firmware.link_receiver import Hearing
 from protocol.robot.events import PERFECT
+from protocol.robot.random_hash import draw
 from protocol.wire.frames import NO_TICK, LinkFrame, Neighbour, encode
 
 RIG = "electors"

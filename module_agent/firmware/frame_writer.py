@@ -12,9 +12,9 @@ from module_agent.firmware.body_view import BodyView
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.dynamics import UNLOADED
 from module_agent.firmware.election import Gossip
-from module_agent.firmware.hearing import LinkEnd
 from module_agent.firmware.kinematics import NOTHING
-from module_agent.firmware.own_time.translator import OwnTime
+from module_agent.firmware.link_receiver import LinkEnd
+from module_agent.firmware.realtime.translator import OwnTime
 from protocol.robot.states import State
 from protocol.wire.frames import (
     CRC_BYTES,

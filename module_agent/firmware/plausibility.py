@@ -41,7 +41,7 @@ OFF_RAD_S = 2.5
 of a second: a body that flails turns unevenly within a tick."""
 FADES_S = 0.128
 NOISE_DEVIATIONS = 10.0
-"""Noise is never so many standard deviations large (`protocol.robot.chance.Chance.normal`: 6.7)."""
+"""Noise is never so many standard deviations large (`protocol.robot.random_hash.Chance.normal`: 6.7)."""
 UNEVEN_RAD_S = 20.0
 """Readings taken at uneven times differ by the turning in between, up to this rate."""
 STUCK_RAD = 1e-4

@@ -12,7 +12,7 @@ was disabled while it is not.
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.controller import Controller, ServoInput
 from module_agent.firmware.kinematics import CarriedMass
-from module_agent.firmware.servo_readings import as_read
+from module_agent.firmware.servo_variants import as_read
 from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import GRAVITY_M_S2
 

@@ -14,7 +14,7 @@ After Molinari, Agrawal, Stanczak and Raisch 2021; whole numbers are our own.
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from protocol.robot.chance import draw
+from protocol.robot.random_hash import draw
 
 FADING, LEVEL_NOISE, ONE_NOISE = 9, 10, 11
 """What a draw is for; `link_model` has the numbers before these."""

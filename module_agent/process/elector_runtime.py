@@ -20,9 +20,9 @@ import zenoh
 from module_agent.firmware.elector import RIG, Elector, ElectorConfig, joint
 from module_agent.process.network import is_up, publisher
 from protocol.process.addresses import network_trouble
-from protocol.process.edge import run_at_edge
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stopping import (
+from protocol.process.os_errors import run_at_edge
+from protocol.process.stop_signals import (
     StoppedError,
     ignore_signals,
     stop_at_end_of_input,

@@ -13,7 +13,7 @@ import zenoh
 
 from module_agent.assembly import quickest
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.enrolling import FinishedError
+from module_agent.firmware.enrolment import FinishedError
 from module_agent.firmware.firmware import AnsweredError, Firmware, ReplacedError
 from module_agent.firmware.stalls import Stalls
 from module_agent.firmware.timing import BoardTiming

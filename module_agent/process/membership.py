@@ -12,7 +12,7 @@ from typing import Protocol
 import zenoh
 
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.enrolling import Enrolling, FinishedError
+from module_agent.firmware.enrolment import Enrolling, FinishedError
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.process.network import END, MATCHING, REPLY, BoardNetwork, Event
 from protocol.process.addresses import Reach, reach
@@ -21,8 +21,8 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.states import State, entered
 from protocol.wire.datagrams import HANDSHAKE_MS
 from protocol.wire.enrolment import EnrolmentReply
+from protocol.wire.floods import Refused, Storms
 from protocol.wire.frames import End, ProtocolError, StallReport, decode, encode
-from protocol.wire.storms import Refused, Storms
 from protocol.wire.wiring import Rig
 
 ASK_EVERY_S = 0.1

@@ -18,7 +18,7 @@ from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.firmware.timing import BoardTiming
 from protocol.process.connections import Connections
 from protocol.process.fingerprint import BOARD_FUNCTIONS, libm_fingerprint
-from protocol.process.intake import SAMPLES_MAX, Intake
+from protocol.process.receive_queue import SAMPLES_MAX, Intake
 from protocol.wire import keys
 from protocol.wire.frames import Report, reports_of
 from protocol.wire.timing import Timing

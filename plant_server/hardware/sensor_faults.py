@@ -12,8 +12,8 @@ from collections import deque
 from collections.abc import Sequence
 from typing import NamedTuple, assert_never
 
-from protocol.robot.chance import GARBAGE, INTERMITTENT, Chance
 from protocol.robot.events import SensorFault
+from protocol.robot.random_hash import GARBAGE, INTERMITTENT, Chance
 from protocol.robot.sensors import (
     ALL,
     FULL_SCALES,

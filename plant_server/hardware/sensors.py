@@ -18,10 +18,10 @@ from plant_server.body.interface import SimulatedBody
 from plant_server.hardware.accelerometer import specific_force_m_s2
 from plant_server.hardware.sensor_faults import SensorFaults
 from protocol.arithmetic.functions import LIBM, Arithmetic
-from protocol.robot.chance import Chance
 from protocol.robot.clocks import Clock
 from protocol.robot.events import SensorFault
 from protocol.robot.hardware import STEADY, ClockSheet
+from protocol.robot.random_hash import Chance
 from protocol.robot.sensors import (
     EXACT,
     READINGS,

@@ -12,14 +12,14 @@ from queue import Empty, SimpleQueue
 import zenoh
 
 from plant_server.process.console import Console
-from plant_server.process.holders import Holders
+from plant_server.process.holder_probe import Holders
 from plant_server.process.network import ALIVE, CONTROL, ENROL, FAULT, STALLED, Event, PlantNetwork
 from plant_server.session.control import Control
 from plant_server.session.enrolment import Enrolment
-from plant_server.session.free_running import FreeRunning
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.module_offers import ModuleOffers
 from plant_server.session.plugs import Plugs, What
+from plant_server.session.realtime import FreeRunning
 from plant_server.session.watch import ENROLMENT_REQUESTS, PlantWatch
 from plant_server.spool.recorder import Recorder
 from protocol.process.credentials import likely_cause

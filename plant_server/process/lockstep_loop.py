@@ -15,7 +15,7 @@ from plant_server.process.network import STALLED, Event
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.pace import Pace
 from plant_server.session.silence import Silence
-from protocol.process.stopping import undisturbed
+from protocol.process.stop_signals import undisturbed
 from protocol.robot.events import Plug, Unplug, Why
 
 STALL_AFTER_S = 1.0

@@ -11,9 +11,9 @@ from typing import Any
 
 import zenoh
 
-from plant_server.process.holders import Peer
+from plant_server.process.holder_probe import Peer
 from protocol.process.connections import Connections
-from protocol.process.intake import BACKLOG_MAX, Intake
+from protocol.process.receive_queue import BACKLOG_MAX, Intake
 from protocol.wire import keys
 from protocol.wire.enrolment import decode_request
 from protocol.wire.frames import ProtocolError, Report, reports_of

@@ -12,11 +12,11 @@ from queue import Empty
 
 from plant_server.process.board_processes import BoardProcesses
 from plant_server.session.command_delivery import CommandDelivery
-from plant_server.session.free_running import FreeRunning
 from plant_server.session.pace import Pace
+from plant_server.session.realtime import FreeRunning
 from plant_server.session.record import TickWallTimes
 from plant_server.spool.spool import PLANT
-from protocol.process.stopping import undisturbed
+from protocol.process.stop_signals import undisturbed
 from protocol.robot.events import Plug, StaleTorque, Unplug
 
 COMPLAIN_EVERY_S = 1.0

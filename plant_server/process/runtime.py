@@ -15,17 +15,17 @@ from plant_server.process.lockstep_loop import PlantLockstepLoop
 from plant_server.process.network import Event, PlantNetwork
 from plant_server.process.realtime_loop import PlantRealtimeLoop
 from plant_server.session.config import plant_config
-from plant_server.session.endings import BoardLosses
 from plant_server.session.enrolment import Enrolment
-from plant_server.session.free_running import FreeRunning
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.pace import Pace
 from plant_server.session.plant import Plant
 from plant_server.session.plugs import Plugs
+from plant_server.session.realtime import FreeRunning
 from plant_server.session.record import STOPPED, Outcome
+from plant_server.session.termination import BoardLosses
 from plant_server.spool.recorder import Recorder
 from plant_server.spool.spool import SpoolWriter
-from protocol.process.stopping import StoppedError
+from protocol.process.stop_signals import StoppedError
 from protocol.robot.scenario import Scenario
 from protocol.wire.wire_features import required_features
 

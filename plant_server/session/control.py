@@ -16,10 +16,10 @@ from zlib import compress
 
 import msgspec
 
-from plant_server.session.free_running import FreeRunning
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
 from plant_server.session.queued import QueuedState
+from plant_server.session.realtime import FreeRunning
 from plant_server.session.status import newest_events, status
 from plant_server.session.step_check import check_body
 from plant_server.session.timed_faults import TimedFaults
@@ -44,8 +44,7 @@ from protocol.robot.events import (
 from protocol.robot.modules import Attach, ModuleError, decode_module
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import ALL
-from protocol.wire.frames import ProtocolError
-from protocol.wire.terminals import (
+from protocol.wire.control_requests import (
     EVENTS,
     GO_ON,
     STATUS,
@@ -54,6 +53,7 @@ from protocol.wire.terminals import (
     TimedOrder,
     decode_terminal_request,
 )
+from protocol.wire.frames import ProtocolError
 
 PACE, STOP, TIMED = (order.__struct_config__.tag for order in (PaceOrder, StopOrder, TimedOrder))
 ANSWERS_MAX = 256

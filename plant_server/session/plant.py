@@ -25,16 +25,16 @@ from plant_server.body.platform import Platform
 from plant_server.bus.robot_bus import RobotBus
 from plant_server.hardware.actuators import Actuators
 from plant_server.hardware.sensors import Sensors
-from plant_server.session.agenda import Agenda, StartUp
-from plant_server.session.attendance import Attendance
 from plant_server.session.board_frames import checked_frame
+from plant_server.session.command_queue import Agenda, StartUp
 from plant_server.session.config import PlantConfig
-from plant_server.session.endings import BoardLosses, is_loss, losses
 from plant_server.session.engines import simulated_body
 from plant_server.session.record import COMPLETE, DIVERGED, FELL, Outcome, TickRecord
 from plant_server.session.roster import Roster
 from plant_server.session.sockets import Sockets
 from plant_server.session.telemetry import Failure, Telemetry
+from plant_server.session.termination import BoardLosses, is_loss, losses
+from plant_server.session.undriven_joints import Attendance
 from protocol.robot.body_changes import BodyCommand, LoadError, Refit, refitted, said_of
 from protocol.robot.bus import BusOrder
 from protocol.robot.events import (

@@ -11,8 +11,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from plant_server.body.articulated import chain_of
-from plant_server.session.attendance import Attendance
 from plant_server.session.socket_rules import SocketPlan
+from plant_server.session.undriven_joints import Attendance
 from protocol.robot.body_changes import Refit, said_of
 from protocol.robot.events import Plug, Scheduled
 from protocol.robot.hardware import Link

@@ -4,11 +4,11 @@ from typing import Any
 
 from plant_server.body.support import LEVEL
 from plant_server.bus.robot_bus import RobotBus
-from plant_server.session.free_running import FreeRunning
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
 from plant_server.session.pose import com_m, segments_m
 from plant_server.session.queued import QueuedState
+from plant_server.session.realtime import FreeRunning
 from plant_server.session.watch import PlantWatch
 from protocol.robot.events import PERFECT, values_of
 from protocol.robot.states import State

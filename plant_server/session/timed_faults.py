@@ -14,7 +14,7 @@ from itertools import count, islice
 from math import inf
 from typing import NamedTuple
 
-from plant_server.session.agenda import Entry
+from plant_server.session.command_queue import Entry
 from plant_server.session.plant import Plant
 from protocol.robot.events import LinkChange, LinkCommand, LinkRepair, Plug, Unplug, concerns
 

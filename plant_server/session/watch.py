@@ -10,8 +10,8 @@ from collections.abc import Callable
 from plant_server.session.pace import Pace
 from plant_server.session.plant import Plant
 from plant_server.session.plugs import Plugs
+from protocol.wire.floods import Storm, Storms
 from protocol.wire.frames import Reason
-from protocol.wire.storms import Storm, Storms
 
 ENROLMENT_REQUESTS = "enrolment requests"
 

@@ -12,7 +12,7 @@ from plant_server.session.enrolment import Enrolment
 from plant_server.session.record import Outcome, TickRecord, TickWallTimes
 from plant_server.spool.spool import SpoolWriter
 from protocol.process.fingerprint import valid_part
-from protocol.process.stopping import undisturbed
+from protocol.process.stop_signals import undisturbed
 from protocol.wire.frames import NO_TICK, ProtocolError, Reason, Report, receive
 
 Reports = Iterable[tuple[int, type[Report], bytes]]

@@ -3,7 +3,7 @@
 import argparse
 import re
 
-from protocol.wire.terminals import PACE_MAX, PACE_MIN
+from protocol.wire.control_requests import PACE_MAX, PACE_MIN
 
 _UNITS_S = {"ms": 1e-3, "s": 1.0, "min": 60.0}
 

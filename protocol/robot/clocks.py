@@ -16,8 +16,8 @@ same again and changes nothing.
 
 from math import floor
 
-from protocol.robot.chance import JITTER, PHASE, START_UP, Chance
 from protocol.robot.hardware import ClockSheet
+from protocol.robot.random_hash import JITTER, PHASE, START_UP, Chance
 
 
 class Clock:

@@ -36,7 +36,7 @@ class Noise(NamedTuple):
     density: str
     """The field of `SensorSheet` that says how much: deviation per square root of a hertz."""
     purpose: int
-    """What it is drawn for (`protocol.robot.chance`); 12 to 15 are free."""
+    """What it is drawn for (`protocol.robot.random_hash`); 12 to 15 are free."""
 
 
 class Reading(NamedTuple):

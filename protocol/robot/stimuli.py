@@ -25,7 +25,7 @@ from typing import Annotated, Any, Literal, NamedTuple
 from msgspec import Meta, Struct
 
 from protocol.arithmetic.functions import LIBM, Arithmetic
-from protocol.robot.chance import PHASE, draw
+from protocol.robot.random_hash import PHASE, draw
 
 VALUES_MAX = 200_000
 """Of a stimulus that is given point by point: 200 s of them, a millisecond apart."""

@@ -14,11 +14,11 @@ from rich.console import Console
 
 from tests.bench import (
     commands,
+    decmesh_job,
     emulator,
     growth,
     in_c,
     loss,
-    ours,
     path,
     plant,
     plot,
@@ -41,7 +41,7 @@ from tests.bench.table import comparison_table, footnotes, markdown, result_tabl
 
 GROUPS = {
     "systems": same_job.group,
-    "decmesh": ours.group,
+    "decmesh": decmesh_job.group,
     "twin": twin.group,
     "plant": plant.group,
     "growth": growth.in_twin,

@@ -5,8 +5,8 @@ import time
 from functools import cache, partial
 
 from decmesh.launch.twin import Twin
+from tests.bench.decmesh_job import lockstep
 from tests.bench.hanging import hanging
-from tests.bench.ours import lockstep
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 
 PROCESSES = (3, 5, 10, 20)

@@ -13,8 +13,8 @@ from decmesh.launch.machine import place
 from decmesh.launch.programs import board_command
 from decmesh.scenario.load import load
 from tests.bench.children import UnavailableError
+from tests.bench.decmesh_job import rig
 from tests.bench.job import Place
-from tests.bench.ours import rig
 from tests.bench.processes import BOARDS, TAKEN, Taken
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 

@@ -2,8 +2,8 @@
 
 from functools import partial
 
+from tests.bench.decmesh_job import lockstep
 from tests.bench.marks import path_of_a_tick
-from tests.bench.ours import lockstep
 from tests.bench.registry import Contender, Group, Settings
 
 

@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from tests.bench.ours import ON, lockstep
+from tests.bench.decmesh_job import ON, lockstep
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 from tests.bench.systems import SYSTEMS, System, do_job
 

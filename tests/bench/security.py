@@ -8,7 +8,7 @@ from decmesh.launch.certificates import certificates, holders
 from decmesh.scenario.load import load
 from protocol.process.certificates import pem_file
 from protocol.robot.scenario import Security
-from tests.bench.ours import lockstep
+from tests.bench.decmesh_job import lockstep
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 from tests.bench.startup import released
 

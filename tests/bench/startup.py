@@ -7,13 +7,13 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from decmesh.launch.terminal_session import Terminal
+from decmesh.launch.control_client import Terminal
 from decmesh.scenario.load import load
 from protocol.robot.scenario import Scenario
 from protocol.wire.wiring import rig_of
 from tests.bench.children import ChildFailedError
+from tests.bench.decmesh_job import Rig, rig
 from tests.bench.hanging import hanging
-from tests.bench.ours import Rig, rig
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 
 BARE, BOARD = "Python, nothing imported", "Python, a board imported"
@@ -29,7 +29,7 @@ def group(_settings: Settings) -> Group:
         "start and end of processes, s",
         [
             Contender(BARE, partial(imported, "sys")),
-            Contender(BOARD, partial(imported, "module_agent.process.serving")),
+            Contender(BOARD, partial(imported, "module_agent.process.runtime")),
             Contender("a board: started to enrolled", enrolled),
             Contender("plant and 3 boards: started to tick 0", released),
             Contender("decmesh run of one tick, started to result", one_tick),

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from tests.bench.ours import lockstep
+from tests.bench.decmesh_job import lockstep
 from tests.bench.registry import Contender, Figures, Group, Settings
 from tests.bench.systems import OUR_SETTINGS, do_job
 

@@ -16,8 +16,8 @@ from urllib.parse import urlsplit
 
 from decmesh.launch.processes import SPOOL
 from decmesh.scenario.load import load
+from tests.bench.decmesh_job import rig
 from tests.bench.job import job_figures
-from tests.bench.ours import rig
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 
 UNWATCHED, WATCHED = "nobody watches", "a page is open"

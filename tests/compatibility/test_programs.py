@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 import typer
 
-from decmesh.cli import live
-from decmesh.launch import terminal_session
+from decmesh.cli.control import faults
+from decmesh.launch import control_client
 from protocol.robot.sensors import Readings
 from protocol.wire.frames import Observation
 from tests.commands import decmesh
@@ -54,11 +54,11 @@ def test_a_deployed_board_can_import_the_controller_interface(tmp_path):
 def test_old_sensor_flags_set_the_amount(monkeypatch, fault, alias, amount):
     status, sent = {"tick_s": 0.001, "boards": [{"joint": "knee"}]}, []
     monkeypatch.setattr(
-        live, "do", lambda make, *_, **__: sent.append(make(status, terminal_session))
+        faults, "do", lambda make, *_, **__: sent.append(make(status, control_client))
     )
-    live.sensor("knee", fault, **alias)
+    faults.sensor("knee", fault, **alias)
     assert [command.amount for command in sent] == [amount]
     with pytest.raises(typer.BadParameter, match="does not apply"):
-        live.sensor("knee", "stuck", **alias)
+        faults.sensor("knee", "stuck", **alias)
     with pytest.raises(typer.BadParameter, match="only one"):
-        live.sensor("knee", fault, amount="1", **alias)
+        faults.sensor("knee", fault, amount="1", **alias)

@@ -10,8 +10,8 @@ from typing import Any
 import numpy as np
 
 from decmesh.recording.arrays import LinkHistory, Recording
+from decmesh.recording.delivery_status import FrameFate
 from decmesh.recording.epochs import epochs
-from decmesh.recording.frame_fate import FrameFate
 from decmesh.recording.reading import read_recording
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.scenario.load import load

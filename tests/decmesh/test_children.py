@@ -8,7 +8,7 @@ import time
 import pytest
 
 from decmesh.children import LINE_BYTES_MAX, Children
-from protocol.process.stopping import StoppedError, undisturbed
+from protocol.process.stop_signals import StoppedError, undisturbed
 from protocol.process.streams import child_environment
 
 pytestmark = pytest.mark.processes

@@ -20,12 +20,12 @@ from msgspec import to_builtins
 
 from decmesh.launch.twin import Twin
 from decmesh.metrics.summary import summary
+from decmesh.recording.event_text import Wording
 from decmesh.recording.mcap import channels, messages
 from decmesh.recording.mcap.channel import encode_all
 from decmesh.recording.replay.engine import Replay
 from decmesh.recording.trajectory import Trajectory
-from decmesh.recording.words import Wording
-from decmesh.report.sections.happenings import happenings, timeline
+from decmesh.report.sections.event_timeline import happenings, timeline
 from module_agent.assembly import EXECUTED
 from plant_server.session.control import Control
 from plant_server.session.record import COMPLETE, Outcome, TickRecord
@@ -34,8 +34,8 @@ from plant_server.spool.spool import SpoolWriter, read_spool
 from protocol.robot.events import COMMANDS, EVENTS, Consequence, Excuse, check_event, values_of
 from protocol.robot.named_events import event_from
 from protocol.robot.scenario import Scenario
+from protocol.wire.control_requests import encode_terminal_request
 from protocol.wire.frames import FRAME_BYTES_MAX
-from protocol.wire.terminals import encode_terminal_request
 from tests.decmesh.recordings import run
 from tests.protocol.events_drawn import of_kind
 

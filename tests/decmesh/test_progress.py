@@ -15,7 +15,7 @@ import os, signal, sys
 from protocol.process.streams import guard_streams
 guard_streams(output_is_result=True)
 from decmesh.progress import abandon_display, progress, spinner
-from protocol.process.stopping import StoppedError, end_at_signal, stop_on_signals
+from protocol.process.stop_signals import StoppedError, end_at_signal, stop_on_signals
 """
 TITLE = "a\x1b]0;title\x07b"
 

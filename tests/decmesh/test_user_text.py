@@ -19,7 +19,7 @@ from decmesh.hosts.compose import containers
 from decmesh.hosts.parts import placed
 from decmesh.plots.figures import STYLE, encoded
 from decmesh.plots.legends import add_legend
-from decmesh.plots.lettering import drawable, width_in
+from decmesh.plots.text_size import drawable, width_in
 from decmesh.progress import PlainConsole
 from decmesh.recording.table_files import write_tables
 from decmesh.scenario.load import load

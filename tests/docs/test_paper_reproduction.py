@@ -6,7 +6,7 @@ import pytest
 
 from decmesh.metrics.summary import Summary, summary
 from decmesh.scenario.load import load
-from decmesh.studies.readings.score import score
+from decmesh.studies.interpretations.score import score
 from tests.decmesh import recordings
 from tests.docs.documents import CHAPTERS, section, text_of
 

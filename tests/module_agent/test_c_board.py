@@ -10,10 +10,10 @@ import pytest
 from msgspec.structs import replace
 
 from decmesh.conformance.clauses import CLAUSES
-from decmesh.conformance.examination import Examination
-from decmesh.conformance.judge import Performance
-from decmesh.conformance.recipes import ScriptedRobot
+from decmesh.conformance.comparison import Performance
 from decmesh.conformance.script import Script, overheard
+from decmesh.conformance.script_builders import ScriptedRobot
+from decmesh.conformance.suite import Examination
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_file
 from protocol.robot.canonical_json import canonical_json

@@ -10,7 +10,7 @@ import pytest
 from decmesh.conformance.script import answered
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_file
-from module_agent.firmware.own_time.cycle import Cycle
+from module_agent.firmware.realtime.cycle import Cycle
 from protocol.robot.scenario import Scenario
 from protocol.wire.board_file import encode_board_file
 from protocol.wire.frames import TorqueFrame, decode
@@ -29,7 +29,7 @@ from tests.module_agent.c_board import (
 )
 from tests.module_agent.c_features import ESTIMATORS, OFF_AXIS, SERVO_VARIANTS
 from tests.realtime.robot import MS, Host, RealtimeRobot
-from tests.sim.planted.bug import Method, around
+from tests.sim.mutants.mutant import Method, around
 
 pytestmark = [needs_compiler, pytest.mark.slow]
 

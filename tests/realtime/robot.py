@@ -14,11 +14,11 @@ from typing import Any
 from module_agent.assembly import assemble_on_own_time
 from module_agent.firmware.config import board_config
 from module_agent.firmware.firmware import AnsweredError
-from module_agent.firmware.own_time.cycle import Cycle
+from module_agent.firmware.realtime.cycle import Cycle
 from plant_server.session.config import plant_config
-from plant_server.session.free_running import FreeRunning
 from plant_server.session.pace import Pace
 from plant_server.session.plant import Plant
+from plant_server.session.realtime import FreeRunning
 from plant_server.session.record import Outcome, TickRecord, TickWallTimes
 from plant_server.spool.spool import PLANT, Spool
 from protocol.robot.events import Plug, Unplug

@@ -15,10 +15,10 @@ from multiprocessing import cpu_count
 
 from rich.progress import MofNCompleteColumn, Progress, TimeElapsedColumn, TimeRemainingColumn
 
-from tests.sim.hunt import Found, Game, find
-from tests.sim.hunters import find_in_time, hunters
+from tests.sim.campaign import Found, Game, find
+from tests.sim.mutants.detection import BUGS, FOUND_WITHIN, Caught, catch
 from tests.sim.plans import plan
-from tests.sim.planted.hunt import BUGS, FOUND_WITHIN, Caught, catch
+from tests.sim.workers import find_in_time, hunters
 
 DETAIL_SHOWN = 160
 CHUNK = 8

@@ -21,8 +21,8 @@ from protocol.robot.events import (
     Unplug,
     values_of,
 )
+from protocol.wire.control_requests import STATUS, encode_terminal_request
 from protocol.wire.frames import Observation, decode, encode
-from protocol.wire.terminals import STATUS, encode_terminal_request
 from tests.sim.plans import Plan, link_changes
 
 

@@ -21,7 +21,7 @@ from math import fabs
 from protocol.robot.states import COUNTERS, State
 from protocol.wire.frames import NO_EPOCH, TorqueFrame
 from tests.sim.broken import law
-from tests.sim.witness import Witness
+from tests.sim.observer import Witness
 
 Said = dict[int, TorqueFrame]
 Claim = tuple[float, int]

@@ -9,7 +9,7 @@ from protocol.robot.sensors import Readings
 from protocol.robot.states import COUNTERS, State
 from protocol.wire.frames import TorqueFrame
 from tests.sim.broken import law
-from tests.sim.witness import Life, Witness
+from tests.sim.observer import Life, Witness
 
 HELD_OUT_TICKS = 10
 BACK_TICKS = 50

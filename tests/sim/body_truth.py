@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from math import atan2, cos, fabs, hypot, pi, sin
 from typing import NamedTuple
 
-from tests.sim.witness import SAME, Witness
+from tests.sim.observer import SAME, Witness
 
 
 class Turn(NamedTuple):

@@ -4,7 +4,7 @@ from plant_server.bus.frame_times import frame_time_ns
 from plant_server.bus.robot_bus import BusStatus
 from protocol.robot.bus import AGE_TICKS_MAX
 from tests.sim.broken import law
-from tests.sim.witness import Witness
+from tests.sim.observer import Witness
 
 
 class BusInvariants:

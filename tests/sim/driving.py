@@ -17,7 +17,7 @@ from protocol.robot.states import DRIVING, State
 from protocol.wire.frames import TorqueFrame
 from tests.sim.body_truth import Belief, Turn
 from tests.sim.broken import law
-from tests.sim.witness import Life, Witness
+from tests.sim.observer import Life, Witness
 
 TORQUE_NM = 1e-6
 """Rounding of an angle, times a gain."""

@@ -6,7 +6,7 @@ from protocol.robot.states import State
 from protocol.wire.frames import TorqueFrame
 from tests.sim.agreement import Agreement, Said
 from tests.sim.broken import law
-from tests.sim.witness import Witness
+from tests.sim.observer import Witness
 
 
 class QuorumAgreement(Agreement):

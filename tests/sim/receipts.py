@@ -7,13 +7,13 @@ is worked out between which ticks it can come, and whether it must; the laws hol
 
 from typing import NamedTuple
 
-from module_agent.firmware.hearing import LATE_TICKS_MAX, LinkEnd
+from module_agent.firmware.link_receiver import LATE_TICKS_MAX, LinkEnd
 from plant_server.bus.robot_bus import BusStatus
 from protocol.robot.events import PERFECT, LinkParameters
 from protocol.wire.frames import NO_TICK, UNHEARD_TICKS_MAX
 from tests.sim.broken import law
+from tests.sim.observer import Life, Witness
 from tests.sim.robot import Said
-from tests.sim.witness import Life, Witness
 
 
 class Prospect(NamedTuple):

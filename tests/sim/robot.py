@@ -16,9 +16,9 @@ from protocol.robot.sensors import Readings
 from protocol.wire.frames import ProtocolError
 from tests.sim.adversary import Adversary, Fate
 from tests.sim.broken import BrokenLawError
+from tests.sim.mutants.mutant import Bug, SpoiledTwin
 from tests.sim.noise import PLANT, Noise
 from tests.sim.plans import Plan
-from tests.sim.planted.bug import Bug, SpoiledTwin
 
 
 class Frozen(NamedTuple):

@@ -26,7 +26,7 @@ from tests.sim.body_truth import (
     sampled,
 )
 from tests.sim.broken import law
-from tests.sim.witness import REMEMBERED_TICKS, Life, Witness, close
+from tests.sim.observer import REMEMBERED_TICKS, Life, Witness, close
 
 FIRST_SEEN = LinkFrame._fields.index("lower_link_rad")
 HELD_TICKS = 5

@@ -2,9 +2,9 @@
 
 import pytest
 
-from module_agent.firmware import lateness
+from module_agent.firmware import missed_deadline
 from tests.sim.exhaustive import CASES, Search, scenario_of
-from tests.sim.planted import quorums
+from tests.sim.mutants import quorums
 from tests.sim.quorum_model import BoardModel, Content, Input
 
 pytestmark = pytest.mark.slow
@@ -42,5 +42,5 @@ def test_python_and_c_read_unusual_payloads_alike(payload, wins) -> None:
 
 
 def test_a_repeated_y_that_outlives_its_lease_is_found(monkeypatch) -> None:
-    monkeypatch.setattr(lateness, "revokes_repeated_y", lambda _config, _tick: False)
+    monkeypatch.setattr(missed_deadline, "revokes_repeated_y", lambda _config, _tick: False)
     assert Search(CASES["3-overruns"]._replace(parents=(0,)), lambda _board: None).run().violation

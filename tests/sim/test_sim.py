@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.sim.hunt import find
+from tests.sim.campaign import find
 from tests.sim.plans import plan
 
 pytestmark = pytest.mark.sampling

@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Any
 
 from decmesh.launch.certificates import key_files
-from decmesh.launch.terminal_session import LiveError, Terminal
+from decmesh.launch.control_client import LiveError, Terminal
 from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import canonical

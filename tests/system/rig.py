@@ -14,7 +14,7 @@ from typing import Any
 
 import psutil
 
-from decmesh.launch.terminal_session import LiveError, Terminal, find_rig
+from decmesh.launch.control_client import LiveError, Terminal, find_rig
 from plant_server.spool.spool import read_spool
 from protocol.robot.scenario import Scenario, canonical
 from tests.commands import decmesh

@@ -9,7 +9,7 @@ import pytest
 
 from decmesh.launch.twin import Twin
 from decmesh.metrics.summary import summary as summary_of
-from decmesh.recording.frame_fate import FrameFate
+from decmesh.recording.delivery_status import FrameFate
 from decmesh.recording.trajectory import simulated
 from decmesh.report.compose import compose
 from decmesh.report.runs import look_at
@@ -21,7 +21,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import ScenarioError
 from tests import commands
 from tests.decmesh.emulation import needs_emulator
-from tests.decmesh.recording.test_fates import follow
+from tests.decmesh.recording.test_deliveries import follow
 from tests.decmesh.recordings import read_back
 from tests.decmesh.spools import SHORT, played
 

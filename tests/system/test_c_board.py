@@ -8,14 +8,14 @@ import subprocess
 import pytest
 
 from decmesh.conformance.clauses import CLAUSES
-from decmesh.conformance.judge import ClauseResult
+from decmesh.conformance.comparison import ClauseResult
 from decmesh.launch.programs import board_command
 from protocol.process.exit_codes import ExitCode, refused
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
 from tests.system.rig import CRAWL, PATIENCE_S, eventually, full_speed, moves, status_of
 from tests.system.test_conform import tried
-from tests.system.test_foreign import replayed, run
+from tests.system.test_external_boards import replayed, run
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 

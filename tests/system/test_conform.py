@@ -8,14 +8,14 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from decmesh.conformance import recipes
+from decmesh.conformance import script_builders
 from decmesh.conformance.clauses import CLAUSES, Clause, run_clause
-from decmesh.conformance.judge import ClauseResult, Verdict, judged
-from decmesh.conformance.recipes import ScriptedRobot
-from decmesh.conformance.stage import perform
+from decmesh.conformance.comparison import ClauseResult, Verdict, judged
+from decmesh.conformance.harness import perform
+from decmesh.conformance.script_builders import ScriptedRobot
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
-from tests.system.test_foreign import OURS, SMALLEST
+from tests.system.test_external_boards import OURS, SMALLEST
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
@@ -60,12 +60,12 @@ def test_the_smallest_board_keeps_the_clauses_of_its_role() -> None:
 @pytest.mark.parametrize(
     ("recipe", "why"),
     [
-        (recipes.missing_frame, "tick 3:.*torque.*expected.*stall"),
-        (recipes.said_again, "tick 4:.*6.*expected 4"),
+        (script_builders.missing_frame, "tick 3:.*torque.*expected.*stall"),
+        (script_builders.said_again, "tick 4:.*6.*expected 4"),
     ],
 )
 def test_a_board_that_does_not_do_more_is_found_out(
-    recipe: recipes.Recipe, why: str, tmp_path: Path
+    recipe: script_builders.Recipe, why: str, tmp_path: Path
 ) -> None:
     clause = next(clause for clause in CLAUSES if clause.recipe is recipe)
     verdict = tried(SMALLEST, clause, "hip", tmp_path)

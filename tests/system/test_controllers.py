@@ -16,7 +16,7 @@ from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode, refused
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
-from tests.module_agent.outside import SERVO
+from tests.module_agent.custom_parts import SERVO
 from tests.recorded import read_run
 from tests.system.rig import PATIENCE_S, Rig, eventually, said, status_of
 

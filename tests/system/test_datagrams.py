@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from module_agent.firmware.enrolling import UNANSWERED_S
+from module_agent.firmware.enrolment import UNANSWERED_S
 from protocol.process.exit_codes import ExitCode
 from protocol.wire.datagrams import HANDSHAKE_MS
 from tests.commands import decmesh

@@ -7,7 +7,7 @@ import pytest
 
 import decmesh
 from decmesh.scenario.load import load
-from decmesh.stability.words import friction_notes
+from decmesh.stability.stability_text import friction_notes
 from tests import commands
 
 STUCK_KNEE = {"run.duration_s": 0.3, "board.knee.passive.friction_nm": 500.0}

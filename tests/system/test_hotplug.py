@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from decmesh.launch.terminal_session import Terminal
+from decmesh.launch.control_client import Terminal
 from decmesh.recording.trajectory import Trajectory
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import (

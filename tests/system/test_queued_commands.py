@@ -3,7 +3,7 @@
 import pytest
 import zenoh
 
-from decmesh.launch.terminal_session import LiveError, Terminal, find_rig
+from decmesh.launch.control_client import LiveError, Terminal, find_rig
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import LinkRepair
 from tests.commands import decmesh

@@ -15,10 +15,10 @@ from random import Random
 
 import pytest
 
-from decmesh.launch.terminal_session import LiveError, Terminal
+from decmesh.launch.control_client import LiveError, Terminal
 from decmesh.recording.reading import read_recording
-from plant_server.session.endings import exit_code, losses
 from plant_server.session.record import COMPLETE, CUT_OFF, STOPPED
+from plant_server.session.termination import exit_code, losses
 from plant_server.spool.spool import read_spool
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import (

@@ -12,7 +12,7 @@ from unittest.mock import MagicMock
 import pytest
 import zenoh
 
-from decmesh.launch.terminal_session import find_rig, tools_config
+from decmesh.launch.control_client import find_rig, tools_config
 from protocol.process.exit_codes import ExitCode
 from protocol.wire.wiring import RUNTIME_THREADS
 from tests.commands import decmesh

@@ -17,7 +17,7 @@ from decmesh.scenario.reading import WrittenScenario, written
 from decmesh.scenario.settings import NoPlaceError, put, value_at
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from decmesh.scenario.writing import scenario_text
-from protocol.process.resolving import is_resolved
+from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import Scenario, ScenarioError
 
 if TYPE_CHECKING:

@@ -8,17 +8,12 @@ from typing import Annotated, Any, NoReturn
 import typer
 from typer.core import TyperGroup
 
-from decmesh.cli import cable as cable_cli
 from decmesh.cli import conform as conform_cli
 from decmesh.cli import deploy as deploy_cli
 from decmesh.cli import firmware as firmware_cli
 from decmesh.cli import import_robot as import_cli
 from decmesh.cli import keys as keys_cli
-from decmesh.cli import live as live_cli
-from decmesh.cli import live_body as live_body_cli
-from decmesh.cli import live_pace as live_pace_cli
 from decmesh.cli import live_page as live_page_cli
-from decmesh.cli import live_stimuli as live_stimulus_cli
 from decmesh.cli import measure as measure_cli
 from decmesh.cli import new as new_cli
 from decmesh.cli import recordings as recording_cli
@@ -28,10 +23,15 @@ from decmesh.cli import scenarios as scenario_cli
 from decmesh.cli import study as study_cli
 from decmesh.cli import top as top_cli
 from decmesh.cli import tune as tune_cli
+from decmesh.cli.control import body as live_body_cli
+from decmesh.cli.control import cable as cable_cli
+from decmesh.cli.control import faults as live_cli
+from decmesh.cli.control import pace as live_pace_cli
+from decmesh.cli.control import stimuli as live_stimulus_cli
 from decmesh.cli.terminal import JsonOption, out, print_json, say
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stopping import StoppedError, ignore_signals, stop_on_signals
+from protocol.process.stop_signals import StoppedError, ignore_signals, stop_on_signals
 from protocol.process.streams import one_line
 from protocol.robot.scenario import ScenarioError
 from protocol.version import RELEASE

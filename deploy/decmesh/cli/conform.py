@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from decmesh.cli.live import quantity
+from decmesh.cli.control.faults import quantity
 from decmesh.cli.terminal import JsonOption, SetOption, tell
 from decmesh.failure import FailedError
 from decmesh.progress import progress
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
-    from decmesh.conformance.examination import Examination
-    from decmesh.conformance.judge import Performance
-    from decmesh.conformance.recipes import ScriptedRobot
+    from decmesh.conformance.comparison import Performance
     from decmesh.conformance.script import Script
+    from decmesh.conformance.script_builders import ScriptedRobot
+    from decmesh.conformance.suite import Examination
 
 
 RoleOption = Annotated[
@@ -65,8 +65,8 @@ def conform(
     Example: decmesh conform "build/board {board}" --joint hip
     """
     from decmesh.conformance.clauses import Role
-    from decmesh.conformance.examination import asked_for, run_clauses
     from decmesh.conformance.firmware import PORTABLE, is_firmware
+    from decmesh.conformance.suite import asked_for, run_clauses
     from decmesh.launch.programs import NoProgramError
     from decmesh.launch.rigs import NoPortsError
 
@@ -94,8 +94,8 @@ def conform(
 def _examination(
     robot: "ScriptedRobot", command: str, tolerance: float, *, timed: bool
 ) -> "Examination":
-    from decmesh.conformance.examination import Examination
     from decmesh.conformance.firmware import FirmwareExamination, is_firmware
+    from decmesh.conformance.suite import Examination
 
     if not is_firmware(command):
         return Examination(robot, partial(_perform, _words(command)), tolerance=tolerance)
@@ -106,20 +106,20 @@ def _examination(
 
 
 def _tell(exam: "Examination", joint: str, junit: Path | None, *, as_json: bool) -> None:
-    from decmesh.conformance import account
+    from decmesh.conformance import report
 
     def write() -> list[Path]:
         if junit is None:
             return []
-        account.write_junit(exam.verdicts, junit, name=f"decmesh conform {joint}")
+        report.write_junit(exam.verdicts, junit, name=f"decmesh conform {joint}")
         return [junit]
 
-    shown = account.verdict_table(exam.verdicts), account.summed_up(exam)
-    tell(account.facts(exam), shown, write, as_json=as_json)
+    shown = report.verdict_table(exam.verdicts), report.summed_up(exam)
+    tell(report.facts(exam), shown, write, as_json=as_json)
 
 
 def _robot(scenario: str, settings: list[str], joint: str) -> "ScriptedRobot":
-    from decmesh.conformance.recipes import ScriptedRobot
+    from decmesh.conformance.script_builders import ScriptedRobot
     from decmesh.scenario.load import load
 
     whole = load(scenario, settings)
@@ -146,7 +146,7 @@ def _words(command: str) -> list[str]:
 
 
 def _perform(command: list[str], script: "Script") -> "Performance":
-    from decmesh.conformance.stage import perform
+    from decmesh.conformance.harness import perform
 
     with TemporaryDirectory(prefix="decmesh-conform-") as folder:
         return perform(script, command, Path(folder))

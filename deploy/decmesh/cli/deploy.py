@@ -43,7 +43,7 @@ def deploy(
     """
     from decmesh.hosts import compose, folders, parts
     from decmesh.scenario.load import load
-    from protocol.process.resolving import is_resolved
+    from protocol.process.scenario_loader import is_resolved
 
     loaded = load(scenario, settings or [])
     placed = parts.placed(loaded)

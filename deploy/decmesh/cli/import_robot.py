@@ -12,7 +12,7 @@ from rich.table import Table
 
 from decmesh.atomic_file import atomic_new
 from decmesh.bodies.robot_import.error import RobotError
-from decmesh.cli.live import quantity
+from decmesh.cli.control.faults import quantity
 from decmesh.cli.terminal import JsonOption, out, print_json, print_table, writing
 from decmesh.extras import missing_extra
 from decmesh.failure import FailedError

@@ -6,8 +6,8 @@ from typing import Annotated
 
 import typer
 
-from decmesh.cli.live import RigOption
-from decmesh.cli.typed import TypedCommands
+from decmesh.cli.control.faults import RigOption
+from decmesh.cli.page_commands import TypedCommands
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 
@@ -30,7 +30,7 @@ def live(
 
     Example: decmesh live runs/storm-20260101-120000
     """
-    from decmesh.live import serving
+    from decmesh.live import lifecycle
     from decmesh.live.browser import open_browser
 
     if foxglove:
@@ -43,31 +43,31 @@ def live(
         serve_foxglove(rig, port)
         return
     if runs:
-        open_browser(serving.serve(port, serving.recorded_exhibit(runs)).address)
+        open_browser(lifecycle.serve(port, lifecycle.recorded_exhibit(runs)).address)
     else:
-        from decmesh.launch import terminal_session
-        from decmesh.live.exhibits import NothingYet
+        from decmesh.launch import control_client
+        from decmesh.live.page_sources import NothingYet
 
-        found = terminal_session.find_rig(rig)
-        server = serving.serve(port, NothingYet("Connecting to the robot…"))
+        found = control_client.find_rig(rig)
+        server = lifecycle.serve(port, NothingYet("Connecting to the robot…"))
         open_browser(server.address)
-        serving.follow(server, found, TypedCommands)
+        lifecycle.follow(server, found, TypedCommands)
     while True:
-        time.sleep(serving.POLL_S)
+        time.sleep(lifecycle.POLL_S)
 
 
 def serve_foxglove(rig: str | None, port: int) -> None:
     """Show a robot to Foxglove until its run is over. Raises `FailedError`."""
-    from decmesh.launch import terminal_session
+    from decmesh.launch import control_client
     from decmesh.live.foxglove_server import FoxgloveServer
+    from decmesh.live.lifecycle import yield_to_robot
     from decmesh.live.running_robot import RunningRobot
-    from decmesh.live.serving import yield_to_robot
 
     yield_to_robot()
-    found = terminal_session.find_rig(rig)
-    name = terminal_session.about_rig(found).get("scenario", "decmesh")
+    found = control_client.find_rig(rig)
+    name = control_client.about_rig(found).get("scenario", "decmesh")
     with (
-        terminal_session.Terminal(found) as terminal,
+        control_client.Terminal(found) as terminal,
         FoxgloveServer(name, port) as server,
         RunningRobot(terminal) as robot,
     ):

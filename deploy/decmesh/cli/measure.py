@@ -8,7 +8,7 @@ import typer
 from decmesh.cli.measure_consensus import consensus
 from decmesh.cli.measure_posture import posture
 from decmesh.cli.strict import StrictOption
-from decmesh.cli.studying import (
+from decmesh.cli.study_runner import (
     SchedulerOption,
     close_study,
     statuses_of,

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 import typer
 from rich.table import Table
 
-from decmesh.cli.studying import (
+from decmesh.cli.study_runner import (
     SchedulerOption,
     SweepOutcome,
     run_sweep,
@@ -22,7 +22,7 @@ from decmesh.launch import machine
 from decmesh.launch.folders import new_folder
 from decmesh.progress import err, progress
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stopping import StoppedError
+from protocol.process.stop_signals import StoppedError
 
 if TYPE_CHECKING:
     from decmesh.studies.consensus.arc_file import GraphInterpretation
@@ -157,7 +157,8 @@ def consensus(
 
     Example: decmesh measure consensus --boards 3,10,100 --loss 0,0.2
     """
-    from decmesh.studies.consensus import arc_file, comparison, over_air
+    from decmesh.studies.consensus import arc_file, comparison
+    from decmesh.studies.consensus import wireless_cases as over_air
     from decmesh.studies.consensus.run import grid
 
     sizes = numbers(boards, int, "--boards", "3,5,10")

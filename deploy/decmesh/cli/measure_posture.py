@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from decmesh.cli.strict import StrictOption
-from decmesh.cli.studying import (
+from decmesh.cli.study_runner import (
     SchedulerOption,
     close_runs,
     run_sweep,

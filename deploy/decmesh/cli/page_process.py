@@ -10,14 +10,14 @@ import time
 from pathlib import Path
 from queue import SimpleQueue
 
+from decmesh.cli.page_commands import TypedCommands
 from decmesh.cli.run_page import AGAIN
-from decmesh.cli.typed import TypedCommands
-from decmesh.launch.terminal_session import LiveError, find_rig
-from decmesh.live.exhibits import NothingYet
+from decmesh.launch.control_client import LiveError, find_rig
+from decmesh.live.lifecycle import POLL_S, follow, serve, show_recording
+from decmesh.live.page_sources import NothingYet
 from decmesh.live.server import PageServer
-from decmesh.live.serving import POLL_S, follow, serve, show_recording
 from decmesh.recording.files import MCAP
-from protocol.process.stopping import StoppedError, stop_at_end_of_input, stop_on_signals
+from protocol.process.stop_signals import StoppedError, stop_at_end_of_input, stop_on_signals
 
 STARTING = "The robot is starting…"
 

@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from decmesh.atomic_file import atomic_new
-from decmesh.cli.live import quantity
+from decmesh.cli.control.faults import quantity
 from decmesh.cli.terminal import JsonOption, print_files, print_json, say, writing
 from decmesh.progress import ticks_shown
 from decmesh.recording.time_range import TimeRange

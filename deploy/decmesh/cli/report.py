@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from decmesh.cli.live import quantity
+from decmesh.cli.control.faults import quantity
 from decmesh.cli.recordings import EndOption, StartOption, time_range
 from decmesh.cli.terminal import JsonOption, print_dim, print_files, print_json, writing
 from decmesh.launch.folders import new_folder

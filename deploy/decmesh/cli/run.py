@@ -31,13 +31,13 @@ from decmesh.launch.namespaces import Hosts
 from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from decmesh.progress import abandon_display, ticks_shown
 from decmesh.scenario.stimulus_notes import stimulus_notes
-from plant_server.session.endings import RUN_ENDS
+from plant_server.session.termination import RUN_ENDS
 from protocol.process.durations import duration_s
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stopping import StoppedError, end_at_signal, stop_on_signals, undisturbed
+from protocol.process.stop_signals import StoppedError, end_at_signal, stop_on_signals, undisturbed
 from protocol.process.streams import OutputError
 from protocol.robot.scenario import Scenario
-from protocol.wire.terminals import PACE_MAX, PACE_MIN
+from protocol.wire.control_requests import PACE_MAX, PACE_MIN
 
 if TYPE_CHECKING:
     from decmesh.metrics.results import FinishedRun

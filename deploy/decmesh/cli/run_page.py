@@ -10,7 +10,7 @@ from decmesh.children import Children
 from decmesh.cli.terminal import say
 from decmesh.launch.folders import give_up_claims, new_folder
 from protocol.process.interpreter import module_command
-from protocol.process.stopping import StoppedError, stop_on_signals
+from protocol.process.stop_signals import StoppedError, stop_on_signals
 from protocol.process.streams import child_environment
 
 PAGE = "live page"

@@ -13,7 +13,7 @@ from decmesh.launch.rigs import boards_elsewhere
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from protocol.process.addresses import address_trouble, name_trouble
 from protocol.process.exit_codes import ExitCode
-from protocol.process.resolving import is_resolved
+from protocol.process.scenario_loader import is_resolved
 from protocol.process.streams import printable_json
 from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario, ScenarioError, canonical
@@ -127,7 +127,7 @@ def _print_report(
 ) -> None:
     """Print the warnings, board backends and stability of a valid scenario."""
     from decmesh.metrics.lost_events import event_warnings
-    from decmesh.stability import bus, words
+    from decmesh.stability import bus, stability_text
 
     trouble = address_trouble(rig_of(found).address(0).listens_on)
     warnings = [] if trouble is None else [f"rig.host is not usable on this machine: {trouble}"]
@@ -138,8 +138,8 @@ def _print_report(
     warnings += [*space_warnings(size, RUNS), *stimulus_notes(found), *event_warnings(found)]
     robot, forecast = fixed_robot(bus.without_bus(found)), bus.bus_forecast(found)
     warnings += bus.bus_warnings(found, forecast) if forecast else ()
-    warnings += words.election_warnings(robot, loop)
-    warnings += words.friction_notes(robot)
+    warnings += stability_text.election_warnings(robot, loop)
+    warnings += stability_text.friction_notes(robot)
     if emulated := [board.joint for board in found.boards if board.mcu is not None]:
         warnings.append(
             f"the firmware and clock rate of {', '.join(emulated)} are not analysed: the verdicts"
@@ -155,7 +155,7 @@ def _print_report(
         return
     status = "valid, with warnings" if warnings else "valid"
     overload = ["bus overloaded"] if forecast and forecast.overloaded else []
-    if failures := overload + words.failures(found, loop):
+    if failures := overload + stability_text.failures(found, loop):
         status = ", ".join(failures)
     elif loop.stable_with_elections is None:
         status += ", stability unknown"
@@ -166,15 +166,15 @@ def _print_report(
         headline,
         *warnings,
         *([bus.forecast_line(forecast, rounds)] if forecast else ()),
-        *words.agreement_lines(loop),
+        *stability_text.agreement_lines(loop),
         *size_notes(size),
         *_backend_lines(backends),
     ):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
     if loop.joints:
-        print_table(words.margins_table(robot, loop))
-    verdicts = words.verdict(robot, loop), words.elections_verdict(robot, loop)
-    for line in (*verdicts, *words.module_lines(loop), *words.advice_lines(loop)):
+        print_table(stability_text.margins_table(robot, loop))
+    verdicts = stability_text.verdict(robot, loop), stability_text.elections_verdict(robot, loop)
+    for line in (*verdicts, *stability_text.module_lines(loop), *stability_text.advice_lines(loop)):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
 
 

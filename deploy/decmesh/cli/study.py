@@ -6,10 +6,10 @@ from typing import Annotated, Any
 import typer
 from typer.core import TyperGroup
 
-from decmesh.cli import live as live_cli
 from decmesh.cli import study_scenario
+from decmesh.cli.control import faults as live_cli
 from decmesh.cli.strict import StrictOption
-from decmesh.cli.studying import (
+from decmesh.cli.study_runner import (
     SchedulerOption,
     check_run_count,
     close_runs,
@@ -119,9 +119,9 @@ def readings(
 
     Example: decmesh study readings --only equation,empty
     """
-    from decmesh.studies.readings import run as studies
-    from decmesh.studies.readings import table as tables
-    from decmesh.studies.readings.figure import readings_figure
+    from decmesh.studies.interpretations import run as studies
+    from decmesh.studies.interpretations import table as tables
+    from decmesh.studies.interpretations.figure import readings_figure
 
     effort = studies.THOROUGH if thorough else studies.QUICK
     names = [name for name in only.replace(" ", "").split(",") if name]

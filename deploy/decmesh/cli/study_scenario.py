@@ -10,7 +10,7 @@ from rich.table import Table
 
 from decmesh.cli.scenarios import ScenarioArgument
 from decmesh.cli.strict import StrictOption
-from decmesh.cli.studying import (
+from decmesh.cli.study_runner import (
     SchedulerOption,
     close_study,
     statuses_of,

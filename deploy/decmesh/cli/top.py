@@ -13,7 +13,7 @@ from typing import Any
 from rich.console import Group
 from rich.live import Live
 
-from decmesh.cli.live import RigOption
+from decmesh.cli.control.faults import RigOption
 from decmesh.cli.terminal import out
 from decmesh.failure import FailedError
 from decmesh.launch.status import status_shown
@@ -30,7 +30,7 @@ def top(rig: RigOption = None) -> None:
 
     Example: decmesh top
     """
-    from decmesh.launch.terminal_session import (
+    from decmesh.launch.control_client import (
         LiveError,
         Terminal,
         find_rig,

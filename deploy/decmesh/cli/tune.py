@@ -8,7 +8,7 @@ import typer
 from decmesh.cli.terminal import JsonOption, SetOption, print_json
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
-from protocol.process.resolving import is_resolved
+from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.scenario_conflicts import lockstep_overrides
 

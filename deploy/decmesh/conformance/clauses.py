@@ -9,9 +9,9 @@ from collections.abc import Collection, Sequence
 from enum import StrEnum
 from typing import Any, NamedTuple
 
-from decmesh.conformance import recipes
-from decmesh.conformance.recipes import Recipe
+from decmesh.conformance import script_builders
 from decmesh.conformance.script import Cue, Reaction, Reply
+from decmesh.conformance.script_builders import Recipe
 from protocol.robot.states import COUNTERS
 from protocol.wire.compact import is_compact
 from protocol.wire.enrolment import EnrolmentRequest, EnrolmentVerdict, decode_request
@@ -106,33 +106,33 @@ class Clause(NamedTuple):
 def _refused(verdict: EnrolmentVerdict) -> Clause:
     why = verdict.name.lower().replace("_", " ")
     rule = "the board exits when its enrolment is rejected"
-    recipe = recipes.refused(verdict)
+    recipe = script_builders.refused(verdict)
     return Clause(f"refused: {why}", 9, rule, recipe, Role.SMALLEST, cues=[Cue.ENROL])
 
 
 def _useless(name: str, rule: str, counter: str) -> Clause:
-    return Clause(name, 4, rule, recipes.refusals, counters=(f"refused_{counter}",))
+    return Clause(name, 4, rule, script_builders.refusals, counters=(f"refused_{counter}",))
 
 
 _SMALLEST = (
     Clause(
         "enrolment", 9, "the enrolment request contains all required fields",
-        recipes.calm, Role.SMALLEST, cues=[Cue.ENROL], basic=True,
+        script_builders.calm, Role.SMALLEST, cues=[Cue.ENROL], basic=True,
         request=tuple(name for name in EnrolmentRequest._fields if name not in OWN_AFFAIRS),
     ),
     Clause(
         "frames", 5,
         "each tick, the board sends one link frame per neighbour and one torque frame, with "
-        "the current run ID", recipes.calm, Role.SMALLEST, basic=True,
+        "the current run ID", script_builders.calm, Role.SMALLEST, basic=True,
         torque=("run_id", "incarnation", "tick"), links=("run_id", "incarnation", "tick"),
     ),
     Clause(
-        "end", 10, "the board exits when the run ends", recipes.calm, Role.SMALLEST,
+        "end", 10, "the board exits when the run ends", script_builders.calm, Role.SMALLEST,
         cues=[Cue.END],
     ),
     *(_refused(verdict) for verdict in EnrolmentVerdict if verdict),
     Clause(
-        "freeze", 10, "a suspended process resumes where it stopped", recipes.freeze,
+        "freeze", 10, "a suspended process resumes where it stopped", script_builders.freeze,
         Role.SMALLEST, torque=("tick",),
     ),
 )  # fmt: skip
@@ -140,46 +140,46 @@ _STANDING = (
     Clause(
         "overtaken", 9,
         "an observation that arrives before the enrolment reply is buffered and processed",
-        recipes.overtaken, Role.STANDING, cues=LIVING, torque=("tick",),
+        script_builders.overtaken, Role.STANDING, cues=LIVING, torque=("tick",),
     ),
     Clause(
         "warm-up", 5, "before the release, the board reports zero torque, state 1 and enabled",
-        recipes.calm, Role.STANDING, torque=("torque_nm", "state", "enabled"),
+        script_builders.calm, Role.STANDING, torque=("torque_nm", "state", "enabled"),
         ticks=range(-(2**31), 0),
     ),
     Clause(
         "said again", 5,
         "a repeated observation gets the same response; an out-of-sequence one is ignored",
-        recipes.said_again, Role.STANDING, torque=("tick",),
+        script_builders.said_again, Role.STANDING, torque=("tick",),
     ),
     Clause(
         "early frames", 5,
         "a frame is consumed in the tick after it was sent, even if it arrives early",
-        recipes.early_frames, Role.STANDING, links=("heard_tick",),
+        script_builders.early_frames, Role.STANDING, links=("heard_tick",),
     ),
     Clause(
         "missing frame", 5,
         "the board waits for a present neighbour's frame until the plant excuses it",
-        recipes.missing_frame, Role.STANDING, torque=("tick",),
+        script_builders.missing_frame, Role.STANDING, torque=("tick",),
     ),
     Clause(
         "body", 7, "body data forwarded to a neighbour combines samples from the same tick",
-        recipes.calm, Role.STANDING, links=BODY,
+        script_builders.calm, Role.STANDING, links=BODY,
     ),
     Clause(
         "torque", 8, "the servo torque is computed from samples that are one lumped delay old",
-        recipes.calm, Role.STANDING, torque=("torque_nm",), ticks=RELEASED,
+        script_builders.calm, Role.STANDING, torque=("torque_nm",), ticks=RELEASED,
     ),
     Clause(
-        "useless frames", 4, "rejected frames do not affect the output", recipes.refusals,
+        "useless frames", 4, "rejected frames do not affect the output", script_builders.refusals,
         Role.STANDING, torque=("controlled_rad",), links=("lower_link_rad",),
     ),
     Clause(
-        "storm", 4, "a flood of invalid frames does not affect the output", recipes.storm,
+        "storm", 4, "a flood of invalid frames does not affect the output", script_builders.storm,
         Role.STANDING, torque=("tick", "controlled_rad"),
     ),
     Clause(
-        "replaced", 5, "the board exits when another board takes over its joint", recipes.replaced,
+        "replaced", 5, "the board exits when another board takes over its joint", script_builders.replaced,
         Role.STANDING,
     ),
 )  # fmt: skip
@@ -206,83 +206,83 @@ _WHOLE = (
     Clause(
         "receipts", 3,
         "receipts report the consumed frames and the ticks since each neighbour last "
-        "received from this board", recipes.calm, uses=("heard_mask", "unheard_ticks"),
+        "received from this board", script_builders.calm, uses=("heard_mask", "unheard_ticks"),
     ),
     Clause(
         "election", 6, "the board reports the correct epoch, round and best candidate",
-        recipes.elections, torque=("epoch", "round", "candidate"),
+        script_builders.elections, torque=("epoch", "round", "candidate"),
         links=("epoch", "round", "candidate", "payload"),
     ),
     Clause(
         "latch", 6, "after the last round, the board with the largest urgency is enabled (y = 1)",
-        recipes.elections, torque=("enabled",), ticks=RELEASED,
+        script_builders.elections, torque=("enabled",), ticks=RELEASED,
     ),
     Clause(
         "keep-last", 6, "after an incomplete election, the board keeps its y and counts the epoch",
-        recipes.keep_last, torque=("enabled",), counters=("incomplete_epochs",),
+        script_builders.keep_last, torque=("enabled",), counters=("incomplete_epochs",),
         ticks=range(20, 2**31),
     ),
     Clause(
         "gaps", 7, "missing samples are held, then extrapolated, then estimated from the foot up",
-        recipes.gaps, torque=("state", "controlled_rad"),
+        script_builders.gaps, torque=("state", "controlled_rad"),
     ),
     Clause(
-        "memory", 7, "samples are retained for the specified number of ticks", recipes.memory,
+        "memory", 7, "samples are retained for the specified number of ticks", script_builders.memory,
         torque=("controlled_rad",), ticks=range(120, 2**31),
     ),
     Clause(
         "sensors", 4,
         "the last valid reading replaces invalid ones for 10 ticks; 50 valid readings "
-        "restore the sensors", recipes.bad_sensors, torque=("state",),
+        "restore the sensors", script_builders.bad_sensors, torque=("state",),
         counters=("implausible_samples",),
     ),
     Clause(
-        "given up", 5, "the board enrols again after the plant evicts it", recipes.given_up,
+        "given up", 5, "the board enrols again after the plant evicts it", script_builders.given_up,
         cues=LIVING, torque=("incarnation", "tick"),
     ),
     Clause(
         "another plant", 10, "the board resets and enrols again after the plant restarts",
-        recipes.another_plant, cues=LIVING, request=("former_run",), torque=("run_id", "tick"),
+        script_builders.another_plant, cues=LIVING, request=("former_run",), torque=("run_id", "tick"),
     ),
     Clause(
         "hot-plug", 5,
         "a board that joins late synchronises for one lumped delay, then waits for the next "
-        "epoch", recipes.hot_plug, torque=("state", "enabled"), ticks=range(32),
+        "epoch", script_builders.hot_plug, torque=("state", "enabled"), ticks=range(32),
     ),
     Clause(
         "successor", 5,
         "the link resets when a neighbour is replaced, but still reports the last tick received",
-        recipes.successor, links=("heard_tick",),
+        script_builders.successor, links=("heard_tick",),
     ),
     Clause(
-        "loss", 11, "packet loss follows the specified random sequence", recipes.loss,
+        "loss", 11, "packet loss follows the specified random sequence", script_builders.loss,
         uses=("heard_mask",),
     ),
     Clause(
         "in doubt", 6, "under packet loss, the board decides on the best candidate it has received",
-        recipes.elections_under_loss, torque=("enabled",), ticks=RELEASED,
+        script_builders.elections_under_loss, torque=("enabled",), ticks=RELEASED,
         after=("latch", "loss"),
     ),
     Clause(
         "bursts", 11, "Gilbert-Elliott burst loss follows the specified random sequences",
-        recipes.bursts, uses=("heard_mask",),
+        script_builders.bursts, uses=("heard_mask",),
     ),
     Clause(
         "delays", 11, "delay, duplication and reordering follow the specified random sequences",
-        recipes.late_frames,
+        script_builders.late_frames,
         uses=("heard_mask",),
     ),
     Clause(
         "cut", 3, "a link command takes effect in the tick of the observation that carries it",
-        recipes.cut, uses=("heard_mask",),
+        script_builders.cut, uses=("heard_mask",),
     ),
     Clause(
         "reference", 3, "a new reference applies immediately and in the next election",
-        recipes.reference, torque=("urgency",), ticks=range(15, 16),
+        script_builders.reference, torque=("urgency",), ticks=range(15, 16),
     ),
     Clause(
         "own link", 3, "new parameters of the board's segment apply to all later body estimates",
-        recipes.own_link, torque=("controlled_rad",), links=("mass_kg",), ticks=range(12, 2**31),
+        script_builders.own_link, torque=("controlled_rad",), links=("mass_kg",), ticks=range(12, 2**31),
     ),
 )  # fmt: skip
 CLAUSES = (*_SMALLEST, *_STANDING, *_WHOLE)
@@ -292,6 +292,6 @@ def run_clause(source: str, ticks: int) -> Clause:
     """All that is said in a scenario as it is; to be tried when nothing else is wrong."""
     return Clause(
         f"run: {source}", 0, f"all output matches the built-in board for the first {ticks} ticks",
-        recipes.whole_run(source, ticks), torque=TorqueFrame._fields[3:11],
+        script_builders.whole_run(source, ticks), torque=TorqueFrame._fields[3:11],
         links=LinkFrame._fields[3:], uses=("heard_mask", "unheard_ticks"),
     )  # fmt: skip

@@ -9,10 +9,10 @@ from contextlib import suppress
 from pathlib import Path
 
 from decmesh.conformance.clauses import Clause
-from decmesh.conformance.examination import Examination
-from decmesh.conformance.judge import Performance, Verdict
-from decmesh.conformance.recipes import ScriptedRobot
+from decmesh.conformance.comparison import Performance, Verdict
 from decmesh.conformance.script import Reaction, Rehearsal, Reply, Script
+from decmesh.conformance.script_builders import ScriptedRobot
+from decmesh.conformance.suite import Examination
 from decmesh.failure import FailedError
 from module_agent.firmware.board import Board
 from module_agent.mcu.board import EmulatedBoard

@@ -15,7 +15,7 @@ from decmesh.launch.twin import Twin, no_collector
 from module_agent.assembly import assemble
 from module_agent.firmware.board import Board
 from module_agent.firmware.config import board_config, board_file
-from module_agent.firmware.enrolling import Enrolling, FinishedError
+from module_agent.firmware.enrolment import Enrolling, FinishedError
 from module_agent.firmware.firmware import Actuation, AnsweredError, ReplacedError
 from protocol.robot.scenario import Scenario
 from protocol.wire.enrolment import EnrolmentReply, EnrolmentVerdict, encode_enrolment

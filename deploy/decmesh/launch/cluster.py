@@ -13,7 +13,7 @@ from decmesh.extras import missing_extra
 from decmesh.failure import FailedError
 from decmesh.launch.workers import LostWorkError, Result, Work, insist
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stopping import StoppedError
+from protocol.process.stop_signals import StoppedError
 
 WAITING = 2
 """Pieces for each thread of the cluster: one to do, and one to go on with."""

@@ -32,8 +32,8 @@ from decmesh.launch.machine import place
 from decmesh.launch.namespaces import Hosts
 from decmesh.launch.programs import NoProgramError, board_command, our_command
 from protocol.process.credentials import certificate_trouble
-from protocol.process.edge import DESCRIPTORS_MIN, allow_descriptors
 from protocol.process.exit_codes import ExitCode
+from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors
 from protocol.process.streams import child_environment
 from protocol.robot.scenario import Scenario, canonical
 from protocol.wire.wiring import RUNTIME_THREADS, rig_of

@@ -10,7 +10,7 @@ import shutil
 import sys
 from pathlib import Path
 
-from decmesh.launch import leash
+from decmesh.launch import exit_with_parent
 from decmesh.scenario.programs import filled
 from module_agent.firmware.config import board_file
 from protocol.process.credentials import with_credentials
@@ -60,7 +60,7 @@ def board_command(scenario: Scenario, joint: str, *, file: Path) -> list[str]:
     if found is None:
         line = f"cannot start the board of {joint}: program {program!r} not found or not executable"
         raise NoProgramError(f"{line}; check board.{joint}.command")
-    return [sys.executable, "-I", "-S", leash.__file__, found, *arguments]
+    return [sys.executable, "-I", "-S", exit_with_parent.__file__, found, *arguments]
 
 
 def _write_session(scenario: Scenario, joint: str, place: Path) -> None:

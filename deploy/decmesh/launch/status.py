@@ -6,8 +6,8 @@ from typing import Any
 
 from rich.table import Table
 
+from protocol.wire.floods import Storm
 from protocol.wire.frames import Reason
-from protocol.wire.storms import Storm
 
 
 def status_shown(now: dict[str, Any]) -> Iterator[Table | str]:

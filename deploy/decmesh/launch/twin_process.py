@@ -16,15 +16,15 @@ from module_agent.assembly import quickest
 from module_agent.firmware.firmware import Firmware
 from module_agent.process.watchdog import Watchdog
 from plant_server.process.console import Console
-from plant_server.session.endings import exit_code
 from plant_server.session.record import COMPLETE, STOPPED, TickRecord, last_line
+from plant_server.session.termination import exit_code
 from plant_server.spool.facts import facts
 from plant_server.spool.folder import create_spool_folder
 from plant_server.spool.spool import SpoolWriter
-from protocol.process.edge import run_among_controllers
 from protocol.process.exit_codes import ExitCode
-from protocol.process.resolving import load
-from protocol.process.stopping import (
+from protocol.process.os_errors import run_among_controllers
+from protocol.process.scenario_loader import load
+from protocol.process.stop_signals import (
     StoppedError,
     stop_at_end_of_input,
     stop_on_signals,

@@ -21,7 +21,7 @@ from typing import Any, Generic, Protocol, Self, TypeVar
 from decmesh.failure import FailedError
 from decmesh.launch import machine
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stopping import StoppedError
+from protocol.process.stop_signals import StoppedError
 
 Work = TypeVar("Work")
 Result = TypeVar("Result")

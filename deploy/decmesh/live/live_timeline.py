@@ -6,8 +6,8 @@ from threading import Lock
 from typing import Any
 from weakref import finalize
 
+from decmesh.launch.control_client import about_rig
 from decmesh.launch.processes import SPOOL
-from decmesh.launch.terminal_session import about_rig
 from decmesh.live.curves import Point, drawn, mcu_boards, timeline_setup
 from decmesh.live.epoch_messages import EpochView
 from decmesh.live.live_elections import LiveElections

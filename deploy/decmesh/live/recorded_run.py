@@ -30,10 +30,10 @@ from decmesh.plots.decimation import (
 )
 from decmesh.recording.arrays import Recording
 from decmesh.recording.changing_body import Boards, bodies
+from decmesh.recording.event_text import election_in_words, faults_in_words
 from decmesh.recording.posture import com_m, joint_positions_m
 from decmesh.recording.trajectory import Trajectory
-from decmesh.recording.words import election_in_words, faults_in_words
-from decmesh.report.sections.happenings import happenings, link_faults, timeline
+from decmesh.report.sections.event_timeline import happenings, link_faults, timeline
 from decmesh.tabular.columns import (
     BLOCK_ROWS,
     Floats,

@@ -17,7 +17,7 @@ from decmesh.metrics.election_latency import ElectionLatency, election_latency
 from decmesh.metrics.indices import counted
 from decmesh.metrics.time_to_leader import time_to_leader
 from decmesh.plots.decimation import bin_rows
-from decmesh.recording.frame_fate import FrameFate
+from decmesh.recording.delivery_status import FrameFate
 from decmesh.report.delivery import delivery_label
 from decmesh.tabular.columns import release_pages
 

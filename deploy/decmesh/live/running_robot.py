@@ -13,7 +13,7 @@ from threading import Condition, Thread
 from types import TracebackType
 from typing import Any, Self
 
-from decmesh.launch.terminal_session import LiveError, Terminal
+from decmesh.launch.control_client import LiveError, Terminal
 from decmesh.live.curves import Point, curves, drawn
 from decmesh.live.view import (
     EVENT,
@@ -28,7 +28,7 @@ from decmesh.live.view import (
     SegmentView,
     foot_view,
 )
-from decmesh.recording.words import Trouble, Wording, faults_in_words
+from decmesh.recording.event_text import Trouble, Wording, faults_in_words
 from plant_server.body.foot_state import FootState
 from protocol.robot.events import Admission, event_of
 from protocol.robot.hardware import FootSheet

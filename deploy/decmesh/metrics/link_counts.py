@@ -9,7 +9,7 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.recording.arrays import LinkHistory, Recording
-from decmesh.recording.frame_fate import FrameFate
+from decmesh.recording.delivery_status import FrameFate
 from decmesh.tabular.column_statistics import (
     integer_sum,
 )

@@ -9,7 +9,7 @@ from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from decmesh.recording.words import Wording
+from decmesh.recording.event_text import Wording
 from protocol.robot.body_changes import BodyCommand, Refit
 from protocol.robot.events import (
     Admission,

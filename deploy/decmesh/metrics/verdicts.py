@@ -22,12 +22,12 @@ from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_ev
 from decmesh.metrics.lost_posture import SampledJoints, lost_postures
 from decmesh.metrics.sole_needed import SoleNeeded, sole_needed
 from decmesh.recording.epochs import Epochs
+from decmesh.recording.event_text import Wording
 from decmesh.recording.realtime_times import RealtimeTimes, SilentLink
 from decmesh.recording.trajectory import Trajectory
-from decmesh.recording.words import Wording
 from decmesh.tabular.column_statistics import matching_rows, parts
-from plant_server.session.endings import DIED
 from plant_server.session.record import COMPLETE, DIVERGED, FELL
+from plant_server.session.termination import DIED
 from protocol.robot.scenario import SUBSTEPS_MAX
 from protocol.robot.sole import plausible_sole
 from protocol.robot.states import FaultCode

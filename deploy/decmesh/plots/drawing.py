@@ -21,7 +21,7 @@ from decmesh.plots.decimation import (
     min_max,
 )
 from decmesh.plots.legends import add_legend
-from decmesh.plots.lettering import POINTS_PER_IN
+from decmesh.plots.text_size import POINTS_PER_IN
 from decmesh.recording.trajectory import Trajectory, spans
 from decmesh.tabular.columns import (
     Flags,

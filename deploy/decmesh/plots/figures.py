@@ -29,7 +29,7 @@ from decmesh.plots.decimation import (
     min_max,
 )
 from decmesh.plots.drawing import FOOT_M, TIME_TICKS_S, Frame, LegendPlace, Motion, Window
-from decmesh.plots.lettering import drawable, legend_columns, names_in, rows_of, shortened
+from decmesh.plots.text_size import drawable, legend_columns, names_in, rows_of, shortened
 from decmesh.recording.changing_body import as_it_was
 from decmesh.recording.posture import com_m, joint_positions_m, sole_ends_m
 from decmesh.recording.trajectory import Trajectory

@@ -9,8 +9,8 @@ Rule 3: the history of a link follows the frame, by the tick in which it was sai
 from dataclasses import dataclass
 from typing import Any
 
+from decmesh.recording.delivery_status import FrameFate
 from decmesh.recording.epochs import Epochs
-from decmesh.recording.frame_fate import FrameFate
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Flags, Integers

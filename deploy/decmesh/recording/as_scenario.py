@@ -17,10 +17,10 @@ from msgspec.structs import replace
 
 from decmesh.failure import FailedError
 from decmesh.launch.twin import Twin
+from decmesh.recording.event_text import Wording
 from decmesh.recording.reading import read_recording
 from decmesh.recording.replay.custom import named_controllers, shipped_files
 from decmesh.recording.schedule import schedule_of
-from decmesh.recording.words import Wording
 from decmesh.scenario.inverse_events import event_tables
 from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.load import resolved

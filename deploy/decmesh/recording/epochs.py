@@ -15,8 +15,8 @@ from dataclasses import dataclass, fields, replace
 import numpy as np
 from numpy.typing import NDArray
 
+from decmesh.recording.estimate_agreement import rounds_to_agree
 from decmesh.recording.late_boards import due_boards, round_rows
-from decmesh.recording.own_agreement import rounds_to_agree
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import BLOCK_ROWS, ColumnBuffer, Flags, Floats, Integers, blocks
 from protocol.robot.cadence import cadence_of

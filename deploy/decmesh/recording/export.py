@@ -14,8 +14,8 @@ import numpy as np
 
 from decmesh.recording.arrays import Recording
 from decmesh.recording.changing_body import as_it_was
+from decmesh.recording.delivery_status import FrameFate
 from decmesh.recording.epochs import Epochs
-from decmesh.recording.frame_fate import FrameFate
 from decmesh.recording.mcap.channels import EVENT
 from decmesh.recording.posture import com_m
 from decmesh.recording.support_motion import SupportState

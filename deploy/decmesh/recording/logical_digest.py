@@ -19,7 +19,7 @@ from typing import Any
 import msgspec
 
 from decmesh.recording.chunk import NO_FRAME, RecordChunk
-from decmesh.recording.replay.answers import REFUSED
+from decmesh.recording.replay.torque_comparison import REFUSED
 from plant_server.session.record import Outcome
 from protocol.robot.scenario import Scenario, meaning
 from protocol.wire.frames import TorqueFrame

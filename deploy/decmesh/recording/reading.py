@@ -13,8 +13,8 @@ from decmesh.launch.twin import no_collector
 from decmesh.progress import ticks_shown
 from decmesh.recording.arrays import NOT_HEARD, LinkHistory, Recording
 from decmesh.recording.chunk import RecordChunk
+from decmesh.recording.delivery_status import NEVER, FrameFate
 from decmesh.recording.epochs import epochs
-from decmesh.recording.frame_fate import NEVER, FrameFate
 from decmesh.recording.logical_digest import LogicalDigest
 from decmesh.recording.mcap import channels, topics, viewer_schema
 from decmesh.recording.realtime_times import RealtimeBuilder

@@ -9,8 +9,8 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby, zip_longest
 from typing import NamedTuple, assert_never
 
-from decmesh.recording.words import Wording
-from plant_server.session.agenda import Agenda, StartUp
+from decmesh.recording.event_text import Wording
+from plant_server.session.command_queue import Agenda, StartUp
 from plant_server.session.config import plant_config
 from protocol.robot.clocks import Clock
 from protocol.robot.events import (

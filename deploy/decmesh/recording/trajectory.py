@@ -19,8 +19,8 @@ from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.time_range import ALL_TICKS, EXCERPT
 from decmesh.tabular.columns import ColumnBuffer, Floats, Integers, blocks
 from plant_server.body.foot_state import FootState
-from plant_server.session.endings import BoardLosses, losses
 from plant_server.session.record import CUT_OFF, Outcome, TickRecord
+from plant_server.session.termination import BoardLosses, losses
 from plant_server.spool.spool import Spool
 from protocol.robot.events import Event
 from protocol.robot.scenario import Scenario

@@ -22,7 +22,7 @@ from decmesh.recording.mcap.log_time import RELEASE_NS, log_time_ns
 from decmesh.recording.mcap.messages import Series, single
 from decmesh.recording.mcap.non_finite import SUFFIX, find_non_finite, non_finite_schema
 from decmesh.recording.mcap.reader import FORMAT, METADATA, read_batches
-from decmesh.recording.mcap.showing import Showing
+from decmesh.recording.mcap.viewer_messages import Showing
 from decmesh.recording.mcap.writer import MessageWriter
 from decmesh.recording.replay.regenerated import regenerated_messages
 from decmesh.recording.source import RecordSource

@@ -16,7 +16,7 @@ from decmesh.report.runs import ReportedRun
 from decmesh.report.sections import motion_and_elections as sections
 from decmesh.report.sections.agreement import agreement
 from decmesh.report.sections.bus import bus
-from decmesh.report.sections.glance import differing, glance
+from decmesh.report.sections.details import differing, glance
 from decmesh.report.sections.links import traffic
 from decmesh.report.sections.mcu import microcontrollers
 from decmesh.report.sections.plugs import plugs

@@ -1,6 +1,6 @@
 """Labels for the delivery status of a frame, shared by charts and tables."""
 
-from decmesh.recording.frame_fate import FrameFate
+from decmesh.recording.delivery_status import FrameFate
 
 LABELS = {FrameFate.HEARD: "on time", FrameFate.NOBODY: "no receiver"}
 

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from msgspec import Struct, to_builtins
 
 from decmesh.recording.arrays import Recording
-from decmesh.recording.words import Wording
+from decmesh.recording.event_text import Wording
 from protocol.robot.scenario import Scenario
 
 NONE = "-"

@@ -20,9 +20,9 @@ from typing import Annotated, Any, NamedTuple
 from pydantic import AfterValidator
 
 from decmesh.scenario.class_objects import replace_classes, source_of
+from decmesh.scenario.controller_check import ControllerInterface, interface_problem, misfit
 from decmesh.scenario.params import are_valid
 from decmesh.scenario.settings import hint
-from decmesh.scenario.trial import ControllerInterface, interface_problem, misfit
 from module_agent.custom.parameters import parameter_problem
 from module_agent.firmware.config import Source
 from module_agent.firmware.protocols import PROTOCOLS, NodeConfig

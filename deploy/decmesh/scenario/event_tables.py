@@ -19,7 +19,7 @@ from typing import Annotated, Any, Literal, NamedTuple, Self, assert_never
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from decmesh.scenario.link_fault_tables import LinkFaultTable, LinkName, StandingLink
-from decmesh.scenario.link_tables import LinkSheetTable, link_of
+from decmesh.scenario.segment_tables import LinkSheetTable, link_of
 from decmesh.scenario.sensor_faults import FaultAmounts, fault_amount
 from decmesh.scenario.stimulus_tables import Amplitude, AnyStimulus, sized
 from decmesh.scenario.ticks import MeaningError, whole

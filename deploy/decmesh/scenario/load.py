@@ -30,7 +30,6 @@ from decmesh.scenario.board_tables import (
     stop_sheet,
 )
 from decmesh.scenario.bus_table import resolve_bus
-from decmesh.scenario.complaints import complaints_of
 from decmesh.scenario.conflicts import body_of, misfits
 from decmesh.scenario.event_tables import commands, merged_links
 from decmesh.scenario.mcu_table import mcu_sheet, settle_elf_paths
@@ -51,12 +50,13 @@ from decmesh.scenario.tables import (
     servo_gains,
 )
 from decmesh.scenario.ticks import MeaningError, whole_ticks
+from decmesh.scenario.validation_errors import complaints_of
 from module_agent.firmware.config import Source
 from module_agent.firmware.superposition import FULL
 from plant_server.session.engines import check_engine
 from plant_server.session.socket_rules import check_socket_events
 from plant_server.session.step_check import check_steps, with_enough_steps
-from protocol.process import resolving
+from protocol.process import scenario_loader
 from protocol.robot.hardware import BOARDS_MAX, UnattendedJoint
 from protocol.robot.quorum import default_rounds
 from protocol.robot.scenario import (
@@ -94,13 +94,13 @@ def load(
 
     Raises `ScenarioError` with every complaint, one a line.
     """
-    if resolving.is_resolved(source):
+    if scenario_loader.is_resolved(source):
         if overrides:
             raise ScenarioError(
                 f"{source}: a resolved scenario cannot be changed; --set and --seed need a TOML"
                 " file"
             )
-        return resolving.load(source, [])
+        return scenario_loader.load(source, [])
     try:
         return resolved(written(source), overrides or [], may_import)
     except RecursionError as error:

@@ -20,12 +20,12 @@ from decmesh.scenario.board_tables import (
     sensor_misfits,
     sensor_sheet,
 )
-from decmesh.scenario.complaints import complaints_of
 from decmesh.scenario.formats import CURRENT_FORMAT
-from decmesh.scenario.link_tables import LinkSheetTable, link_of
 from decmesh.scenario.reading import SCENARIOS, explained, read_toml
+from decmesh.scenario.segment_tables import LinkSheetTable, link_of
 from decmesh.scenario.tables import Name, ServoTable, StrictTable, servo_gains
 from decmesh.scenario.ticks import MeaningError, whole
+from decmesh.scenario.validation_errors import complaints_of
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.modules import Module, ModuleError, decode_module, encode_module
 from protocol.robot.scenario import ScenarioError

@@ -29,11 +29,11 @@ from decmesh.scenario.event_tables import (
 )
 from decmesh.scenario.formats import FIRST_FORMAT, supported_format
 from decmesh.scenario.link_fault_tables import StandingLink
-from decmesh.scenario.link_tables import BodyLinkTable
 from decmesh.scenario.mcu_table import McuTable
 from decmesh.scenario.params import ParamsTable
 from decmesh.scenario.programs import checked
 from decmesh.scenario.realtime_tables import Rate, RealtimeTable
+from decmesh.scenario.segment_tables import BodyLinkTable
 from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot.hardware import BOARDS_MAX, ServoGains
 from protocol.robot.scenario import FRICTION_MAX, FRICTION_MIN, SUBSTEPS_MAX, EngineName

@@ -8,8 +8,8 @@ import numpy as np
 from decmesh.metrics.verdicts import RunEvidence, VerdictKind, verdicts
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import Trajectory
+from decmesh.stability.stability_text import friction_notes
 from decmesh.stability.switched import switched_stability
-from decmesh.stability.words import friction_notes
 from decmesh.studies.tuning_cost import simulate
 from plant_server.session.record import COMPLETE
 from protocol.robot.scenario import Scenario

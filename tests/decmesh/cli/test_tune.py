@@ -12,7 +12,7 @@ from decmesh.cli.application import app
 from decmesh.scenario.load import load
 from decmesh.studies import tuning as search
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stopping import StoppedError
+from protocol.process.stop_signals import StoppedError
 from protocol.robot.sole import plausible_sole
 
 UNSTABLE = "board.knee.servo.kd_nm_s_rad=120"

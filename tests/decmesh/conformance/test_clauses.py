@@ -4,14 +4,14 @@ from functools import cache
 
 import pytest
 
-from decmesh.conformance import recipes
+from decmesh.conformance import script_builders
 from decmesh.conformance.clauses import CLAUSES
-from decmesh.conformance.examination import Examination
-from decmesh.conformance.judge import Performance
-from decmesh.conformance.recipes import Recipe, ScriptedRobot
+from decmesh.conformance.comparison import Performance
 from decmesh.conformance.script import Cue, Rehearsal, Script, written
+from decmesh.conformance.script_builders import Recipe, ScriptedRobot
+from decmesh.conformance.suite import Examination
 from protocol.wire.frames import LinkFrame, decode, encode
-from tests.decmesh.conformance.mistakes import MISTAKES, Mistake
+from tests.decmesh.conformance.mutants import MISTAKES, Mistake
 
 pytestmark = pytest.mark.slow
 
@@ -62,14 +62,14 @@ def test_a_mistake_breaks_its_own_clause_and_no_other(name: str) -> None:
 
 def test_a_quorum_scenario_has_election_scripts_that_compare_the_votes() -> None:
     scripted = ScriptedRobot("paper", ["election.protocol=quorum"], "knee")
-    assert recipes.keep_last(scripted).scenario.election.incomplete == "keep-last"
+    assert script_builders.keep_last(scripted).scenario.election.incomplete == "keep-last"
     clause = next(clause for clause in CLAUSES if clause.name == "election")
     replies = [clause.values(due) for _, due in clause.recipe(scripted).steps if due.links]
     assert any((7.0,) in reply.values() for reply in replies)
 
 
 def test_a_compact_scenario_sends_and_expects_compact_frames() -> None:
-    script = recipes.calm(ScriptedRobot("paper", ["run.link_frame=compact"], "knee"))
+    script = script_builders.calm(ScriptedRobot("paper", ["run.link_frame=compact"], "knee"))
     edited = [
         one._replace(frame=encode(decode(LinkFrame, one.frame))) if one.cue is Cue.HEAR else one
         for one in script.inputs

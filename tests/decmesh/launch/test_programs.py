@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.launch import leash
+from decmesh.launch import exit_with_parent
 from decmesh.launch.programs import NoProgramError, board_command
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_file
@@ -79,7 +79,7 @@ def test_a_scenario_names_programs_beside_itself(tmp_path: Path) -> None:
 def test_another_program_ends_with_who_started_it() -> None:
     """However that ends; the program need not know of it."""
     code = f"""import subprocess, sys, time
-child = subprocess.Popen([sys.executable, {leash.__file__!r}, "/bin/sleep", "600"])
+child = subprocess.Popen([sys.executable, {exit_with_parent.__file__!r}, "/bin/sleep", "600"])
 print(child.pid, flush=True)
 time.sleep(600)"""
     with subprocess.Popen(

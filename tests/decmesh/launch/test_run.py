@@ -15,8 +15,8 @@ from plant_server.process.console import Console
 from plant_server.session.record import COMPLETE, STOPPED
 from plant_server.spool.spool import Spool, read_spool
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stopping import stop_on_signals
-from tests.module_agent.outside import servo
+from protocol.process.stop_signals import stop_on_signals
+from tests.module_agent.custom_parts import servo
 
 
 def test_runs_of_the_same_second_get_folders_of_their_own(

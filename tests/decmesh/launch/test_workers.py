@@ -13,8 +13,8 @@ import pytest
 from decmesh.failure import FailedError
 from decmesh.launch.machine import cores
 from decmesh.launch.workers import LocalCrew
-from protocol.process.stopping import StoppedError
-from tests.decmesh.launch.pieces import die, die_once, square
+from protocol.process.stop_signals import StoppedError
+from tests.decmesh.launch.tasks import die, die_once, square
 from tests.system.rig import alive, children_of, eventually
 
 pytestmark = pytest.mark.processes
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.processes
 STOPPABLE = """
 import sys, time
 from decmesh.launch.workers import LocalCrew
-from protocol.process.stopping import stop_on_signals
+from protocol.process.stop_signals import stop_on_signals
 
 
 if __name__ == "__main__":

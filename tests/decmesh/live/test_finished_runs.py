@@ -8,7 +8,7 @@ import pytest
 from decmesh.live.finished_runs import HEADLINES, FinishedRuns, outcome_view
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.server import Request
-from plant_server.session.endings import RUN_ENDS
+from plant_server.session.termination import RUN_ENDS
 from tests.decmesh.recordings import recording, run
 
 

@@ -5,7 +5,7 @@ import shutil
 import numpy as np
 import pytest
 
-from decmesh.live.serving import recorded_exhibit
+from decmesh.live.lifecycle import recorded_exhibit
 from tests.commands import decmesh
 from tests.decmesh.browser import Browser
 from tests.decmesh.live.pages import NEEDS_BROWSER, shown

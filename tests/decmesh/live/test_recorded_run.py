@@ -6,7 +6,7 @@ import msgspec
 import numpy as np
 import pytest
 
-from decmesh.live.exhibits import RecordedExhibit
+from decmesh.live.page_sources import RecordedExhibit
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.server import Request
 from protocol.robot.states import State

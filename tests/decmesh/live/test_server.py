@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from decmesh.cli.typed import TypedCommands
+from decmesh.cli.page_commands import TypedCommands
 from decmesh.failure import FailedError
-from decmesh.live.exhibits import NothingYet
+from decmesh.live.page_sources import NothingYet
 from decmesh.live.server import PAGE, Download, PageServer, Request, answered
 
 

@@ -5,8 +5,8 @@ import json
 import numpy as np
 import pytest
 
-from decmesh.live.exhibits import RecordedExhibit
-from decmesh.live.serving import recorded_exhibit
+from decmesh.live.lifecycle import recorded_exhibit
+from decmesh.live.page_sources import RecordedExhibit
 from tests.commands import decmesh
 from tests.decmesh.browser import Browser
 from tests.decmesh.live.pages import NEEDS_BROWSER, live_run, shown

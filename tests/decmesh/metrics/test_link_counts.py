@@ -3,7 +3,7 @@ import pytest
 
 from decmesh.metrics.link_counts import FATES, MISSED, counts, missed_share, total
 from decmesh.recording.arrays import LinkHistory
-from decmesh.recording.frame_fate import FrameFate
+from decmesh.recording.delivery_status import FrameFate
 from tests.decmesh.recordings import recording, run
 
 

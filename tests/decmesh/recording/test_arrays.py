@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from decmesh.recording.arrays import NOT_HEARD, Recording
-from decmesh.recording.frame_fate import FrameFate
+from decmesh.recording.delivery_status import FrameFate
 from decmesh.recording.trajectory import trajectory
 from protocol.robot.structure import in_line
 from protocol.wire.timing import TickTiming, Timing

@@ -24,7 +24,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import OutsideClass
 from tests.decmesh.cli.test_recordings import typed
 from tests.decmesh.spools import played, spool
-from tests.module_agent.outside import ELECTION, SERVO
+from tests.module_agent.custom_parts import ELECTION, SERVO
 from tests.realtime.robot import Host, RealtimeRobot
 from tests.recorded import first_difference, replay, write_mcap
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from decmesh.launch.twin import Twin
-from decmesh.recording.replay.answers import NOTHING, REFUSED
+from decmesh.recording.replay.torque_comparison import NOTHING, REFUSED
 from decmesh.scenario.load import load
 from module_agent.assembly import quickest
 from plant_server.session.record import FELL, Outcome, TickRecord

@@ -8,7 +8,7 @@ import pytest
 from decmesh.launch.twin import Twin
 from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.trajectory import trajectory
-from decmesh.report.sections.happenings import happenings, timeline
+from decmesh.report.sections.event_timeline import happenings, timeline
 from decmesh.scenario.load import load
 from plant_server.body.body import Body
 from plant_server.session.record import TickRecord

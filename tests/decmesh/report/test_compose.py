@@ -11,7 +11,7 @@ from decmesh.failure import FailedError
 from decmesh.launch import run as runs
 from decmesh.launch.processes import SPOOL, LaunchWatch
 from decmesh.metrics import results
-from decmesh.recording.frame_fate import FrameFate
+from decmesh.recording.delivery_status import FrameFate
 from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
 from decmesh.recording.trajectory import Trajectory

@@ -8,7 +8,7 @@ from decmesh.live import recorded_run
 from decmesh.report.charts.timeline import draw_timeline
 from decmesh.report.runs import look_at
 from decmesh.report.sections import motion_and_elections
-from decmesh.report.sections.happenings import HappeningKind, Span
+from decmesh.report.sections.event_timeline import HappeningKind, Span
 from protocol.robot.events import Tipping
 from tests.decmesh.recordings import recording, run
 

@@ -15,7 +15,7 @@ from protocol.robot.events import BoardFault
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.states import FaultCode
 from tests.decmesh.cli.test_recordings import typed
-from tests.module_agent.outside import ELECTION, SERVO
+from tests.module_agent.custom_parts import ELECTION, SERVO
 
 WORKS = SERVO.format(body="return -100.0 * seen.error_rad")
 VOTES = ELECTION.format(body="return Vote(Candidate(now.urgency, self.board), True)")

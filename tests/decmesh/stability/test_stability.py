@@ -8,7 +8,7 @@ from msgspec import structs
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
 from decmesh.stability.stability import stability
-from decmesh.stability.words import margins_table, verdict
+from decmesh.stability.stability_text import margins_table, verdict
 from tests.decmesh.stability.bodies import four_joints
 
 CHATTERS = ["board.2.servo.kd_nm_s_rad=150"]

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from decmesh.scenario.load import load
-from decmesh.studies.readings.run import FITS, QUICK, cases
+from decmesh.studies.interpretations.run import FITS, QUICK, cases
 from decmesh.studies.study.journal import JOURNAL
 from decmesh.studies.sweep import journal_key
 from tests.commands import decmesh

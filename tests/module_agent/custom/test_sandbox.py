@@ -10,12 +10,12 @@ from module_agent.custom import sandbox as foreign
 from module_agent.custom.validation import valid_vote
 from module_agent.firmware.config import Source
 from module_agent.firmware.firmware import Actuation
-from protocol.process.stopping import StoppedError
+from protocol.process.stop_signals import StoppedError
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import Readings
 from protocol.robot.states import FaultCode, State
 from protocol.wire.frames import Fault, decode
-from tests.module_agent.outside import election, servo, source, written
+from tests.module_agent.custom_parts import election, servo, source, written
 from tests.module_agent.robot import (
     DELAY_TICKS,
     PERIOD_TICKS,
@@ -223,7 +223,7 @@ def test_a_long_text_is_cut(tmp_path: Path) -> None:
 
 def test_who_ends_the_process_is_not_kept_from_it(tmp_path: Path) -> None:
     """A signal comes in the middle of somebody's code, which may handle every Exception."""
-    body = "from protocol.process.stopping import StoppedError\n"
+    body = "from protocol.process.stop_signals import StoppedError\n"
     body += "        try: raise StoppedError\n        except Exception: return 0.0"
     hip = mixed(HIP, controller=servo(tmp_path, body)).boards[HIP]
     for tick in range(-DELAY_TICKS, 0):

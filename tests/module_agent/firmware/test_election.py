@@ -12,8 +12,8 @@ from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.consensus import MaxConsensus
 from module_agent.firmware.controller import Candidate
 from module_agent.firmware.election import Election, Gossip, HeardGossip
-from module_agent.firmware.hearing import Hearing
 from module_agent.firmware.link_model import LinkModel
+from module_agent.firmware.link_receiver import Hearing
 from protocol.robot.events import (
     ANY,
     PERFECT,

@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from module_agent.firmware.elector import Ballot, Elector, ElectorConfig, urgency
-from protocol.robot.chance import draw
+from protocol.robot.random_hash import draw
 from protocol.wire.frames import LinkFrame, Reason, decode
 
 RUN = 0x8000_0001

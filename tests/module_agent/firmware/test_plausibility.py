@@ -18,7 +18,7 @@ from module_agent.firmware.plausibility import (
     AngleSheet,
     ReadingVerdict,
 )
-from protocol.robot.chance import Chance
+from protocol.robot.random_hash import Chance
 
 TICK_S = 1e-3
 LAW = settings(max_examples=60, deadline=None, derandomize=True)

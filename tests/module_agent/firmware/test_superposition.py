@@ -6,7 +6,6 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from module_agent.firmware.authorisation import AirConsensus
 from module_agent.firmware.superposition import (
     BOARDS_MAX,
     FULL,
@@ -16,6 +15,7 @@ from module_agent.firmware.superposition import (
     Superposition,
     level,
 )
+from module_agent.firmware.wireless_consensus import AirConsensus
 
 pytestmark = pytest.mark.sampling
 

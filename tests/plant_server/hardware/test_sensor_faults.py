@@ -5,8 +5,8 @@ from math import isnan
 import pytest
 
 from plant_server.hardware.sensor_faults import SensorFaults
-from protocol.robot.chance import Chance
 from protocol.robot.events import SensorFault
+from protocol.robot.random_hash import Chance
 from protocol.robot.sensors import (
     ALL,
     FAULTS,

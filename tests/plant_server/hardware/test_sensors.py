@@ -8,10 +8,10 @@ import pytest
 from msgspec.structs import replace
 
 from plant_server.hardware.sensors import Differentiator, Instruments
-from protocol.robot.chance import Chance
 from protocol.robot.clocks import Clock
 from protocol.robot.events import SensorFault
 from protocol.robot.hardware import STEADY, ClockSheet
+from protocol.robot.random_hash import Chance
 from protocol.robot.sensors import (
     EXACT,
     READINGS,

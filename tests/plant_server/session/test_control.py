@@ -31,8 +31,8 @@ from protocol.robot.events import (
 )
 from protocol.robot.states import Counters, State
 from protocol.robot.stimuli import Prts, RaisedCosine
+from protocol.wire.control_requests import EVENTS, GO_ON, STATUS, PaceOrder, encode_terminal_request
 from protocol.wire.frames import VERSION, LinkUse, TorqueFrame, encode, seal
-from protocol.wire.terminals import EVENTS, GO_ON, STATUS, PaceOrder, encode_terminal_request
 from tests.plant_server.plant import (
     ANKLE,
     HIP,

@@ -23,7 +23,7 @@ from protocol.robot.events import (
     values_of,
 )
 from protocol.robot.modules import Attach, decode_module
-from protocol.wire.terminals import (
+from protocol.wire.control_requests import (
     STATUS,
     PaceOrder,
     StopOrder,

@@ -17,7 +17,11 @@ from protocol.robot.body_changes import Refit
 from protocol.robot.events import EventError, values_of
 from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.scenario import ScenarioError
-from protocol.wire.terminals import NUMBER_MAX, decode_terminal_request, encode_terminal_request
+from protocol.wire.control_requests import (
+    NUMBER_MAX,
+    decode_terminal_request,
+    encode_terminal_request,
+)
 from tests.commands import decmesh as command
 
 NECK = 3

@@ -8,7 +8,7 @@ import pytest
 from plant_server.session.control import Control
 from plant_server.session.watch import PlantWatch
 from protocol.robot.events import LinkChange, LinkRepair, Plug, Push, Unplug, values_of
-from protocol.wire.terminals import StopOrder, TimedOrder, encode_terminal_request
+from protocol.wire.control_requests import StopOrder, TimedOrder, encode_terminal_request
 from tests.plant_server.plant import JOINTS, KNEE, finish, opened, plant
 
 UP, DOWN = (0, 1), (1, 0)

@@ -8,8 +8,8 @@ from plant_server.session.control import Control
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.watch import ENROLMENT_REQUESTS, PlantWatch
 from protocol.robot.states import COUNTERS
+from protocol.wire.control_requests import STATUS, encode_terminal_request
 from protocol.wire.frames import Fault, Reason, encode
-from protocol.wire.terminals import STATUS, encode_terminal_request
 from tests.plant_server.plant import (
     ANKLE,
     HIP,

@@ -38,13 +38,13 @@ INTEGER_SUMS = {
     "module_agent/mcu/board.py": 1,
     "module_agent/mcu/image.py": 3,
     "module_agent/firmware/board.py": 1,
-    "module_agent/firmware/enrolling.py": 1,
+    "module_agent/firmware/enrolment.py": 1,
     "module_agent/firmware/load_reporter.py": 1,
-    "module_agent/firmware/own_time/mailbox.py": 1,
+    "module_agent/firmware/realtime/mailbox.py": 1,
     "plant_server/session/telemetry.py": 1,
     "protocol/robot/stimuli.py": 1,
     "protocol/robot/structure.py": 1,
-    "protocol/wire/storms.py": 2,
+    "protocol/wire/floods.py": 2,
 }
 """Number of uses of `sum` that add integers only. Floats need `ordered_sum`."""
 

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from decmesh.scenario import load as scenario_file
-from protocol.process.resolving import load
+from protocol.process.scenario_loader import load
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.scenario import Controls, Scenario, ScenarioError, canonical, decode, run_id
 

@@ -6,7 +6,7 @@ from typing import get_args
 import pytest
 from msgspec.structs import replace
 
-from protocol.robot.chance import GARBAGE, INTERMITTENT, JITTER, PHASE, START_UP
+from protocol.robot.random_hash import GARBAGE, INTERMITTENT, JITTER, PHASE, START_UP
 from protocol.robot.sensors import (
     EXACT,
     FAULTABLE,

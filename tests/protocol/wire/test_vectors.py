@@ -9,7 +9,6 @@ from zlib import crc32
 import pytest
 
 from module_agent.firmware import link_model
-from protocol.robot.chance import draw
 from protocol.robot.events import (
     IN_TICKS,
     PERFECT,
@@ -19,10 +18,12 @@ from protocol.robot.events import (
     check_event,
     decode_board_command,
 )
+from protocol.robot.random_hash import draw
 from protocol.robot.sensors import Readings
 from protocol.robot.states import COUNTERS, State
 from protocol.robot.structure import in_line
-from protocol.wire import enrolment, frames, keys, terminals
+from protocol.wire import control_requests, enrolment, frames, keys
+from protocol.wire.control_requests import TerminalRequest
 from protocol.wire.enrolment import EnrolmentReply, EnrolmentRequest
 from protocol.wire.frames import (
     KINDS,
@@ -36,7 +37,6 @@ from protocol.wire.frames import (
     StallReport,
     TorqueFrame,
 )
-from protocol.wire.terminals import TerminalRequest
 from protocol.wire.timing import TickTiming, Timing
 from protocol.wire.trace import HeardFrame, Trace
 
@@ -91,7 +91,7 @@ def encode(whole: Any) -> bytes:
     if isinstance(whole, EnrolmentRequest | EnrolmentReply):
         return enrolment.encode_enrolment(whole)
     if isinstance(whole, TerminalRequest):
-        return terminals.encode_terminal_request(whole.request, whole.number)
+        return control_requests.encode_terminal_request(whole.request, whole.number)
     return frames.encode(whole)
 
 
@@ -101,7 +101,7 @@ def decode(kind: str, payload: bytes) -> Any:
     if kind == "EnrolmentReply":
         return enrolment.decode_reply(payload)
     if kind == "TerminalRequest":
-        return terminals.decode_terminal_request(payload)
+        return control_requests.decode_terminal_request(payload)
     expected: type[AnyFrame] = MESSAGES[kind]
     return frames.decode(expected, payload)
 

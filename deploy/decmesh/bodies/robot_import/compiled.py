@@ -12,8 +12,8 @@ from xml.etree.ElementTree import Element, tostring
 import mujoco
 
 from decmesh.bodies.robot_import import urdf
+from decmesh.bodies.robot_import.diagnostic_groups import Findings
 from decmesh.bodies.robot_import.error import RobotError
-from decmesh.bodies.robot_import.findings import Findings
 from decmesh.bodies.robot_import.inertia import take_inertia
 from decmesh.bodies.robot_import.source import document, referenced
 from decmesh.tabular.columns import Floats

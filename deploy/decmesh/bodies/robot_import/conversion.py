@@ -3,7 +3,8 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from decmesh.bodies.robot_import import choice, remarks
+from decmesh.bodies.robot_import import choice
+from decmesh.bodies.robot_import import diagnostics as remarks
 from decmesh.bodies.robot_import.comparison import Comparison, RestingBody, compared, stance_of
 from decmesh.bodies.robot_import.model import RobotModel
 from decmesh.bodies.robot_import.scenario import StandingRobot, scenario, simplifications, standing

@@ -9,8 +9,8 @@ from typing import Any
 
 import numpy as np
 
+from decmesh.bodies.robot_import.diagnostic_groups import Findings
 from decmesh.bodies.robot_import.error import RobotError
-from decmesh.bodies.robot_import.findings import Findings
 from decmesh.tabular.columns import Floats
 
 SLIGHT = 0.1

@@ -13,8 +13,8 @@ import numpy as np
 from decmesh.bodies.robot_import.axes import Axis, RobotAxes, find_frame
 from decmesh.bodies.robot_import.compiled import NOTHING_KG, Compiled, compiled
 from decmesh.bodies.robot_import.contacts import contact_points
+from decmesh.bodies.robot_import.diagnostic_groups import Findings
 from decmesh.bodies.robot_import.error import RobotError as RobotError  # noqa: PLC0414 - raised by `read`
-from decmesh.bodies.robot_import.findings import Findings
 from decmesh.bodies.robot_import.legs import find_legs
 from decmesh.bodies.robot_import.motors import torque_limits_nm
 from decmesh.tabular.columns import Floats

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from math import isfinite
 from xml.etree.ElementTree import Element, SubElement
 
+from decmesh.bodies.robot_import.diagnostic_groups import Findings
 from decmesh.bodies.robot_import.error import RobotError
-from decmesh.bodies.robot_import.findings import Findings
 
 CLOSED_CHAINS = "closed kinematic chains cannot be represented; their constraints are ignored"
 COUPLED = "joint couplings (mimic, equality) cannot be represented and are ignored"

@@ -8,7 +8,7 @@ from collections.abc import Container, Iterator
 from dataclasses import replace
 from typing import Annotated, Any, get_args, get_type_hints
 
-from decmesh.recording.frame_fate import FrameFate
+from decmesh.recording.delivery_status import FrameFate
 from decmesh.recording.mcap import topics, viewer_schema
 from decmesh.recording.mcap.channel import (
     ChannelKind,

@@ -8,8 +8,8 @@ from typing import Any
 import msgspec
 
 from decmesh.recording.chunk import NO_FRAME, RecordChunk
+from decmesh.recording.delivery_status import FrameFate, FrameOutcome
 from decmesh.recording.epochs import Epochs
-from decmesh.recording.frame_fate import FrameFate, FrameOutcome
 from decmesh.recording.mcap import channels, topics
 from decmesh.recording.mcap.channel import encode_all, mirror
 from decmesh.recording.mcap.channels import EpochMessage, SupportMessage

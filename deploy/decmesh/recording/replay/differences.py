@@ -8,9 +8,9 @@ from itertools import zip_longest
 from struct import pack
 from typing import Any, NamedTuple
 
-from decmesh.recording.replay.answers import NOTHING, Pair, answer_values, first_pair
 from decmesh.recording.replay.deviation import Deviation
 from decmesh.recording.replay.engine import Replay, ReplayedTick, UnplayableError
+from decmesh.recording.replay.torque_comparison import NOTHING, Pair, answer_values, first_pair
 from plant_server.body.foot_state import FootState
 from plant_server.session.record import BY_ITSELF, Outcome, TickRecord
 from protocol.robot.events import BoardFault

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple, assert_never
 from msgspec import Struct
 
 from decmesh.launch.twin import Twin
-from decmesh.recording.replay.foreign import ForeignBoards
+from decmesh.recording.replay.external_boards import ForeignBoards
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import CustomParts, assemble, native
 from module_agent.firmware.board import Board

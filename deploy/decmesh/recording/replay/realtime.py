@@ -20,14 +20,14 @@ from typing import NamedTuple, assert_never
 from decmesh.recording.chunk import NO_FRAME, RecordChunk
 from decmesh.recording.replay.custom import NotRecordedError, RecordedParts
 from decmesh.recording.replay.deviation import Deviation, on_track
-from decmesh.recording.replay.foreign import SaidOn, forwarded_frames
+from decmesh.recording.replay.external_boards import SaidOn, forwarded_frames
 from decmesh.recording.replay.window import history_ticks
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import CustomParts, assemble_on_own_time
 from module_agent.firmware.config import board_config
 from plant_server.session.config import plant_config
-from plant_server.session.free_running import FreeRunning
 from plant_server.session.plant import Plant
+from plant_server.session.realtime import FreeRunning
 from plant_server.session.record import TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.events import (

@@ -13,15 +13,15 @@ from collections import Counter
 from msgspec import Struct
 
 from decmesh.recording.chunk import RecordChunk
-from decmesh.recording.frame_fate import FrameOutcome
-from decmesh.recording.replay.answers import REFUSED, crc_of
+from decmesh.recording.delivery_status import FrameOutcome
 from decmesh.recording.replay.custom import RecordedParts
+from decmesh.recording.replay.deliveries import FateTracker
 from decmesh.recording.replay.deviation import on_track
 from decmesh.recording.replay.differences import TickComparison
 from decmesh.recording.replay.engine import Link, Replay
-from decmesh.recording.replay.fates import FateTracker
-from decmesh.recording.replay.foreign import ForeignBoards
+from decmesh.recording.replay.external_boards import ForeignBoards
 from decmesh.recording.replay.realtime import BoardReplays, PlantReplay
+from decmesh.recording.replay.torque_comparison import REFUSED, crc_of
 from decmesh.upgrade.origin import Origin
 from plant_server.session.record import TickRecord
 from plant_server.spool.spool import Spool

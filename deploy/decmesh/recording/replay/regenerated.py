@@ -8,7 +8,7 @@ from collections import defaultdict, deque
 from collections.abc import Iterator
 
 from decmesh.recording.chunk import RecordChunk
-from decmesh.recording.frame_fate import FrameFate, FrameOutcome
+from decmesh.recording.delivery_status import FrameFate, FrameOutcome
 from decmesh.recording.mcap import messages, topics
 from decmesh.recording.mcap.messages import Series
 from decmesh.recording.replay.reconstruction import (

@@ -16,8 +16,8 @@ from decmesh.recording.mcap import messages, topics
 from decmesh.recording.mcap.messages import Series
 from decmesh.recording.mcap.viewer_schema import CHANNELS
 from decmesh.recording.reading import RecordingBuilder
-from decmesh.recording.replay.answers import NOTHING
 from decmesh.recording.replay.differences import Difference
+from decmesh.recording.replay.torque_comparison import NOTHING
 from decmesh.recording.support_motion import support_motion
 from decmesh.recording.trajectory import Trajectory
 from decmesh.recording.writing import description

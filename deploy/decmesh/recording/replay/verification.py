@@ -10,7 +10,7 @@ from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.replay.custom import NamedController, RecordedParts
 from decmesh.recording.replay.deviation import Deviation
 from decmesh.recording.replay.differences import Difference, MismatchError, TickComparison
-from decmesh.recording.replay.foreign import ForeignAccount, played_back
+from decmesh.recording.replay.external_boards import ForeignAccount, played_back
 from decmesh.recording.replay.realtime import RealtimeReplay
 from decmesh.recording.replay.reconstruction import RealtimeReconstruction, Reconstruction
 from decmesh.recording.replay.regenerated import AnyReconstruction, regenerate

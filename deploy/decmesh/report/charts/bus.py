@@ -14,7 +14,7 @@ from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.recording.arrays import Recording
 from decmesh.recording.bus_history import BACKGROUND, END_NS, LINK, SENT_TICK, START_NS, BusHistory
-from decmesh.recording.frame_fate import FrameFate
+from decmesh.recording.delivery_status import FrameFate
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Integers, blocks
 

@@ -19,10 +19,10 @@ from decmesh.metrics.link_counts import MISSED
 from decmesh.plots.drawing import INK, PALE, board_colour
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
-from decmesh.plots.lettering import legend_columns, names_in, rows_of, width_in, wrapped
+from decmesh.plots.text_size import legend_columns, names_in, rows_of, width_in, wrapped
 from decmesh.recording.arrays import LinkHistory, Recording
+from decmesh.recording.delivery_status import FrameFate
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
-from decmesh.recording.frame_fate import FrameFate
 from decmesh.report.delivery import delivery_label
 from decmesh.tabular.columns import (
     Floats,

@@ -23,12 +23,12 @@ from decmesh.plots.decimation import (
 from decmesh.plots.drawing import INK, PALE, board_colour, draw_bars, time_limits_s
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend, legend_entries
-from decmesh.plots.lettering import KEY_IN, names_in, width_in
+from decmesh.plots.text_size import KEY_IN, names_in, width_in
 from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
 from decmesh.recording.trajectory import Trajectory
 from decmesh.report.charts.timeline import LOOKS, draw_timeline, lanes_of
-from decmesh.report.sections.happenings import HappeningKind, Span, absence
+from decmesh.report.sections.event_timeline import HappeningKind, Span, absence
 from decmesh.tabular.columns import (
     Floats,
     blockwise,

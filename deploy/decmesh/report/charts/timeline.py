@@ -16,8 +16,8 @@ from decmesh.plots.decimation import (
     MARKER_BINS,
 )
 from decmesh.plots.drawing import INK
-from decmesh.plots.lettering import shortened, width_in
-from decmesh.report.sections.happenings import HappeningKind, Span
+from decmesh.plots.text_size import shortened, width_in
+from decmesh.report.sections.event_timeline import HappeningKind, Span
 
 SIZE = 5.5
 """Of the letters of a label, in points."""

@@ -8,8 +8,8 @@ from matplotlib.figure import Figure as Drawing
 from decmesh.metrics.latency import decisions_ns
 from decmesh.plots.drawing import board_colour
 from decmesh.recording.epochs import NOT_KNOWN
-from decmesh.report.charts import spreads as charts
-from decmesh.report.charts.spreads import Group, log_limits
+from decmesh.report.charts import distributions as charts
+from decmesh.report.charts.distributions import Group, log_limits
 from decmesh.report.page import Block, Figure, PageTable, Section
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, remarks

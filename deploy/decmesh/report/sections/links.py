@@ -6,9 +6,9 @@ import numpy as np
 
 from decmesh.metrics.latency import Distribution, spread, ways_ns
 from decmesh.metrics.link_counts import FATES
-from decmesh.recording.frame_fate import FrameFate
-from decmesh.report.charts import spreads as charts
-from decmesh.report.charts.spreads import log_limits
+from decmesh.recording.delivery_status import FrameFate
+from decmesh.report.charts import distributions as charts
+from decmesh.report.charts.distributions import log_limits
 from decmesh.report.delivery import delivery_label
 from decmesh.report.page import Block, Figure, PageTable, Section
 from decmesh.report.pictures import Pictures

@@ -9,8 +9,8 @@ from decmesh.metrics.latency import Distribution, spread
 from decmesh.plots.drawing import board_colour, time_limits_s
 from decmesh.recording.epochs import NOT_KNOWN
 from decmesh.recording.realtime_times import OwnTimeBoardTimes, RealtimeTimes
-from decmesh.report.charts import spreads as charts
-from decmesh.report.charts.spreads import Group, log_limits
+from decmesh.report.charts import distributions as charts
+from decmesh.report.charts.distributions import Group, log_limits
 from decmesh.report.page import Block, Figure, PageTable, Remark, Section
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, remarks

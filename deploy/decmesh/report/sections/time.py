@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 
 from decmesh.metrics.latency import gaps_ns, ticks_ns, waits
-from decmesh.report.charts import spreads as charts
-from decmesh.report.charts.spreads import Group, log_limits
+from decmesh.report.charts import distributions as charts
+from decmesh.report.charts.distributions import Group, log_limits
 from decmesh.report.page import Block, PageTable, Section
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, remarks

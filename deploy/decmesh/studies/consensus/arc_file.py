@@ -12,7 +12,8 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Literal, NamedTuple
 
-from decmesh.studies.consensus.edge_lists import (
+from decmesh.studies.consensus.diameter import unheard
+from decmesh.studies.consensus.graph_formats import (
     ARCS_MAX,
     FORM,
     EdgeError,
@@ -21,7 +22,6 @@ from decmesh.studies.consensus.edge_lists import (
     parse_edges,
 )
 from decmesh.studies.consensus.graphs import Arc, Topology
-from decmesh.studies.consensus.width import unheard
 from decmesh.tabular.number_table import is_number
 from decmesh.tabular.table_rows import FILE_BYTES_MAX
 from protocol.process.text_file import read_text

@@ -1,4 +1,4 @@
-"""The hash of `protocol.robot.chance` for whole arrays: the same bits for the same arguments.
+"""The hash of `protocol.robot.random_hash` for whole arrays: the same bits for the same arguments.
 
 Rule: wherever boards draw, so does an array here. A network of arrays then loses the very frames
 that the boards' own code would lose.
@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from decmesh.tabular.columns import Floats, Integers
-from protocol.robot.chance import MASK, mix
+from protocol.robot.random_hash import MASK, mix
 
 Bits = NDArray[np.uint64]
 

@@ -12,11 +12,11 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.studies.consensus.airwaves import Airwaves
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.flood import Flood
 from decmesh.studies.consensus.graphs import arc_table
 from decmesh.studies.consensus.rule_network import ProtocolFailedError, RuleNetwork
+from decmesh.studies.consensus.wireless_flood import Airwaves
 from module_agent.firmware.elector import ElectorConfig
 
 PIECE_ARCS = 400_000

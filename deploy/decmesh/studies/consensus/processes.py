@@ -20,9 +20,9 @@ from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.network import elector_configs
 from module_agent.firmware.controller import Candidate
 from module_agent.firmware.elector import RIG, ElectorConfig, joint
-from protocol.process.edge import DESCRIPTORS_MIN, allow_descriptors
 from protocol.process.exit_codes import ExitCode
 from protocol.process.interpreter import module_command
+from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors
 from protocol.process.streams import child_environment
 from protocol.wire.wiring import RUNTIME_THREADS, Rig
 

@@ -10,7 +10,7 @@ from math import nan
 
 import numpy as np
 
-from decmesh.recording.own_agreement import NEVER, rounds_to_agree
+from decmesh.recording.estimate_agreement import NEVER, rounds_to_agree
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.draws import link_roots, uniform
 from decmesh.studies.consensus.graphs import arc_table

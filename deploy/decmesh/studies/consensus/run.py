@@ -12,10 +12,10 @@ from typing import NamedTuple
 
 from decmesh.studies.consensus.arc_file import INFERRED, GraphFileOptions, read_arcs
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
+from decmesh.studies.consensus.diameter import rounds_needed, rounds_to_watch
 from decmesh.studies.consensus.graphs import GRAPHS, Topology, arc_table
 from decmesh.studies.consensus.network import BatchResult
 from decmesh.studies.consensus.round_cost import arc_bytes, round_ticks
-from decmesh.studies.consensus.width import rounds_needed, rounds_to_watch
 from decmesh.tabular.csv_file import write_csv_records
 from decmesh.tabular.percentiles import nearest_rank_index
 from module_agent.firmware.superposition import FULL

@@ -11,9 +11,9 @@ from typing import Any, NamedTuple
 from pydantic import ValidationError
 
 from decmesh.scenario.bus_table import BusTable, resolve_bus
-from decmesh.scenario.complaints import complaints_of
 from decmesh.scenario.protocols import RuleFactory, rule_factory
 from decmesh.scenario.settings import hint, value_of
+from decmesh.scenario.validation_errors import complaints_of
 from module_agent.firmware.config import Source
 from protocol.process.durations import duration_s
 from protocol.robot.bus import DEFAULTS, BusSettings, bus_conflicts

@@ -18,7 +18,7 @@ from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullFormat
 from decmesh.plots.drawing import INK, PALE, series_look
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend, legend_entries
-from decmesh.plots.lettering import legend_columns, rows_of
+from decmesh.plots.text_size import legend_columns, rows_of
 from decmesh.studies.election_period.run import PERIOD, variables
 from decmesh.studies.figure_files import save_figure
 from decmesh.studies.study.run import Row

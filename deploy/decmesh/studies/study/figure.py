@@ -23,7 +23,7 @@ from matplotlib.transforms import ScaledTranslation
 from decmesh.plots.drawing import INK, board_colour, labelled_rows, series_look
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
-from decmesh.plots.lettering import drawable
+from decmesh.plots.text_size import drawable
 from decmesh.studies.fall_rate import FALLEN, LEFT_OUT
 from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
 from decmesh.studies.figure_files import save_figure

@@ -40,7 +40,7 @@ from decmesh.studies.study.overlaps import SettingOrder
 from decmesh.studies.sweep import Experiment, Sweep, journal_key
 from module_agent.firmware.config import Source
 from plant_server.session.record import DIVERGED, FELL
-from protocol.process.stopping import StoppedError
+from protocol.process.stop_signals import StoppedError
 from protocol.robot.scenario import Scenario, ScenarioError
 
 SEED = "run.seed"

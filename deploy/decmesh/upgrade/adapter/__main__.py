@@ -13,15 +13,15 @@ from pathlib import Path
 
 import zenoh
 
-from decmesh.launch import leash
+from decmesh.launch import exit_with_parent
 from decmesh.upgrade.adapter.bridge import Bridge
 from decmesh.upgrade.adapter.scenario import check_supported, old_scenario
 from module_agent.firmware.config import BoardConfig, board_config
 from protocol.process.credentials import with_credentials
-from protocol.process.edge import run_at_edge
 from protocol.process.exit_codes import ExitCode
-from protocol.process.resolving import is_resolved, load
-from protocol.process.stopping import StoppedError, ignore_signals, stop_on_signals
+from protocol.process.os_errors import run_at_edge
+from protocol.process.scenario_loader import is_resolved, load
+from protocol.process.stop_signals import StoppedError, ignore_signals, stop_on_signals
 from protocol.process.streams import one_line
 from protocol.robot.scenario import Scenario, ScenarioError, Security
 from protocol.wire.access import board_access
@@ -123,7 +123,9 @@ def _start(command: list[str], redirections: dict[str, str]) -> "subprocess.Pope
     for public, private in redirections.items():
         arguments = [argument.replace(public, private) for argument in arguments]
     executable = shutil.which(program) or program
-    return subprocess.Popen([sys.executable, "-I", "-S", leash.__file__, executable, *arguments])
+    return subprocess.Popen(
+        [sys.executable, "-I", "-S", exit_with_parent.__file__, executable, *arguments]
+    )
 
 
 def _terminate(board: "subprocess.Popen[bytes]") -> None:

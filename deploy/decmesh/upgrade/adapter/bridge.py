@@ -19,8 +19,8 @@ from decmesh.upgrade.adapter import translation
 from decmesh.upgrade.adapter.translation import BoardTranslation, old_key
 from module_agent.firmware.config import BoardConfig
 from module_agent.process.network import END, MATCHING, PLANT, REPLY, BoardNetwork, is_up, publisher
-from protocol.process.intake import Intake
-from protocol.process.stopping import restarted_when_stuck
+from protocol.process.receive_queue import Intake
+from protocol.process.stop_signals import restarted_when_stuck
 from protocol.process.streams import one_line
 from protocol.wire import keys
 from protocol.wire.enrolment import EnrolmentRequest, decode_reply, encode_enrolment

@@ -8,8 +8,8 @@ import pytest
 
 from decmesh.bodies.robot_import.chain import SagittalChain
 from decmesh.bodies.robot_import.choice import guessed, named
+from decmesh.bodies.robot_import.diagnostics import remarks
 from decmesh.bodies.robot_import.model import RobotError, read
-from decmesh.bodies.robot_import.remarks import remarks
 from tests.decmesh.bodies.robot_import.models import HOPPER, HUMANOID, JVRC, WALKER, text_of
 
 INERTIAL = """<inertial><origin xyz="0 0 0.5"/><mass value="2"/>

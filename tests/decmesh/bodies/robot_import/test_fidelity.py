@@ -5,8 +5,8 @@ import re
 import pytest
 
 from decmesh.bodies.robot_import.choice import guessed
+from decmesh.bodies.robot_import.diagnostics import remarks, warnings
 from decmesh.bodies.robot_import.model import RobotError, read
-from decmesh.bodies.robot_import.remarks import remarks, warnings
 from tests.decmesh.bodies.robot_import.bipeds import MASSES_KG, link, mjcf, urdf
 from tests.decmesh.bodies.robot_import.models import HUMANOID, text_of
 

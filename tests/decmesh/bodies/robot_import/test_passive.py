@@ -7,9 +7,9 @@ import pytest
 
 from decmesh.bodies.robot_import.choice import guessed
 from decmesh.bodies.robot_import.conversion import converted
+from decmesh.bodies.robot_import.diagnostics import remarks
 from decmesh.bodies.robot_import.model import RobotError, read
 from decmesh.bodies.robot_import.passive import Passive
-from decmesh.bodies.robot_import.remarks import remarks
 from decmesh.bodies.robot_import.scenario import standing
 from decmesh.scenario.load import load
 from tests.decmesh.bodies.robot_import.bipeds import mjcf, urdf

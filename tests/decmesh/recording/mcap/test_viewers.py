@@ -18,7 +18,7 @@ from decmesh.recording.mcap.channels import channels
 from decmesh.recording.mcap.log_time import log_time_ns
 from decmesh.recording.mcap.viewers import EARTH, SUPPORT
 from decmesh.recording.posture import joint_positions_m
-from decmesh.report.sections.happenings import happenings
+from decmesh.report.sections.event_timeline import happenings
 from plant_server.spool.spool import Spool
 from protocol.robot.structure import in_line
 from tests.decmesh.recording.mcap.test_file import Found, contents, odd, problems, written

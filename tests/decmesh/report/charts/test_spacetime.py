@@ -6,8 +6,8 @@ from matplotlib.axes import Axes
 
 from decmesh.metrics.link_counts import MISSED
 from decmesh.recording.arrays import Recording
+from decmesh.recording.delivery_status import FrameFate
 from decmesh.recording.epochs import NOT_KNOWN, Epochs, epochs
-from decmesh.recording.frame_fate import FrameFate
 from decmesh.report.charts.spacetime import MARKS, Scene, outcome, spacetime, telling_epoch
 from tests.decmesh.recordings import recording, run
 

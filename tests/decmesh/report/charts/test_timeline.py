@@ -4,7 +4,7 @@ import pytest
 from matplotlib.figure import Figure
 
 from decmesh.report.charts.timeline import draw_timeline
-from decmesh.report.sections.happenings import HappeningKind, Span
+from decmesh.report.sections.event_timeline import HappeningKind, Span
 
 AWAY, SYNCING, FAULT = (
     str(HappeningKind.AWAY),

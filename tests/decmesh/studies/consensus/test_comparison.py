@@ -6,7 +6,6 @@ from decmesh.metrics.summary import summary
 from decmesh.studies.consensus.comparison import with_variants
 from decmesh.studies.consensus.journal import EPOCH_BATCHES
 from decmesh.studies.consensus.network import EpochBatch, pieces, play
-from decmesh.studies.consensus.over_air import air, air_grid
 from decmesh.studies.consensus.rule_network import RuleNetwork
 from decmesh.studies.consensus.run import grid, rows
 from decmesh.studies.consensus.variants import (
@@ -15,6 +14,7 @@ from decmesh.studies.consensus.variants import (
     parse_delays,
     parse_protocols,
 )
+from decmesh.studies.consensus.wireless_cases import air, air_grid
 from tests.commands import decmesh
 from tests.decmesh import recordings
 

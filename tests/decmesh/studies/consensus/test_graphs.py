@@ -7,7 +7,7 @@ from scipy.sparse.csgraph import connected_components
 
 from decmesh.studies.consensus.draws import draws, link_roots, uniform
 from decmesh.studies.consensus.graphs import GRAPHS, Topology, arc_table
-from protocol.robot.chance import draw
+from protocol.robot.random_hash import draw
 
 SIZES = (2, 3, 4, 7, 20, 61)
 RANDOM = ("random", "small-world")

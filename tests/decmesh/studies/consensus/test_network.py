@@ -5,6 +5,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
+from decmesh.studies.consensus.diameter import rounds_needed, rounds_to_watch, unheard
 from decmesh.studies.consensus.flood import Flood
 from decmesh.studies.consensus.graphs import GRAPHS, Arc, Topology, arc_table
 from decmesh.studies.consensus.network import EpochBatch, elector_configs, pieces, play
@@ -14,7 +15,6 @@ from decmesh.studies.consensus.theory import (
     applies,
     beside,
 )
-from decmesh.studies.consensus.width import rounds_needed, rounds_to_watch, unheard
 from module_agent.firmware.consensus import MaxConsensus
 from module_agent.firmware.controller import Candidate, Round
 from module_agent.firmware.elector import Elector, urgency

@@ -1,0 +1,215 @@
+"""Name every difference between a robot's file and its chain.
+
+A note reports a simplification that is inherent in a planar model. A warning reports one that is
+likely to change results, or a probable error in the file.
+"""
+
+from collections.abc import Iterator
+from math import acos, copysign, degrees, sqrt, tau
+
+from decmesh.bodies.robot_import.chain import (
+    SAME_PLACE_M,
+    ChainLink,
+    SagittalChain,
+    is_sagittal,
+    line_between,
+    pitch_joints,
+)
+from decmesh.bodies.robot_import.choice import LEG_JOINTS, floating_base
+from decmesh.bodies.robot_import.diagnostic_groups import Findings
+from decmesh.bodies.robot_import.model import ModelBody, ModelJoint, RobotModel
+
+TILT_DEG = 2.0
+"""A smaller tilt of a joint axis is not reported."""
+SIZE_MAX_M = 20.0
+
+
+def remarks(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
+    """Yield the notes, one line for each kind."""
+    moving, there, notes = _joints(chain), {*chain.feet, *_carried(chain)}, Findings()
+    notes.add("standing on the ground", [body.name for body in chain.feet if body.mass_kg])
+    carriers = floating_base(model)
+    for joint in model.joints:
+        body = model.bodies[joint.body]
+        if joint not in moving and body in there:
+            notes.add(_why_locked(joint, carriers), [joint.name])
+            if joint.range_rad and not joint.range_rad[0] <= 0.0 <= joint.range_rad[1]:
+                notes.add("joints locked at zero, outside their limits", [joint.name])
+        if not body.mass_kg and body in there:
+            notes.add("massless bodies", [body.name])
+    for joint in moving:
+        _joint_notes(joint, notes)
+    notes.add(
+        "the legs' limits differ; the end stops enclose the range that both legs reach",
+        [" and ".join(one.name for one in link.joints) for link in chain.links if _differ(link)],
+    )
+    yield model.orientation
+    yield from model.left_out
+    yield from notes.lines()
+
+
+def warnings(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
+    """Yield the warnings, one line for each kind."""
+    found, there = Findings(), {*chain.feet, *_carried(chain)}
+    found.add(
+        "bodies ignored (not attached to the robot)",
+        [body.name for body in model.bodies if body not in there and body.mass_kg],
+    )
+    found.add(
+        "joints without a motor get no torque; add an actuator or effort to the file, or lock them"
+        " by leaving them out of --joints",
+        [joint.name for joint in _joints(chain) if joint.torque_limit_nm == 0.0],
+    )
+    found.add(
+        "passive leg joints are locked; the springs or closed chains that hold them cannot be"
+        " represented",
+        [
+            joint.name
+            for leg in model.legs
+            for joint in pitch_joints(model, leg)
+            if joint.torque_limit_nm == 0.0
+            and joint not in _joints(chain)
+            and model.bodies[joint.body] not in chain.feet
+        ],
+    )
+    for link in chain.links:
+        first, *others = link.joints
+        for other in others:
+            apart_m = line_between(first.place, other.place).length_m
+            if apart_m >= SAME_PLACE_M:
+                found.add(
+                    "the legs differ in the side view and are merged at the first joint's position",
+                    [f"{first.name} and {other.name} ({apart_m:.3g} m apart)"],
+                )
+    _check_support(model, chain, found)
+    _check_units(chain, found)
+    yield from model.warnings
+    yield from found.lines()
+
+
+def _joints(chain: SagittalChain) -> list[ModelJoint]:
+    return [joint for link in chain.links for joint in link.joints]
+
+
+def _carried(chain: SagittalChain) -> list[ModelBody]:
+    return [body for link in chain.links for body in link.bodies]
+
+
+def _differ(link: ChainLink) -> bool:
+    """Whether the merged joints have different ranges, apart from the sign of their axes."""
+    ranges_deg = {
+        joint.range_rad
+        and tuple(
+            sorted(round(degrees(end) * copysign(1.0, joint.leans)) for end in joint.range_rad)
+        )
+        for joint in link.joints
+    }
+    return len(ranges_deg) > 1
+
+
+def _why_locked(joint: ModelJoint, carriers: set[int]) -> str:
+    if joint.body in carriers:
+        return "floating-base joints removed (the feet are fixed)"
+    if joint.kind != "hinge":
+        return f"joints locked ({'prismatic' if joint.kind == 'slide' else joint.kind})"
+    if not is_sagittal(joint):
+        return "joints locked (outside the sagittal plane)"
+    if joint.torque_limit_nm == 0.0:
+        return "joints locked (no motor)"
+    return "joints locked (not in the chain)"
+
+
+def _joint_notes(joint: ModelJoint, notes: Findings) -> None:
+    for kind, value, unit in (
+        ("joint springs", joint.stiffness_nm_rad, "N m/rad"),
+        ("joint dampers", joint.damping_nm_s_rad, "N m s/rad"),
+        ("dry friction", joint.friction_nm, "N m"),
+    ):
+        if value:
+            fate = "imported into [board.passive]" if value > 0.0 else "ignored (negative)"
+            notes.add(f"{kind} {fate}", [f"{joint.name} ({value:.3g} {unit})"])
+    if joint.armature_kg_m2:
+        notes.add(
+            "rotor inertias (armature) ignored",
+            [f"{joint.name} ({joint.armature_kg_m2:.3g} kg m²)"],
+        )
+    if joint.torque_limit_nm is None:
+        notes.add(
+            "no torque limit in the file; the default motor of 1000 N m applies", [joint.name]
+        )
+    tilt_deg = degrees(acos(min(abs(joint.leans), 1.0)))
+    if tilt_deg >= TILT_DEG:
+        notes.add("tilted axes treated as pitch axes", [f"{joint.name} ({tilt_deg:.0f}°)"])
+    if joint.range_rad is None:
+        notes.add("no end stops (limits absent or equal)", [joint.name])
+    elif max(map(abs, joint.range_rad)) > tau:
+        low_rad, high_rad = joint.range_rad
+        notes.add(
+            "limits beyond one revolution dropped (URDF limits are radians, not degrees)",
+            [f"{joint.name} ({low_rad:g} to {high_rad:g} rad)"],
+        )
+
+
+def _check_support(model: RobotModel, chain: SagittalChain, found: Findings) -> None:
+    """The plant fixes the feet to the ground, and lets nothing else touch it."""
+    lowest, base = chain.links[0], chain.links[0].joints[0].place
+    names = [joint.name for joint in lowest.joints]
+    points = [point for body in chain.feet for point in body.contacts]
+    ground_m = min(
+        point.up_m for point in (base, *points, *(one.com for one in chain.feet if one.mass_kg))
+    )
+    if (
+        model.legs
+        and base.up_m - ground_m > 0.45 * lowest.length_m
+        and len(chain.links) < LEG_JOINTS
+    ):
+        found.add(
+            "point feet cannot be represented: without an ankle, the legs are fixed to the ground"
+            " below",
+            names,
+        )
+    sole_m = [point.forward_m for point in points]
+    if sole_m and max(sole_m) - min(sole_m) < SAME_PLACE_M / 2.0:
+        found.add("point feet cannot be represented: the feet are fixed to the ground below", names)
+    carried, moving, carriers = set(_carried(chain)), _joints(chain), floating_base(model)
+    if not model.legs and not carriers and model.bodies[lowest.joints[0].body] in chain.feet:
+        found.add(
+            "no pair of legs was found; the robot stands on the end of a limb and carries its base",
+            names,
+        )
+    found.add(
+        "limbs that reach down to the lowest joint are carried, not supported by the ground",
+        [
+            joint.name
+            for joint in model.joints
+            if model.bodies[joint.body] in carried
+            and is_sagittal(joint)
+            and joint.body not in carriers
+            and joint.place.up_m < base.up_m + SAME_PLACE_M
+            and joint not in moving
+        ],
+    )
+
+
+def _check_units(chain: SagittalChain, found: Findings) -> None:
+    size_m = sum(link.length_m for link in chain.links)
+    if size_m > SIZE_MAX_M:
+        found.add("the robot is implausibly tall; lengths must be in metres", [f"{size_m:.4g} m"])
+    found.add(
+        "inertias are too large for the robot's size; they must be in kg m²",
+        [
+            f"{body.name} ({body.inertia_kg_m2:.3g} kg m²)"
+            for body in _carried(chain)
+            if body.mass_kg
+            and sqrt(body.inertia_kg_m2 / body.mass_kg) > size_m
+            and body.inertia_kg_m2 > 1e-3 * sum(link.inertia_kg_m2 for link in chain.links)
+        ],
+    )
+    found.add(
+        'ranges are very narrow; MuJoCo reads degrees unless <compiler angle="radian"/>',
+        [
+            f"{joint.name} ({degrees(joint.range_rad[1] - joint.range_rad[0]):.2g}°)"
+            for joint in _joints(chain)
+            if joint.range_rad and degrees(joint.range_rad[1] - joint.range_rad[0]) <= tau
+        ],
+    )

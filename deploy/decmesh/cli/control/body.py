@@ -1,0 +1,114 @@
+"""Commands on a running robot that make another body of it: load, unload, swap."""
+
+from collections.abc import Callable
+from typing import Annotated, Any
+
+import typer
+
+from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, do, quantity
+from decmesh.cli.terminal import JsonOption
+from protocol.robot.body_changes import Load, Swap
+from protocol.robot.events import Command
+
+MassArgument = Annotated[str, typer.Argument(help="Mass of the load, e.g. 15kg.")]
+SegmentOption = Annotated[str | None, typer.Option("--on", help=SEGMENT_HELP)]
+PointOption = Annotated[
+    str | None,
+    typer.Option(
+        "--at", help="Distance from the segment's joint, e.g. 35cm. Default: its centre of mass."
+    ),
+]
+
+
+def load(
+    mass: MassArgument,
+    segment: SegmentOption = None,
+    point: PointOption = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Attach a load to a segment.
+
+    The segment's board receives the new mass properties and passes them on to
+    its neighbours.
+
+    Example: decmesh load 15kg --on trunk --at 35cm
+    """
+    _load(quantity(mass, "mass"), segment, point, rig, as_json=as_json)
+
+
+def unload(
+    mass: MassArgument,
+    segment: SegmentOption = None,
+    point: PointOption = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Remove a load from a segment.
+
+    Example: decmesh unload 15kg --on trunk --at 35cm
+    """
+    _load(-quantity(mass, "mass"), segment, point, rig, as_json=as_json)
+
+
+def swap(
+    segment: Annotated[str, typer.Argument(help="Segment to replace, e.g. trunk.")],
+    mass: Annotated[str, typer.Option(help="New mass, e.g. 40kg.")],
+    length: Annotated[str, typer.Option(help="Length from joint to joint, e.g. 50cm.")],
+    com: Annotated[
+        str, typer.Option(help="Distance from the joint to the centre of mass, e.g. 25cm.")
+    ],
+    inertia: Annotated[
+        str | None,
+        typer.Option(
+            help="Inertia about the centre of mass, e.g. 0.8kgm2. Default: a slender rod."
+        ),
+    ] = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Replace a segment, including any loads attached to it.
+
+    This unplugs the joint's board; use `decmesh plug` to add a new one.
+
+    Example: decmesh swap trunk --mass 40kg --length 50cm --com 25cm
+    """
+    mass_kg, length_m = quantity(mass, "mass"), quantity(length, "length")
+    slender_kg_m2 = mass_kg * length_m**2 / 12.0
+    inertia_kg_m2 = slender_kg_m2 if inertia is None else quantity(inertia, "inertia")
+    sheet = mass_kg, length_m, quantity(com, "length"), inertia_kg_m2
+    _on_link(segment, lambda link, _com_m: Swap(link, *sheet), rig, as_json=as_json)
+
+
+ALL = (load, unload, swap)
+
+
+def _load(
+    mass_kg: float, segment: str | None, point: str | None, rig: str | None, *, as_json: bool
+) -> None:
+    at_m = _metres(point)
+
+    def made(link: int, com_m: float) -> Command:
+        return Load(link, mass_kg, com_m if at_m is None else at_m, 0.0)
+
+    _on_link(segment, made, rig, as_json=as_json)
+
+
+def _metres(text: str | None) -> float | None:
+    return None if text is None else quantity(text, "length")
+
+
+def _on_link(
+    segment: str | None,
+    made: Callable[[int, float], Command],
+    rig: str | None,
+    *,
+    as_json: bool,
+) -> None:
+    """Have a command carried out on a link, made from its number and its centre of mass."""
+
+    def command(status: dict[str, Any], live: Any) -> Command:
+        link = live.link_of(segment, status)
+        return made(link, status.get("queued_coms_m", status["coms_m"])[link])
+
+    do(command, rig, as_json=as_json)

@@ -1,0 +1,402 @@
+"""Commands on a running robot: cut, heal, loss, delay, push, reference, sensor, and so on."""
+
+import math
+import re
+from collections.abc import Callable
+from contextlib import suppress
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+from rich.table import Table
+
+from decmesh.cli.control.module_option import ModuleOption, attachment
+from decmesh.cli.terminal import JsonOption, answer, fraction, out, print_json
+from decmesh.launch.status import status_shown
+from decmesh.scenario.fault_amount import amount_of
+from decmesh.scenario.ticks import MeaningError, whole_ticks
+from protocol.robot import events
+from protocol.robot.events import DELAY_TICKS_MAX, LAST_TICKS_MAX, Command
+from protocol.robot.sensors import FAULTS, Faultable, FaultKind
+from protocol.wire.control_requests import TimedOrder
+
+if TYPE_CHECKING:
+    from decmesh.scenario.sensor_faults import FaultAmounts
+
+SEGMENT_HELP = "Body segment. Default: the top segment, or the one where the body branches."
+RigOption = Annotated[
+    str | None,
+    typer.Option(
+        "--rig",
+        help="Select a robot by base port, scenario, run folder, HOST:PORT or keys folder.",
+    ),
+]
+LinkArgument = Annotated[str, typer.Argument(help="Network link, e.g. ankle-knee, or all.")]
+JointArgument = Annotated[str, typer.Argument(help="Joint name, e.g. knee.")]
+OneWayOption = Annotated[
+    bool,
+    typer.Option("--one-way", help="Affect only frames sent from the first joint to the second."),
+]
+ForOption = Annotated[
+    str | None,
+    typer.Option(
+        "--for",
+        metavar="TIME",
+        help="Restore the earlier state after this simulated time, e.g. 500ms. Default: never.",
+    ),
+]
+
+QUANTITIES: dict[str, dict[str, float]] = {
+    "force": {"N": 1.0, "kN": 1000.0},
+    "time": {"ms": 1e-3, "s": 1.0, "min": 60.0},
+    "angle": {"deg": math.pi / 180.0, "rad": 1.0},
+    "angular velocity": {"deg/s": math.pi / 180.0, "rad/s": 1.0},
+    "length": {"cm": 0.01, "m": 1.0, "mm": 0.001},
+    "velocity": {"cm/s": 0.01, "m/s": 1.0},
+    "moment": {"Nm": 1.0},
+    "mass": {"kg": 1.0, "g": 0.001},
+    "inertia": {"kgm2": 1.0},
+}
+
+
+def quantity(text: str, kind: str) -> float:
+    """Read a number with its unit, such as 40N, 5ms or 3deg. Raises `typer.BadParameter`."""
+    units = QUANTITIES[kind]
+    match = re.fullmatch(rf"([-+]?[0-9]*\.?[0-9]+)({'|'.join(units)})", text.strip())
+    if match is None:
+        example = f"5{next(iter(units))}"
+        raise typer.BadParameter(
+            f"{text!r} is not a valid {kind}; expected a number with a unit, e.g. {example}"
+        )
+    return float(match[1]) * units[match[2]]
+
+
+AMOUNT_HELP = "Fault parameter: " + ", ".join(
+    f"{taken.key.removesuffix('_ms')} for {fault} (default {taken.default:g}{'ms' * taken.in_ms})"
+    for fault in FAULTS
+    if (taken := amount_of(fault)) is not None
+)
+
+
+def cut(
+    link: LinkArgument,
+    one_way: OneWayOption = False,
+    duration: ForOption = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Cut a link, so that it drops every frame.
+
+    Example: decmesh cut ankle-knee --for 500ms
+    """
+    _change(link, {"cut": 1.0}, rig, duration, one_way=one_way, as_json=as_json)
+
+
+def heal(
+    link: LinkArgument = "all",
+    one_way: OneWayOption = False,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Remove all faults from one link or from all links.
+
+    Example: decmesh heal
+    """
+
+    def command(status: dict[str, Any], live: Any) -> Command:
+        return events.LinkRepair(live.pairs_of(link, status, one_way=one_way))
+
+    do(command, rig, as_json=as_json)
+
+
+def loss(
+    probability: Annotated[
+        str, typer.Argument(help="Loss probability per frame: 0 to 1, or 0% to 100%.")
+    ],
+    link: LinkArgument = "all",
+    one_way: OneWayOption = False,
+    duration: ForOption = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Drop frames at random on one link or on all links.
+
+    Example: decmesh loss 20% knee-hip --for 2s
+    """
+    _change(
+        link, {"loss": _probability(probability)}, rig, duration, one_way=one_way, as_json=as_json
+    )
+
+
+def delay(
+    time: Annotated[str, typer.Argument(help="Delay per frame, e.g. 5ms.")],
+    link: LinkArgument = "all",
+    one_way: OneWayOption = False,
+    duration: ForOption = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Delay every frame on one link or on all links.
+
+    Example: decmesh delay 5ms ankle-knee
+    """
+    late_s = quantity(time, "time")
+
+    def command(status: dict[str, Any], live: Any) -> Command:
+        pairs, tick_ms = live.pairs_of(link, status, one_way=one_way), 1e3 * status["tick_s"]
+        ticks = whole_ticks(1e3 * late_s, tick_ms)
+        if ticks is None or not 0 <= ticks <= DELAY_TICKS_MAX:
+            most = f"{DELAY_TICKS_MAX * tick_ms:g} ms, in whole ticks of {tick_ms:g} ms"
+            raise typer.BadParameter(f"delay {time!r} must be 0 to {most}")
+        return events.LinkChange(pairs, {"delay_ticks": float(ticks)})
+
+    do(command, rig, duration, as_json=as_json)
+
+
+def push(
+    force: Annotated[str, typer.Argument(help="Force, e.g. 40N; positive is forward.")],
+    duration: Annotated[str, typer.Option("--for", help="Duration, e.g. 100ms.")] = "100ms",
+    segment: Annotated[str | None, typer.Option("--at", help=SEGMENT_HELP)] = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Apply a horizontal force at a segment's centre of mass.
+
+    Positive is forward. To push backward: decmesh push -- -40N
+
+    Example: decmesh push 40N --for 100ms --at trunk
+    """
+    force_n, duration_s = quantity(force, "force"), quantity(duration, "time")
+
+    def command(status: dict[str, Any], live: Any) -> Command:
+        link = live.link_of(segment, status)
+        return events.Push(link, force_n, max(1, round(duration_s / status["tick_s"])))
+
+    do(command, rig, as_json=as_json)
+
+
+def reference(
+    joint: JointArgument,
+    angle: Annotated[str, typer.Argument(help="New reference angle, e.g. 5deg.")],
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Change a board's reference angle.
+
+    Example: decmesh reference hip 5deg
+    """
+    rad = quantity(angle, "angle")
+    _of_joint(joint, lambda board: events.ReferenceChange(board, rad), rig, as_json=as_json)
+
+
+def sensor(
+    joint: JointArgument,
+    fault: Annotated[FaultKind, typer.Argument(help="Fault to inject; ok clears the fault.")],
+    which: Annotated[Faultable, typer.Option("--of", help="Affected sensor.")] = "encoder",
+    duration: Annotated[
+        str | None, typer.Option("--for", help="Duration, e.g. 500ms. Default: until cleared.")
+    ] = None,
+    amount: Annotated[str | None, typer.Option(help=AMOUNT_HELP)] = None,
+    period: Annotated[str | None, typer.Option(help="Alias of --amount for slow.")] = None,
+    delay: Annotated[str | None, typer.Option(help="Alias of --amount for delayed.")] = None,
+    probability: Annotated[
+        str | None, typer.Option(help="Alias of --amount for intermittent.")
+    ] = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Inject or clear a sensor fault.
+
+    Example: decmesh sensor knee stuck --for 500ms
+    """
+    from decmesh.scenario.sensor_faults import fault_amount
+
+    for_ms = None if duration is None else quantity(duration, "time") * 1e3
+    amount = _aliased_amount(fault, amount, period=period, delay=delay, probability=probability)
+    given = _amount_given(fault, amount)
+
+    def command(status: dict[str, Any], live: Any) -> Command:
+        tick_ms = status["tick_s"] * 1e3
+        try:
+            size = fault_amount(fault, given, tick_ms=tick_ms)
+        except MeaningError as error:
+            raise typer.BadParameter(str(error)) from error
+        ticks = 0 if for_ms is None else max(1, round(for_ms / tick_ms))
+        joints = [board["joint"] for board in status["boards"]]
+        board = live.index_of(joint, joints, "joint")
+        return events.SensorFault(board, which, fault, size, ticks)
+
+    do(command, rig, as_json=as_json)
+
+
+def unplug(
+    joint: JointArgument,
+    duration: ForOption = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Unplug a board by killing its process.
+
+    Example: decmesh unplug knee --for 1s
+    """
+    _of_joint(joint, events.Unplug, rig, duration, as_json=as_json)
+
+
+def plug(
+    joint: JointArgument,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+    module: ModuleOption = None,
+) -> None:
+    """Plug a new board into a joint that has none, or a module into a free socket.
+
+    If the boards were started manually, prints the command to start one.
+
+    Example: decmesh plug knee
+    """
+
+    def command(status: dict[str, Any], live: Any) -> Command:
+        board = live.index_of(joint, [board["joint"] for board in status["boards"]], "joint")
+        return events.Plug(board) if module is None else attachment(board, module, status)
+
+    do(command, rig, as_json=as_json)
+
+
+def status(
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+    zenoh_config: Annotated[
+        bool,
+        typer.Option(
+            "--zenoh-config", help="Print a configuration for connecting other Zenoh tools."
+        ),
+    ] = False,
+) -> None:
+    """Show the current tick, the boards, the links and any late boards.
+
+    Example: decmesh status
+    """
+    from decmesh.launch import control_client as live
+
+    if zenoh_config:
+        print_json(live.tools_config(live.find_rig(rig)))
+        return
+    with live.Terminal(live.find_rig(rig)) as terminal:
+        now = terminal.status()
+    if as_json:
+        print_json(now)
+        return
+    for shown in status_shown(now):
+        if isinstance(shown, Table):
+            out.print(shown)
+        else:
+            out.print(shown, highlight=False, markup=False, soft_wrap=True)
+
+
+TO_DO = (cut, heal, loss, delay, push, reference, sensor, unplug, plug)
+ALL = (*TO_DO, status)
+
+
+def _probability(text: str) -> float:
+    """Parse 0.2 or 20%. Raises `typer.BadParameter`."""
+    with suppress(ValueError):
+        if 0.0 <= (value := fraction(text)) <= 1.0:
+            return value
+    raise typer.BadParameter(f"invalid probability {text!r}; expected 0 to 1, or 0% to 100%")
+
+
+def _change(
+    link: str,
+    changes: dict[str, float],
+    rig: str | None,
+    duration: str | None,
+    *,
+    one_way: bool,
+    as_json: bool,
+) -> None:
+    def command(status: dict[str, Any], live: Any) -> Command:
+        return events.LinkChange(live.pairs_of(link, status, one_way=one_way), changes)
+
+    do(command, rig, duration, as_json=as_json)
+
+
+def _of_joint(
+    joint: str,
+    made: Callable[[int], Command],
+    rig: str | None,
+    duration: str | None = None,
+    *,
+    as_json: bool,
+) -> None:
+    def command(status: dict[str, Any], live: Any) -> Command:
+        joints = [board["joint"] for board in status["boards"]]
+        return made(live.index_of(joint, joints, "joint"))
+
+    do(command, rig, duration, as_json=as_json)
+
+
+def _aliased_amount(fault: FaultKind, amount: str | None, **aliases: str | None) -> str | None:
+    """Return the value of --amount, or of the alias that belongs to this fault."""
+    expected = amount_of(fault)
+    for flag, value in aliases.items():
+        if value is None:
+            continue
+        if expected is None or flag != expected.key.removesuffix("_ms"):
+            raise typer.BadParameter(f"--{flag} does not apply to the fault {fault}; omit it")
+        if amount is not None:
+            raise typer.BadParameter(f"--{flag} is an alias of --amount; give only one of them")
+        amount = value
+    return amount
+
+
+def _amount_given(fault: FaultKind, text: str | None) -> "FaultAmounts":
+    """A fault's size as somebody typed it, under the key of its kind."""
+    from decmesh.scenario.sensor_faults import FaultAmounts
+
+    if text is None:
+        return FaultAmounts()
+    taken = amount_of(fault)
+    if taken is None:
+        raise typer.BadParameter(f"the fault {fault!r} takes no --amount; omit it")
+    try:
+        value = quantity(text, "time") * 1e3 if taken.in_ms else fraction(text)
+        return FaultAmounts.model_validate({taken.key: value})
+    except ValueError as error:
+        raise typer.BadParameter(
+            f"--amount {text!r} is not a valid {taken.key}; expected e.g."
+            f" {taken.default:g}{'ms' * taken.in_ms}"
+        ) from error
+
+
+def _timed(command: Command, duration_s: float, tick_s: float) -> TimedOrder:
+    """Limit a command to a duration, rounded to whole ticks. Raises `typer.BadParameter`."""
+    if not 0.0 < duration_s <= LAST_TICKS_MAX * tick_s:
+        line = f"{duration_s:g} s must be above 0 and at most {LAST_TICKS_MAX * tick_s:g} s"
+        raise typer.BadParameter(line, param_hint="--for")
+    return TimedOrder(max(1, round(duration_s / tick_s)), events.values_of(command))
+
+
+def do(command: Any, rig: str | None, duration: str | None = None, *, as_json: bool) -> None:
+    """Build a command from the plant's status, send it, and print when it takes effect."""
+    from decmesh.launch import control_client as live
+
+    duration_s = None if duration is None else quantity(duration, "time")
+    with live.terminal_for(rig) as terminal:
+        now = terminal.status()
+        order = command(now, live)
+        if duration_s is not None:
+            order = _timed(order, duration_s, now["tick_s"])
+        found = terminal.command(order)
+    at_s = found["tick"] * now["tick_s"]
+    if as_json:
+        print_json({**found, "at_s": at_s})
+        return
+    line = f"takes effect in tick {found['tick']} ({at_s:.3f} s)"
+    if found.get("until_tick", 0) >= now["ticks"]:
+        line += ", until the end of the run"
+    elif "until_tick" in found:
+        line += f", until tick {found['until_tick']} ({found['until_tick'] * now['tick_s']:.3f} s)"
+    if "waits_for" in found:
+        line += f"; tick {found['open_tick']} waits for {', '.join(found['waits_for'])}"
+    answer(line)
+    if "to_do" in found:
+        answer(f"then {found['to_do']}")

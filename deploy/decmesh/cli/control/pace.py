@@ -1,0 +1,95 @@
+"""Commands on the time of a running robot: pause, resume, step, pace, stop."""
+
+from typing import Annotated, Any
+
+import typer
+
+from decmesh.cli.control.faults import RigOption
+from decmesh.cli.terminal import JsonOption, answer, print_json
+from protocol.wire.control_requests import GO_ON, PACE_MAX, PACE_MIN, PaceOrder, StopOrder
+
+
+def pause(rig: RigOption = None, as_json: JsonOption = False) -> None:
+    """Pause a running robot between two ticks.
+
+    Pausing does not affect the result of the run.
+
+    Example: decmesh pause
+    """
+    _order(PaceOrder(hold_after_ticks=0), rig, as_json=as_json)
+
+
+def resume(rig: RigOption = None, as_json: JsonOption = False) -> None:
+    """Resume a paused robot.
+
+    Example: decmesh resume
+    """
+    _order(PaceOrder(hold_after_ticks=GO_ON), rig, as_json=as_json)
+
+
+def step(
+    ticks: Annotated[int, typer.Argument(min=1, help="Number of ticks.")] = 1,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Advance by a number of ticks, then pause.
+
+    Example: decmesh step 10
+    """
+    _order(PaceOrder(hold_after_ticks=ticks), rig, as_json=as_json)
+
+
+def pace(
+    factor: Annotated[
+        float,
+        typer.Argument(
+            min=PACE_MIN, max=PACE_MAX, help="Maximum simulated seconds per wall-clock second."
+        ),
+    ],
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Change the simulation speed of a running robot.
+
+    Example: decmesh pace 0.25
+    """
+    _order(PaceOrder(pace=factor), rig, as_json=as_json)
+
+
+def stop(rig: RigOption = None, as_json: JsonOption = False) -> None:
+    """End a run early and keep its recording.
+
+    The run ends as after Ctrl-C, also if it is paused or waits for a board.
+    The recording contains every completed tick and can be replayed.
+
+    Example: decmesh stop
+    """
+    from decmesh.launch import control_client as live
+
+    order: Any = StopOrder()
+    with live.terminal_for(rig) as terminal:
+        robot = live.describe_rig(terminal.rig)
+        found = terminal.command(order)
+    if as_json:
+        print_json(found)
+    else:
+        answer(f"stopped before tick {max(found['tick'], 0)}: {robot}")
+
+
+ALL = (pause, resume, step, pace, stop)
+
+
+def _order(order: PaceOrder, rig: str | None, *, as_json: bool) -> None:
+    from decmesh.launch import control_client as live
+
+    with live.terminal_for(rig) as terminal:
+        found = terminal.keep_pace(order)
+    held_at_tick = found["held_at_tick"]
+    if as_json:
+        print_json(found)
+    elif held_at_tick is None:
+        answer(f"running from tick {found['tick']}")
+    elif held_at_tick > found["tick"]:
+        answer(f"running from tick {found['tick']}; will be paused before tick {held_at_tick}")
+    else:
+        answer(f"paused before tick {held_at_tick}")

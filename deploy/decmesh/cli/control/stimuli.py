@@ -1,0 +1,137 @@
+"""Commands on a running robot that go on as a stimulus does: tilt, translate, wrench."""
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, do, quantity
+from decmesh.cli.terminal import JsonOption
+from decmesh.scenario.settings import value_of
+from decmesh.scenario.ticks import MeaningError
+from protocol.robot import events
+from protocol.robot.events import Command
+
+if TYPE_CHECKING:
+    from decmesh.scenario.stimulus_tables import SizedStimulus
+
+KindArgument = Annotated[
+    str, typer.Argument(help="Kind of stimulus: prts, raised-cosine, ramp, sines or file.")
+]
+KeysArgument = Annotated[
+    list[str] | None,
+    typer.Argument(help="Stimulus keys as in a scenario file, e.g. cycles=3."),
+]
+
+
+def tilt(
+    kind: KindArgument,
+    keys: KeysArgument = None,
+    by: Annotated[str | None, typer.Option(help="Peak-to-peak amplitude, e.g. 1deg.")] = None,
+    velocity: Annotated[str | None, typer.Option(help="Peak velocity, e.g. 0.44deg/s.")] = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Tilt the support about the ankle: forward (toes down) is positive.
+
+    Example: decmesh tilt prts cycles=3 --by 1deg
+    """
+    rad, rad_s = _quantity(by, "angle"), _quantity(velocity, "angular velocity")
+    found = stimulus_typed(kind, keys, rad, rad_s, unit="rad")
+    do(lambda _status, _live: events.Tilt(*found), rig, as_json=as_json)
+
+
+def translate(
+    kind: KindArgument,
+    keys: KeysArgument = None,
+    by: Annotated[str | None, typer.Option(help="Peak-to-peak amplitude, e.g. 2cm.")] = None,
+    velocity: Annotated[str | None, typer.Option(help="Peak velocity, e.g. 5cm/s.")] = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Move the support forward and backward.
+
+    Example: decmesh translate raised-cosine out_s=0.5 hold_s=1 --by 2cm
+    """
+    found = stimulus_typed(
+        kind, keys, _quantity(by, "length"), _quantity(velocity, "velocity"), unit="m"
+    )
+    do(lambda _status, _live: events.Translation(*found), rig, as_json=as_json)
+
+
+def wrench(
+    kind: KindArgument,
+    keys: KeysArgument = None,
+    forward: Annotated[str, typer.Option(help="Forward force, e.g. 20N.")] = "0N",
+    up: Annotated[str, typer.Option(help="Upward force, e.g. 20N.")] = "0N",
+    moment: Annotated[str, typer.Option(help="Moment, e.g. 5Nm; positive is forward.")] = "0Nm",
+    segment: Annotated[str | None, typer.Option("--at", help=SEGMENT_HELP)] = None,
+    point: Annotated[
+        str | None,
+        typer.Option(
+            help="Distance from the segment's joint, e.g. 35cm. Default: its centre of mass."
+        ),
+    ] = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Apply a force and a moment to a segment, scaled by a stimulus.
+
+    Example: decmesh wrench raised-cosine out_s=0.5 hold_s=0 --forward 20N
+    """
+    at_m = _quantity(point, "length")
+    acting = quantity(forward, "force"), quantity(up, "force"), quantity(moment, "moment")
+    if not any(acting):
+        raise typer.BadParameter("a wrench needs --forward, --up or --moment")
+    _, stimulus = stimulus_typed(kind, keys, 1.0, None, unit="", force=max(map(abs, acting)))
+
+    def command(status: dict[str, Any], live: Any) -> Command:
+        link = live.link_of(segment, status)
+        place_m = status["coms_m"][link] if at_m is None else at_m
+        return events.Wrench(link, place_m, *acting, stimulus)
+
+    do(command, rig, as_json=as_json)
+
+
+ALL = (tilt, translate, wrench)
+
+
+def _quantity(text: str | None, kind: str) -> float | None:
+    return None if text is None else quantity(text, kind)
+
+
+def stimulus_typed(
+    kind: str,
+    keys: list[str] | None,
+    peak_to_peak: float | None,
+    velocity: float | None,
+    *,
+    unit: str,
+    force: float = 1.0,
+) -> "SizedStimulus":
+    """Read a stimulus as somebody typed it. Raises `typer.BadParameter`."""
+    from pydantic import TypeAdapter, ValidationError
+
+    from decmesh.scenario.stimulus_tables import (
+        Amplitude,
+        AnyStimulus,
+        sized,
+    )
+
+    given = Amplitude(peak_to_peak, velocity, force)
+    table: dict[str, Any] = {"kind": kind}
+    for word in keys or []:
+        key, separator, text = word.partition("=")
+        if not separator:
+            raise typer.BadParameter(f"{word!r}: expected key=value, such as cycles=3")
+        table[key] = value_of(text)
+    try:
+        read = TypeAdapter[Any](AnyStimulus).validate_python(table)
+        return sized(read, given, unit=unit, folders=[Path.cwd()])
+    except ValidationError as error:
+        issue = error.errors()[0]
+        path = ".".join(map(str, issue["loc"][1:])) or "kind"
+        raise typer.BadParameter(f"{path}: {issue['msg']}") from error
+    except MeaningError as error:
+        line = str(error).replace("peak_to_peak:", "--by:").replace("velocity:", "--velocity:")
+        raise typer.BadParameter(line.removeprefix("stimulus.")) from error

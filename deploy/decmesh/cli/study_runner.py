@@ -1,0 +1,184 @@
+"""The workers, output folder, progress bar and interruption of all study commands."""
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Generic, NamedTuple, NoReturn
+
+import typer
+
+from decmesh.cli.strict import strict_code
+from decmesh.cli.terminal import say
+from decmesh.launch.cluster import ClusterCrew
+from decmesh.launch.workers import LocalCrew, Result, Work
+from decmesh.progress import progress
+from decmesh.studies.study.journal import Journal, study_folder
+from decmesh.studies.sweep import Experiment, Sweep
+from protocol.process.exit_codes import ExitCode
+from protocol.process.stop_signals import StoppedError
+
+if TYPE_CHECKING:
+    from decmesh.studies.posture.run import PostureCase
+    from decmesh.studies.run_status import RunStatus
+    from decmesh.studies.study.run import Study
+
+SchedulerOption = Annotated[
+    str | None,
+    typer.Option(
+        metavar="ADDRESS",
+        help="Run on the Dask cluster with this scheduler, e.g. tcp://10.0.0.1:8786.",
+    ),
+]
+
+
+@contextmanager
+def studying(
+    source: str,
+    settings: Sequence[str],
+    out_folder: Path | None,
+    name: str,
+    *,
+    runs: int,
+    seeds: int = 1,
+    further: bool = False,
+    summarise: bool = False,
+    measured: Sequence[str] = (),
+    optimising: bool = False,
+    scheduler: str | None = None,
+) -> "Iterator[Study]":
+    """Have runs done, and show how far they are; results are for `out_folder`, or a new one.
+
+    A stop ends what is in the context, and no more; `Study.complete` says afterwards whether there
+    was one. Raises `ScenarioError` if the scenario cannot be run as it is.
+    """
+    from decmesh.scenario.load import load
+    from decmesh.studies.study.run import SCENARIO_RUNS, Study
+
+    check_run_count(runs * seeds)
+    load(source, list(settings))
+    with (
+        _open_sweep(SCENARIO_RUNS, out_folder, name, scheduler) as sweep,
+        progress(name, runs * seeds) as advance,
+    ):
+        study = Study(
+            source,
+            settings,
+            sweep,
+            seeds=seeds,
+            further=further,
+            summarise=summarise,
+            measured=measured,
+            optimising=optimising,
+            on_row=lambda _row: advance(1),
+            on_note=say,
+        )
+        with suppress(StoppedError):
+            yield study
+
+
+def check_run_count(runs: int) -> None:
+    """Raise `typer.BadParameter` if a study has too many runs."""
+    from decmesh.studies.study import design
+
+    try:
+        design.check_run_count(runs)
+    except design.DesignError as error:
+        raise typer.BadParameter(str(error)) from error
+
+
+def warn_of_replaced(settings: Sequence[str], cases: "Sequence[PostureCase]") -> None:
+    """Print a warning for each `--set` that the cases of a posture study override."""
+    from decmesh.studies.study.overlaps import replaced_settings
+
+    for line in replaced_settings(cases[0].scenario, settings, (one.settings for one in cases)):
+        say(line)
+
+
+def insist_on_end(study: "Study") -> None:
+    """Raise `StoppedError` if the study was interrupted, after printing how to resume it."""
+    if not study.complete:
+        stop_with_hint(f"{len(study.rows)} runs", study.folder)
+
+
+def statuses_of(study: "Study") -> "list[RunStatus]":
+    """Return the status of each row."""
+    from decmesh.studies.run_status import status_in
+
+    return [status_in(row) for row in study.rows]
+
+
+def warnings_of(runs: "Sequence[RunStatus]") -> list[str]:
+    """Return the lines that follow the table of a study."""
+    from decmesh.studies.run_status import verdict_counts
+
+    return list(verdict_counts(runs))
+
+
+def close_study(study: "Study", *, strict: bool) -> None:
+    """End the command of a study with rows; see `insist_on_end` and `close_runs`."""
+    insist_on_end(study)
+    close_runs(statuses_of(study), strict=strict)
+
+
+def close_runs(runs: "Sequence[RunStatus]", *, strict: bool) -> None:
+    """Print the errors of a study's runs. Raises `typer.Exit` unless the study succeeded."""
+    from decmesh.studies.run_status import FAILED, error_lines
+
+    errors = list(error_lines(runs))
+    for line in errors:
+        say(line)
+    code = ExitCode.OK
+    if runs and all(run.ending == FAILED for run in runs):
+        code = ExitCode.FAULTED if any(run.verdicts for run in runs) else ExitCode.BAD_INPUT
+    if final := strict_code(code, strict=strict, warned=bool(errors or warnings_of(runs))):
+        raise typer.Exit(final)
+
+
+def stop_with_hint(done: str, folder: Path) -> NoReturn:
+    """Print how much of a sweep is done and how to resume it, then raise `StoppedError`."""
+    say(f"{done} completed; to resume, repeat the command with --out {folder}")
+    raise StoppedError
+
+
+class SweepOutcome(NamedTuple, Generic[Result]):
+    """The finished results of a sweep, in the order of its cases."""
+
+    results: list[Result]
+    folder: Path
+    complete: bool
+
+
+def run_sweep(
+    experiment: Experiment[Work, Result],
+    cases: Sequence[Work],
+    out_folder: Path | None,
+    name: str,
+    scheduler: str | None,
+    *,
+    cost: Callable[[Work], float] = lambda _case: 1,
+) -> SweepOutcome[Result]:
+    """Run or resume a fixed list of cases; `cost` weights them in the progress bar."""
+    with (
+        _open_sweep(experiment, out_folder, name, scheduler) as sweep,
+        progress(name, sum(map(cost, cases))) as advance,
+    ):
+        results = sweep.run(cases, lambda case, _result: advance(cost(case)))
+    return SweepOutcome(results, sweep.folder, sweep.complete)
+
+
+@contextmanager
+def _open_sweep(
+    experiment: Experiment[Work, Result], out_folder: Path | None, name: str, scheduler: str | None
+) -> Iterator[Sweep[Work, Result]]:
+    work = experiment.work
+    with (
+        LocalCrew(work) if scheduler is None else ClusterCrew(work, scheduler) as crew,
+        Journal(study_folder(out_folder, name, exclusive=True)) as journal,
+    ):
+        if len(journal):
+            say(f"{journal.folder} has {len(journal)} runs already; matching runs are reused")
+        yield Sweep(experiment, journal, crew, _report_change)
+
+
+def _report_change(name: str) -> None:
+    say(f"{name} has changed; repeating the runs that depend on it")

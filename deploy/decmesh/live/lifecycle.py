@@ -1,0 +1,96 @@
+"""Serve the live page, first for a running robot and then for its recording."""
+
+import os
+import time
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from threading import Thread
+from typing import Any
+
+from decmesh.launch.control_client import Terminal, about_rig
+from decmesh.launch.folders import CLAIM
+from decmesh.live.finished_runs import FinishedRuns
+from decmesh.live.page_sources import LiveExhibit, NothingYet, RecordedExhibit
+from decmesh.live.recorded_run import RecordedRun
+from decmesh.live.running_robot import RunningRobot
+from decmesh.live.server import PageServer
+from decmesh.recording.files import MCAP
+from decmesh.recording.reading import read_recording
+from protocol.wire.control_requests import GO_ON, PaceOrder
+from protocol.wire.wiring import Rig
+
+POLL_S = 0.1
+NICENESS = 10
+Interpreter = Callable[[str], str]
+"""Executes a command that was entered in the page, and returns its output."""
+
+
+def yield_to_robot() -> None:
+    """Lower this process's priority so that it does not delay the robot."""
+    os.nice(max(0, NICENESS - os.nice(0)))
+
+
+def serve(port: int, exhibit: Any) -> PageServer:
+    """Serve a page in a background thread and print its URL. Raises `FailedError`."""
+    server = PageServer(exhibit, port)
+    Thread(target=server.serve_forever, name="page", daemon=True).start()
+    print(server.address, flush=True)
+    return server
+
+
+def follow(
+    server: PageServer,
+    rig: Rig,
+    interpreter: Callable[[Terminal], Interpreter],
+    *,
+    release: bool = False,
+    repeat: Callable[[], None] | None = None,
+) -> None:
+    """Show a robot until its run is over, and then the recording, if it is on this machine.
+
+    `release`: resume a held run once a browser shows it. `repeat`: start the run again.
+    """
+    yield_to_robot()
+    about = about_rig(rig)
+    with Terminal(rig) as terminal, RunningRobot(terminal) as robot:
+        name = about.get("scenario", f"{rig.host}:{rig.base_port}")
+        exhibit = server.exhibit = LiveExhibit(name, robot, interpreter(terminal))
+        release = release and "realtime" not in robot.status  # A realtime run is never held.
+        # A local robot's rig file disappears seconds before a status request times out.
+        while not robot.over and about_rig(rig) == about:
+            if release and exhibit.seen.is_set():
+                terminal.keep_pace(PaceOrder(hold_after_ticks=GO_ON))
+                release = False
+            time.sleep(POLL_S)
+    if "run" in about:
+        show_recording(server, Path(about["run"]), repeat)
+    else:
+        server.exhibit = NothingYet("The run is over. Its recording is on the plant's machine.")
+
+
+def show_recording(server: PageServer, folder: Path, repeat: Callable[[], None] | None) -> None:
+    """Wait until the launcher has written the recording of a run, and show it."""
+    server.exhibit = NothingYet("The run is over. Writing the recording…")
+    while (folder / CLAIM).exists() and not (folder / MCAP).exists():
+        time.sleep(POLL_S)
+    if (folder / MCAP).exists():
+        server.exhibit = recorded_exhibit([folder], repeat)
+    else:
+        server.exhibit = NothingYet("The run is over. No recording was written.")
+
+
+def recorded_exhibit(
+    paths: Sequence[Path], repeat: Callable[[], None] | None = None
+) -> RecordedExhibit:
+    """Read recordings for playback. Raises `UnreadableError`."""
+    runs = [recorded_run(path) for path in paths]
+    exhibit = RecordedExhibit(runs)
+    recordings = [(path, run.recording) for path, run in zip(paths, runs, strict=True)]
+    exhibit.routes = {**exhibit.routes, **FinishedRuns(recordings, repeat).routes}
+    return exhibit
+
+
+def recorded_run(path: Path) -> RecordedRun:
+    """Read a recording. Raises `UnreadableError`."""
+    folder = path if path.is_dir() else path.parent
+    return RecordedRun(folder.resolve().name, read_recording(path))

@@ -1,0 +1,99 @@
+"""A recording told to viewers: what `viewers` has for them, tick by tick."""
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from decmesh.recording.event_text import Trouble, Wording, election_in_words
+from decmesh.recording.mcap import topics, viewers
+from decmesh.recording.mcap.channels import EpochMessage, SupportMessage
+from decmesh.recording.mcap.log_time import log_time_ns
+from decmesh.recording.mcap.viewers import Body
+from plant_server.session.record import COMPLETE, Outcome, TickRecord
+from protocol.robot.body_changes import Refit
+from protocol.robot.events import Admission, Event
+from protocol.robot.scenario import Scenario
+from protocol.wire.frames import TorqueFrame
+
+Shown = Iterator[tuple[str, Body]]
+"""Topics, and what is said there."""
+
+
+class Showing:
+    """Shows a recording from its first tick to its last."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self._tick_s = scenario.run.tick_s
+        self._every_ticks = max(1, round(viewers.EVERY_S / self._tick_s))
+        self._body = viewers.Skeleton(
+            scenario.joints, scenario.link_names, scenario.structure.parents
+        )
+        self._lengths_m = [board.link.length_m for board in scenario.boards]
+        self._wording = Wording.of(scenario)
+        self._shown: object = None
+        """What the last scene was made of."""
+
+    def begin(self, tick: int) -> Shown:
+        """Say what is bad from the start."""
+        for words in self._wording.standing():
+            yield self._log(tick, viewers.WARNING, words)
+
+    def tick(
+        self,
+        record: TickRecord,
+        answers: Sequence[TorqueFrame],
+        support: SupportMessage | None,
+    ) -> Shown:
+        """Show the body at the start of a tick, and tell what happened in it.
+
+        `answers` are its decoded torque frames.
+        """
+        for event in record.events:
+            yield from self._event(record.tick, event)
+        if record.tick % self._every_ticks:
+            return
+        now = viewers.Stance(
+            log_time_ns(record.tick, self._tick_s),
+            record.angles_rad,
+            record.rates_rad_s,
+            record.torques_nm,
+            self._lengths_m,
+            *_base(record, support),
+        )
+        boards = [(frame.state, frame.enabled) for frame in answers]
+        looks = [(viewers.BOARD_COLOURS[state], enabled) for state, enabled in boards]
+        if (looks, self._lengths_m) != self._shown:
+            self._shown = looks, list(self._lengths_m)
+            scene = viewers.scene(self._body, self._lengths_m, boards)
+            yield topics.SCENE, viewers.at(now.time_ns, scene)
+        if now.can_be_drawn:
+            yield topics.TRANSFORMS, viewers.transforms(self._body, now)
+            yield topics.JOINT_STATES, viewers.joint_states(self._body, now)
+
+    def election(self, election: EpochMessage) -> Shown:
+        """Tell of an election that did not elect one board."""
+        elected = [joint for joint, enabled in election.y.items() if enabled]
+        if len(elected) != 1:
+            words = election_in_words(election.epoch, elected)
+            yield self._log(election.tick, viewers.WARNING, words)
+
+    def end(self, outcome: Outcome) -> Shown:
+        """Tell how the run ended, if it was cut short."""
+        if outcome.ending != COMPLETE:
+            yield self._log(outcome.tick, viewers.ERROR, f"the run ended: {outcome.ending}")
+
+    def _event(self, tick: int, event: Event) -> Shown:
+        if isinstance(event, Refit):
+            self._lengths_m[event.link] = event.length_m
+        if tick >= 0 or not isinstance(event, Admission):
+            level = viewers.WARNING if isinstance(event, Trouble) else viewers.INFORMATION
+            yield self._log(tick, level, self._wording.event(event))
+
+    def _log(self, tick: int, level: int, words: str) -> tuple[str, Any]:
+        return topics.LOG, viewers.log(log_time_ns(tick, self._tick_s), level, words)
+
+
+def _base(record: TickRecord, support: SupportMessage | None) -> tuple[float, ...]:
+    """Return the pose of the frame that carries the ankle, as `viewers.Stance` takes it."""
+    if (foot := record.foot) is not None:
+        return foot.tilt_rad, foot.forward_m, foot.up_m
+    return (support.tilt_rad, support.translation_m) if support else ()

@@ -1,0 +1,213 @@
+"""Run details: one fact or result per row, and one column per run."""
+
+from collections.abc import Callable, Sequence
+
+import numpy as np
+
+from decmesh.metrics.chatter import chatter_line
+from decmesh.metrics.latency import Distribution, decisions_ns, spread, ticks_ns
+from decmesh.metrics.link_counts import MISSED, total
+from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.epochs import NOT_KNOWN
+from decmesh.report.differences import differences
+from decmesh.report.page import Block, PageTable, Remark, Section
+from decmesh.report.runs import ReportedRun
+from decmesh.report.sections.run_table import NONE
+from decmesh.text.overview import (
+    MODES,
+    coverage_text,
+    key_coverage_text,
+    leader_text,
+    lower_bound_text,
+    percentile_text,
+)
+
+SHOWN_MAX = 25
+"""Further differences are shown when asked for."""
+DIGITS = 12
+"""Shown of a digest; `summary.json` has the whole."""
+
+
+def glance(runs: Sequence[ReportedRun]) -> Section:
+    """Facts and outcomes, one column for each run."""
+    header = ["", *(run.label for run in runs)]
+    facts = PageTable(
+        "Summary",
+        "Settings and main results of each run. Runs with the same trajectory hash have "
+        "bit-identical motion.",
+        header,
+        [[name, *map(tell, runs)] for name, tell in FACTS.items()],
+        texts=frozenset(range(len(header))),
+    )
+    return Section("glance", "Run details", [facts])
+
+
+def differing(runs: Sequence[ReportedRun]) -> Section:
+    """In what several runs differ, one column for each."""
+    found = differences([run.recording for run in runs])
+    rows = [["recording", *(run.folder for run in runs)]]
+    rows += [[trait.name, *trait.values] for trait in found]
+    header = ["", *(run.label for run in runs)]
+    shown, more = rows[: SHOWN_MAX + 1], rows[SHOWN_MAX + 1 :]
+    blocks: list[Block] = [
+        PageTable(
+            "Differences",
+            "Scenario values, versions and events that differ between the runs. The run labels "
+            "in this report are derived from them.",
+            header,
+            shown,
+            texts=frozenset(range(len(header))),
+        )
+    ]
+    if more:
+        blocks.append(
+            PageTable(
+                f"{len(more)} more differences",
+                "Continuation of the table above.",
+                header,
+                more,
+                texts=frozenset(range(len(header))),
+                folded=True,
+            )
+        )
+    if not found:
+        blocks.append(Remark("The runs have the same scenario, seed and versions."))
+    return Section("differences", "How the runs differ", blocks)
+
+
+def _ended(run: ReportedRun) -> str:
+    ending = str(run.summary["ending"])
+    return ending if run.recording.complete else f"{ending} (recording incomplete)"
+
+
+def _length(run: ReportedRun) -> str:
+    return f"{run.summary['simulated_s']:g} s, {run.summary['ticks']:,} ticks"
+
+
+def _speed(run: ReportedRun) -> str:
+    per_s, wall_s = run.summary["ticks_per_s"], run.summary["wall_s"]
+    return NONE if per_s is None or run.is_excerpt else f"{wall_s:.1f} s, {per_s:,.0f} ticks/s"
+
+
+def _chatter(run: ReportedRun) -> str:
+    found = run.summary["chatter"]
+    return chatter_line(found, run.end_s) if found else NONE
+
+
+def _seldom(run: ReportedRun, number: Callable[[ReportedRun], int]) -> str:
+    if run.epochs is None:
+        return NONE
+    return f"{number(run)} of {len(run.epochs.number)}"
+
+
+def _enabled(run: ReportedRun, least: int, most: int) -> int:
+    assert run.epochs is not None
+    boards = run.epochs.enabled_boards
+    return int(((boards >= least) & (boards <= most)).sum())
+
+
+def _never(run: ReportedRun) -> int:
+    assert run.epochs is not None
+    return int((run.epochs.rounds_to_agreement == NOT_KNOWN).sum())
+
+
+def _rounds(run: ReportedRun) -> str:
+    if run.epochs is None:
+        return NONE
+    agreed = run.epochs.rounds_to_agreement
+    found = spread(agreed[agreed != NOT_KNOWN].astype(np.float64))
+    if found is None:
+        return NONE
+    return f"{found.p50:g} (p50), {found.most:g} (max); {coverage_text(found.known, len(agreed))}"
+
+
+def _missed(run: ReportedRun) -> str:
+    times = run.recording.realtime
+    if times is None:
+        return NONE
+    missed = sum(board.missed for board in times.boards)
+    periods = sum(board.periods for board in times.boards)
+    return f"{missed:,} of {periods:,} ({100.0 * missed / periods:.2f} %)" if periods else NONE
+
+
+def _tick(run: ReportedRun) -> str:
+    return NONE if run.in_realtime else _ms(spread(ticks_ns(run.recording)))
+
+
+def _simulated(run: ReportedRun, key: str) -> str:
+    consensus = run.summary["consensus"]
+    if not consensus or not consensus[key]:
+        return NONE
+    return f"{percentile_text(consensus[key])} ms; {key_coverage_text(consensus, key)}"
+
+
+def _time_to_leader(run: ReportedRun) -> str:
+    consensus = run.summary["consensus"]
+    if not consensus or not consensus["time_to_leader_ms"]:
+        return NONE
+    return f"{leader_text(consensus)} ms; {lower_bound_text(consensus) or 'all epochs'}"
+
+
+def _decision(run: ReportedRun) -> str:
+    if run.epochs is None:
+        return NONE
+    times = run.recording.realtime
+    if times is None:
+        taken_ns = decisions_ns(run.recording, run.epochs)
+        due = int(run.epochs.members.sum())
+    else:
+        taken_ns = np.concatenate([board.decision_ms for board in times.boards]) * 1e6
+        due = len(taken_ns)
+    if (found := spread(taken_ns)) is None:
+        return NONE
+    elections = len(run.epochs.number)
+    covered = f"{found.known:,} of {due:,} decisions in {coverage_text(elections, elections)}"
+    return f"{_ms(found)}; {covered}"
+
+
+def _ms(found: Distribution | None) -> str:
+    if found is None:
+        return NONE
+    return f"{found.p50 / 1e6:.2f} ms (p50), {found.p99 / 1e6:.2f} ms (p99)"
+
+
+def _frames(run: ReportedRun, *counted: FrameFate) -> str:
+    sent, fates = total(run.links)
+    if not sent:
+        return NONE
+    frames = sum(fates[fate] for fate in counted)
+    return f"{frames:,} ({100.0 * frames / sent:.2f} %)"
+
+
+def _versions(run: ReportedRun) -> str:
+    return ", ".join(f"{name} {version or NONE}" for name, version in run.versions.items()) or NONE
+
+
+FACTS: dict[str, Callable[[ReportedRun], str]] = {
+    "scenario": lambda run: f"{run.summary['scenario']}, seed {run.summary['seed']}",
+    "controller": lambda run: f"{run.summary['controller']} ({MODES.get(run.mode, run.mode)})",
+    "boards": lambda run: ", ".join(run.joints),
+    "result": _ended,
+    "duration": _length,
+    "wall time": _speed,
+    "chatter": _chatter,
+    "energy, positive": lambda run: f"{run.summary['energy_j']['positive']:.2f} J",
+    "rounds to agreement": _rounds,
+    "elections without agreement": lambda run: _seldom(run, _never),
+    "elections with no winner": lambda run: _seldom(run, lambda of: _enabled(of, 0, 0)),
+    "elections with several winners": lambda run: _seldom(run, lambda of: _enabled(of, 2, 10**6)),
+    "time to agreement (simulated)": lambda run: _simulated(run, "latency_ms"),
+    "time to decision (simulated)": lambda run: _simulated(run, "decision_ms"),
+    "time to leader (simulated)": _time_to_leader,
+    "time to decision per board (wall time)": _decision,
+    "frames sent": lambda run: NONE if run.in_realtime else f"{total(run.links)[0]:,}",
+    "frames on time": lambda run: _frames(run, FrameFate.HEARD),
+    "frames late": lambda run: _frames(run, FrameFate.LATE),
+    "frames lost": lambda run: _frames(run, *MISSED),
+    "wall time per tick": _tick,
+    "deadlines missed": _missed,
+    "trajectory hash": lambda run: run.summary["state_sha256"][:DIGITS],
+    "logical hash": lambda run: run.recording.logical_sha256[:DIGITS],
+    "started": lambda run: str(run.recording.facts.get("started", NONE)),
+    "versions": _versions,
+}

@@ -1,0 +1,131 @@
+"""Brings one board onto the network and keeps it there until its part is over."""
+
+import json
+import os
+import sys
+import time
+from typing import Any, NoReturn
+
+import zenoh
+
+from module_agent.assembly import quickest
+from module_agent.custom import sandbox
+from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.enrolment import FinishedError, UnansweredError
+from module_agent.process.lockstep import BoardLockstepLoop
+from module_agent.process.network import BoardNetwork, LockstepInbox
+from module_agent.process.realtime import BoardOwnTimeLoop, OwnTimeInbox
+from protocol.process.addresses import network_trouble, udp_port_in_use
+from protocol.process.connections import Connections
+from protocol.process.credentials import refusal, with_credentials
+from protocol.process.exit_codes import ExitCode
+from protocol.process.stop_signals import ignore_signals, restarted_when_stuck
+from protocol.process.streams import one_line
+from protocol.wire.access import board_access
+from protocol.wire.datagrams import with_datagrams
+from protocol.wire.wiring import ProcessAddress, Rig, board_session, set_runtime_threads
+
+DRAIN_S_MAX = 40.0
+"""Longer than QUIC's idle timeout of 30 s."""
+DRAIN_POLL_S = 0.05
+
+
+def serve(config: BoardConfig, rig: Rig) -> int:
+    """Run a board over Zenoh until its part is over; return the exit code.
+
+    Raises `stopping.StoppedError` when it is to stop, and `ScenarioError` when a
+    controller's file is not the one that the scenario means or its firmware cannot be emulated.
+    """
+    sandbox.check(config)
+    if config.mcu is not None:
+        quickest(config, run_id=2**31, incarnation=1)  # Try the firmware before enrolling.
+    if not rig.datagram:
+        set_runtime_threads()
+    lower = [rig.address(1 + other).port for other in config.neighbours if other < config.index]
+    connections = Connections(rig.address(1 + config.index).port, rig.address(0).port, lower)
+    try:
+        with connections.supervised():
+            _live(config, rig, connections)
+    except FinishedError as finished:
+        if finished.code != ExitCode.OK:
+            print(f"{config.joint}: {one_line(str(finished))}", file=sys.stderr)
+        return finished.code
+
+
+def _live(config: BoardConfig, rig: Rig, connections: Connections) -> NoReturn:
+    """Play the board's part, in one session after another if the plant does not answer."""
+    boot = int.from_bytes(os.urandom(8), "little") >> 1
+    loop: BoardLockstepLoop | BoardOwnTimeLoop | None = None
+    while True:
+        if loop is not None and rig.datagram:
+            _wait_for_own_port(rig.address(1 + config.index))
+        with restarted_when_stuck():
+            session, trouble = _join(config, rig)
+        with session:
+            try:
+                loop = _placed(loop, session, config, rig, boot=boot, trouble=trouble)
+                loop.member.network.connections = connections
+                loop.run()
+            except UnansweredError:
+                trouble = refusal(rig, config.joint)
+                if trouble is not None:
+                    raise FinishedError(ExitCode.NO_NETWORK, trouble) from None
+            except BaseException:
+                ignore_signals()  # Nothing may come between the end and the closing of the session.
+                raise
+
+
+def _wait_for_own_port(place: ProcessAddress) -> None:
+    """Wait until the previous session's QUIC connections have drained and released the port."""
+    deadline_s = time.monotonic() + DRAIN_S_MAX
+    while udp_port_in_use(place.listens_on, place.port) and time.monotonic() < deadline_s:
+        time.sleep(DRAIN_POLL_S)
+
+
+def _placed(
+    loop: BoardLockstepLoop | BoardOwnTimeLoop | None,
+    session: zenoh.Session,
+    config: BoardConfig,
+    rig: Rig,
+    *,
+    boot: int,
+    trouble: str | None,
+) -> BoardLockstepLoop | BoardOwnTimeLoop:
+    """The loop of this board at its place in a session: the one that it has had, or its first."""
+    if config.cadence is None:
+        inbox = LockstepInbox(len(config.neighbours))
+        with restarted_when_stuck():
+            network = BoardNetwork(session, inbox, config, rig=rig.name, boot=boot)
+        if isinstance(loop, BoardLockstepLoop):
+            loop.move(network, inbox, trouble)
+            return loop
+        return BoardLockstepLoop(network, inbox, config, rig, trouble=trouble)
+    own_inbox = OwnTimeInbox(config)
+    with restarted_when_stuck():
+        network = BoardNetwork(
+            session, own_inbox, config, rig=rig.name, boot=boot, datagram=rig.datagram
+        )
+    if isinstance(loop, BoardOwnTimeLoop):
+        loop.move(network, own_inbox, trouble)
+        return loop
+    return BoardOwnTimeLoop(network, own_inbox, config, rig, trouble=trouble)
+
+
+def _join(config: BoardConfig, rig: Rig) -> tuple[zenoh.Session, str | None]:
+    """A session; and with it what is wrong, if no neighbour can reach it."""
+    try:
+        return _open(board_session(rig, config.index, config.neighbours), config, rig), None
+    except zenoh.ZError as error:
+        # Perhaps another process drives this joint already. The plant knows.
+        place = rig.address(1 + config.index)
+        trouble = network_trouble(place.listens_on, place.port, str(error))
+        session = board_session(rig, config.index, config.neighbours, listens=False)
+        return _open(session, config, rig), trouble
+
+
+def _open(session: dict[str, Any], config: BoardConfig, rig: Rig) -> zenoh.Session:
+    access = board_access(rig.name, config.joint, config.neighbour_joints)
+    session = with_credentials(session, rig, access)
+    if rig.datagram:
+        session = with_datagrams(session, keeps_stream=False)
+    return zenoh.open(zenoh.Config.from_json5(json.dumps(session)))

@@ -1,0 +1,53 @@
+"""What counts as the paper's experiment."""
+
+from dataclasses import replace
+
+import pytest
+
+from decmesh.metrics.paper_match import PAPERS_SHA256, experiment_sha256, is_papers
+from decmesh.recording.trajectory import Trajectory
+from decmesh.scenario.load import load
+from decmesh.scenario.reading import available
+from protocol.robot.events import Push
+from tests.decmesh.recordings import run
+
+
+@pytest.fixture(scope="module")
+def whole() -> Trajectory:
+    return run("paper")
+
+
+@pytest.mark.slow
+def test_it_is_the_scenarios_that_read_the_paper_and_no_other() -> None:
+    found = {name: experiment_sha256(load(name)) for name in available()}
+    known = PAPERS_SHA256.values()
+    assert {name: digest for name, digest in found.items() if digest in known} == PAPERS_SHA256
+
+
+@pytest.mark.parametrize(
+    "setting", ["run.seed=7", "run.pace=1", "election.enabled=false", "rig.name=other"]
+)
+def test_it_stays_so_whoever_is_elected_and_wherever_it_runs(setting: str) -> None:
+    assert experiment_sha256(load("paper", [setting])) == PAPERS_SHA256["paper"]
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "run.duration_s=2",
+        "board.2.servo.kd_nm_s_rad=18.4",
+        "election.rounds=3",
+        "run.mode=realtime",
+    ],
+)
+def test_another_value_is_another_experiment(setting: str) -> None:
+    assert experiment_sha256(load("paper", [setting])) not in PAPERS_SHA256.values()
+
+
+@pytest.mark.slow
+def test_a_run_is_the_papers_only_as_a_whole_and_undisturbed(whole: Trajectory) -> None:
+    assert is_papers(whole)
+    assert not is_papers(replace(whole, ending="stopped"))
+    pushed = (500, Push(link=2, force_n=10.0, ticks=100))
+    assert not is_papers(replace(whole, events=[*whole.events, pushed]))
+    assert not is_papers(replace(whole, torques_nm=whole.torques_nm[:-1]))

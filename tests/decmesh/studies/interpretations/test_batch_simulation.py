@@ -1,0 +1,83 @@
+"""A swarm plays the twin's own runs: for every reading, with other values in every body."""
+
+import numpy as np
+import pytest
+
+from decmesh.launch.twin import run_twin
+from decmesh.metrics.indices import samples
+from decmesh.metrics.summary import summary
+from decmesh.recording.trajectory import Trajectory, trajectory
+from decmesh.scenario.load import load
+from decmesh.studies.interpretations.batch_simulation import LOST_RAD, Bodies, simulate
+from decmesh.studies.interpretations.catalogue import KNOWN, SCENARIO, TextReading, Values, readings
+from decmesh.studies.interpretations.score import score
+from decmesh.studies.interpretations.search import scores
+from tests.decmesh import recordings
+
+pytestmark = pytest.mark.slow
+
+ODD = Values(2.3, -7.1, 21.4, 0.037, 0.43, 0.71)
+"""An election in every 37 ticks, with a heavy integral and little help against gravity."""
+DURATION_S = 0.3
+
+
+def twin(settings: list[str]) -> Trajectory:
+    scenario = load(SCENARIO, [*settings, f"run.duration_s={DURATION_S}"])
+    return trajectory(scenario, *run_twin(scenario))
+
+
+@pytest.mark.parametrize("reading", readings(), ids=lambda reading: reading.name)
+def test_bodies_move_as_the_twin_does(reading: TextReading) -> None:
+    """Two bodies, of which one elects, to a billionth of a radian, whatever the reading."""
+    pair = (KNOWN[0], "false"), (ODD, "true")
+    runs = [
+        twin([*reading.settings, *values.settings, f"election.enabled={elects}"])
+        for values, elects in pair
+    ]
+    bodies = Bodies(
+        np.radians([values.posture_deg for values, _ in pair]).T,
+        np.array([values.gravity_weight for values, _ in pair]),
+        np.array([values.ki_per_s for values, _ in pair]),
+        np.array([round(1e3 * values.period_s) for values, _ in pair]),
+        np.array([False, True]),
+    )
+    scenario = load(SCENARIO, list(reading.settings))
+    motion = simulate(scenario, bodies, samples=round(100 * DURATION_S))
+    for body, run in enumerate(runs):
+        apart = motion.orientations_rad[:, :, body] - samples(run).orientations_rad
+        assert np.abs(apart).max() < 1e-9
+        last = 10 * (len(motion.orientations_rad) - 1) + 1
+        work_j = run.torques_nm[:last] * np.diff(run.angles_rad[: last + 1], axis=0)
+        assert motion.positive_j[body] == pytest.approx(np.maximum(work_j, 0.0).sum(), rel=1e-9)
+
+
+@pytest.mark.slow
+def test_a_body_that_falls_disturbs_no_other() -> None:
+    """It is left where it is, and its pair is the worst there can be."""
+    falling = Values(40.0, 0.0, 40.0, 0.1, 0.0, 0.0)
+    scenario = load(SCENARIO, ["board.0.servo.kp_nm_rad=0", "board.0.servo.kd_nm_s_rad=0"])
+    bodies = Bodies(
+        np.radians([falling.posture_deg, KNOWN[0].posture_deg]).T,
+        np.zeros(2),
+        np.zeros(2),
+        np.array([100, 100]),
+        np.array([False, False]),
+    )
+    both = simulate(scenario, bodies, samples=300)
+    second = Bodies(
+        bodies.initial_rad[:, 1:], *(np.zeros(1),) * 2, np.array([100]), np.array([False])
+    )
+    alone = simulate(scenario, second, samples=300)
+    assert np.abs(both.orientations_rad[-1, :, 0]).max() >= LOST_RAD
+    assert np.array_equal(both.orientations_rad[:, :, 1:], alone.orientations_rad)
+    assert next(scores(scenario, [falling], 3.0)).met == 0
+
+
+@pytest.mark.slow
+def test_a_pair_is_judged_as_the_twins_summaries_are() -> None:
+    settings = "election.enabled=false", "election.enabled=true"
+    runs = [summary(recordings.run(SCENARIO, one), mode="twin") for one in settings]
+    told, searched = score(*runs), next(scores(load(SCENARIO), KNOWN[:1], 10.0))
+    assert (told.figures, told.shape, told.energies) == (8, 2, 0)
+    assert searched[:3] == told[:3]
+    assert searched.cost == pytest.approx(told.cost, abs=1e-3)

@@ -1,0 +1,148 @@
+"""Bugs of the election of a board."""
+
+from typing import Any
+
+from module_agent.firmware.board import Board
+from module_agent.firmware.consensus import MaxConsensus
+from module_agent.firmware.controller import Candidate, Round, Vote
+from protocol.robot.states import State
+from tests.sim.mutants.mutant import Method, around
+
+
+class LowestOfEqualsWins(MaxConsensus):
+    def vote(self, now: Round) -> Vote:
+        cast = super().vote(now)
+        known = [cast.best, *now.heard, self._own]
+        equals = [one for one in known if one.urgency == cast.best.urgency]
+        self.best = min(equals, key=lambda one: one.board)
+        return Vote(self.best, self.best == self._own)
+
+
+class ElectsItself(MaxConsensus):
+    def vote(self, now: Round) -> Vote:
+        return super().vote(now)._replace(enabled=True)
+
+
+class MakesUpAnUrgency(MaxConsensus):
+    def vote(self, now: Round) -> Vote:
+        cast = super().vote(now)
+        if now.number == 0:
+            self.best = Candidate(9.0, (self.board + 1) % 2)
+        return cast._replace(best=self.best)
+
+
+class ForgetsTheRoundBefore(MaxConsensus):
+    def vote(self, now: Round) -> Vote:
+        if now.number > 0:
+            self.best = self._own
+        return super().vote(now)
+
+
+class StandsForNothing(MaxConsensus):
+    """Two boards with the same best: whose it is gets lost on the way."""
+
+    def vote(self, now: Round) -> Vote:
+        cast = super().vote(now)
+        return cast._replace(best=Candidate(cast.best.urgency, self.board))
+
+
+def everybody_is_elected(board: Board) -> None:
+    _election(board).rule = ElectsItself(board.config)
+
+
+def urgency_is_made_up(board: Board) -> None:
+    _election(board).rule = MakesUpAnUrgency(board.config)
+
+
+def tie_break_is_reversed(board: Board) -> None:
+    _election(board).rule = LowestOfEqualsWins(board.config)
+
+
+def gossip_of_the_round_before_is_forgotten(board: Board) -> None:
+    _election(board).rule = ForgetsTheRoundBefore(board.config)
+
+
+def urgency_of_others_is_claimed(board: Board) -> None:
+    _election(board).rule = StandsForNothing(board.config)
+
+
+def urgency_is_nothing_while_disabled(board: Board) -> None:
+    election = _election(board)
+
+    def spoil(tick: Method) -> Method:
+        return lambda now, urgency, *rest: tick(now, urgency * election.enabled, *rest)
+
+    around(election, "tick", spoil)
+
+
+def latch_is_a_round_early(board: Board) -> None:
+    election = _election(board)
+    election.config = election.config._replace(rounds=election.config.rounds - 1)
+
+
+def gossip_of_any_epoch_counts(board: Board) -> None:
+    election = _election(board)
+
+    def spoil(tick: Method) -> Method:
+        def spoiled(now: int, urgency: float, heard: list[Any], rostered: list[int]) -> None:
+            epoch = now // election.config.period_rounds
+            renamed = [one._replace(gossip=one.gossip._replace(epoch=epoch)) for one in heard]
+            tick(now, urgency, renamed, rostered)
+
+        return spoiled
+
+    around(election, "tick", spoil)
+
+
+def last_is_not_kept(board: Board) -> None:
+    election = _election(board)
+    election.config = election.config._replace(keeps_last=False)
+
+
+def silence_makes_no_epoch_incomplete(board: Board) -> None:
+    around(_election(board), "tick", lambda tick: lambda *about: tick(*about[:3], ()))
+
+
+def newcomer_is_enabled(board: Board) -> None:
+    def spoil(admitted: Method) -> Method:
+        def spoiled(tick: int) -> None:
+            admitted(tick)
+            _election(board).enabled = True
+
+        return spoiled
+
+    around(board, "_admitted", spoil)
+
+
+def unsafe_board_stays_enabled(board: Board) -> None:
+    def spoil(elect: Method) -> Method:
+        def spoiled(*about: Any) -> None:
+            before = _election(board).enabled
+            elect(*about)
+            if board.state is State.SAFE:
+                _election(board).enabled = before
+
+        return spoiled
+
+    around(board, "_elect", spoil)
+
+
+def _election(board: Board) -> Any:
+    assert board.election is not None, "the simulator's boards elect"
+    return board.election
+
+
+ALL = (
+    everybody_is_elected,
+    urgency_is_made_up,
+    tie_break_is_reversed,
+    gossip_of_the_round_before_is_forgotten,
+    urgency_of_others_is_claimed,
+    urgency_is_nothing_while_disabled,
+    latch_is_a_round_early,
+    gossip_of_any_epoch_counts,
+    last_is_not_kept,
+    silence_makes_no_epoch_incomplete,
+    newcomer_is_enabled,
+    unsafe_board_stays_enabled,
+)

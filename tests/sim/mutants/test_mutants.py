@@ -1,0 +1,27 @@
+"""The laws find bugs that are there: a few in every test run, all by `tests.sim --planted`."""
+
+import pytest
+
+from tests.sim.mutants.detection import catch
+
+AT_ONCE = {
+    "everybody_is_elected": "S12",
+    "tie_break_is_reversed": "S11",
+    "latch_is_a_round_early": "S11",
+    "sample_is_extrapolated_a_tick_too_long": "S9",
+    "integral_starts_over_when_switched": "S10",
+    "late_frames_are_a_tick_later": "S14",
+    "links_stay_as_they_were": "S15",
+    "lease_never_ends": "S26",
+    "bus_is_ignored": "S14",
+    "receipts_understate_the_size": "S25",
+    "minority_elects": "S26",
+    "brakes_do_not_hold": "S17",
+}
+"""Found by one of the first seeds, and the rule that each is against."""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "rule"), AT_ONCE.items(), ids=AT_ONCE)
+def test_a_planted_bug_breaks_the_law_that_it_is_against(name: str, rule: str) -> None:
+    assert catch(name).law.startswith(f"{rule} ")
