@@ -19,13 +19,13 @@ from module_agent.firmware.firmware import Firmware
 from module_agent.firmware.frame_writer import FrameWriter
 from module_agent.firmware.lease import LeasedElection
 from module_agent.firmware.link_model import LinkModel
-from module_agent.firmware.link_receiver import Hearing, LinkEnd
-from module_agent.firmware.missed_deadline import Lateness
+from module_agent.firmware.link_receiver import LinkEnd, LinkReceiver
+from module_agent.firmware.missed_deadline import MissedDeadline
 from module_agent.firmware.protocols import PROTOCOLS
 from module_agent.firmware.quorum import Quorum
-from module_agent.firmware.realtime.board import OwnTimeBoard
+from module_agent.firmware.realtime.board import RealtimeBoard
 from module_agent.firmware.realtime.mailbox import Mailbox
-from module_agent.firmware.realtime.translator import OwnTime
+from module_agent.firmware.realtime.translator import SlotTranslator
 from module_agent.firmware.rounded_rule import RoundedRule
 from module_agent.firmware.sensing import Sensing
 from module_agent.firmware.servo import servo as our_servo
@@ -66,12 +66,14 @@ def assemble(
     config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts = EXECUTED
 ) -> Board:
     """The board of a robot in lockstep, as the plant has admitted it."""
-    hearings = [Hearing(link, run_id=run_id, boards=config.boards) for link in _link_models(config)]
+    hearings = [
+        LinkReceiver(link, run_id=run_id, boards=config.boards) for link in _link_models(config)
+    ]
     parts = _parts(config, hearings, custom, run_id=run_id, incarnation=incarnation)
     return Board(config, parts, run_id=run_id, incarnation=incarnation)
 
 
-def quickest(
+def build_board(
     config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts = EXECUTED
 ) -> Firmware:
     """Build a lockstep board: emulated if it has a microcontroller, otherwise `native`.
@@ -96,16 +98,16 @@ def native(
 
 def assemble_on_own_time(
     config: BoardConfig, *, run_id: int, incarnation: int, custom: CustomParts = EXECUTED
-) -> OwnTimeBoard:
+) -> RealtimeBoard:
     """The board of a robot in realtime: the same parts, which count in the board's own periods."""
-    own_time = OwnTime(config)
+    own_time = SlotTranslator(config)
     own = own_time.config
     mailboxes = [
         Mailbox(link, own_time, run_id=run_id, boards=own.boards) for link in _link_models(own)
     ]
     granted = {"run_id": run_id, "incarnation": incarnation}
     board = Board(own, _parts(own, mailboxes, custom, own_time=own_time, **granted), **granted)
-    return OwnTimeBoard(board, own_time, mailboxes)
+    return RealtimeBoard(board, own_time, mailboxes)
 
 
 def _link_models(config: BoardConfig) -> list[LinkModel]:
@@ -117,12 +119,12 @@ def _link_models(config: BoardConfig) -> list[LinkModel]:
 
 def _parts(
     config: BoardConfig,
-    links: "list[Hearing] | list[Mailbox]",
+    links: "list[LinkReceiver] | list[Mailbox]",
     custom: CustomParts,
     *,
     run_id: int,
     incarnation: int,
-    own_time: OwnTime | None = None,
+    own_time: SlotTranslator | None = None,
 ) -> Parts:
     view = _view(config, own_time)
     ends: list[LinkEnd] = [*links]
@@ -144,12 +146,12 @@ def _parts(
         writer=writer,
         servo=servo,
         election=_election(config, custom, incarnation, listens_always=own_time is not None),
-        lateness=None if steady else Lateness(clock, config.election),
+        lateness=None if steady else MissedDeadline(clock, config.election),
         support=estimated_support(servo, config),
     )
 
 
-def _view(config: BoardConfig, own_time: OwnTime | None) -> BodyView:
+def _view(config: BoardConfig, own_time: SlotTranslator | None) -> BodyView:
     hold_ticks_max = pitch = 0
     if own_time is not None:
         periods = own_time.cadence.ticks_per_period

@@ -7,7 +7,7 @@ from zlib import crc32
 
 from msgspec.inspect import FloatType, type_info
 
-from protocol.robot.body_changes import LinkSheetOrder
+from protocol.robot.body_changes import SegmentOrder
 from protocol.robot.bus import BusOrder
 from protocol.robot.events import LinkOrder, LinkParameters, ReferenceOrder
 from protocol.robot.scenario import Controls
@@ -102,9 +102,9 @@ def _enum(name: str, members: Iterable[str], *count: str) -> str:
 
 def _commands() -> Iterator[str]:
     """The tag of each board command, and the bounds of its numbers."""
-    for order in (LinkOrder, ReferenceOrder, LinkSheetOrder, BusOrder):
+    for order in (LinkOrder, ReferenceOrder, SegmentOrder, BusOrder):
         yield f"#define {_c_name(order).upper()}_TAG {order.__struct_config__.tag}"
-    for numbers in (LinkParameters, ReferenceOrder, LinkSheetOrder):
+    for numbers in (LinkParameters, ReferenceOrder, SegmentOrder):
         yield f"static const field_t {_c_name(numbers).upper()}[] = {{"
         info: Any = type_info(numbers)
         for of in info.fields:
@@ -114,6 +114,8 @@ def _commands() -> Iterator[str]:
 
 
 def _c_name(declared: type) -> str:
+    if declared is SegmentOrder:
+        return "Link_Sheet_Order"  # Firmware sources include the header and use this name.
     return re.sub(r"(?<=[a-z])(?=[A-Z])", "_", declared.__name__)
 
 

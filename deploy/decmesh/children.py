@@ -18,7 +18,7 @@ from typing import IO, Any, NamedTuple, Self
 
 import psutil
 
-from protocol.process.stop_signals import undisturbed
+from protocol.process.stop_signals import signals_deferred
 
 STOP_PATIENCE_S = 1.5
 """How long children may take to go by themselves before they are killed."""
@@ -157,7 +157,7 @@ class Children:
             output: ChildOutput = key.data
             if output.stream.closed:
                 continue  # What another one said has made us forget it.
-            with undisturbed:  # What has been taken from a pipe is nowhere else.
+            with signals_deferred:  # What has been taken from a pipe is nowhere else.
                 output.read()
             if output.ended:
                 self._selector.unregister(output.stream)

@@ -19,14 +19,14 @@ from typing import NamedTuple, assert_never
 from module_agent.firmware.body_view import AngleAndRate, BodySample, BodyView
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.controller import Candidate, Controller, FaultError, ServoInput
-from module_agent.firmware.election import Election, Gossip, HeardGossip
+from module_agent.firmware.election import Election, Gossip, ReceivedGossip
 from module_agent.firmware.estimators import TiltEstimate
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.firmware.frame_writer import FrameWriter, Statement
 from module_agent.firmware.link_receiver import LinkEnd
-from module_agent.firmware.missed_deadline import Lateness
+from module_agent.firmware.missed_deadline import MissedDeadline
 from module_agent.firmware.sensing import Sensing
-from protocol.robot.body_changes import LinkSheetOrder, heard_of
+from protocol.robot.body_changes import SegmentOrder, heard_of
 from protocol.robot.bus import BusOrder
 from protocol.robot.events import ANY, LinkOrder, ReferenceOrder, decode_board_command
 from protocol.robot.scenario import Controls
@@ -54,7 +54,7 @@ class Parts(NamedTuple):
     servo: Controller
     election: Election | None
     """None: it stays enabled (the original DEC)."""
-    lateness: Lateness | None
+    lateness: MissedDeadline | None
     """None: its loop always ends in time."""
     support: TiltEstimate | None = None
     """How the foot lies, for what is reckoned from it up; None: level."""
@@ -233,7 +233,7 @@ class Board(Firmware):
                         end.link.change(command.parameters)
             case ReferenceOrder():
                 self.reference_rad = command.reference_rad
-            case LinkSheetOrder():
+            case SegmentOrder():
                 self.view.link = heard_of(command.sheet, self.config.link)
             case BusOrder():
                 self._obey_bus(command)
@@ -251,7 +251,7 @@ class Board(Firmware):
         elif order.command:
             self.obey(order.command)
 
-    def _hear(self, tick: int, round_: int, observation: Observation) -> list[HeardGossip]:
+    def _hear(self, tick: int, round_: int, observation: Observation) -> list[ReceivedGossip]:
         """Use what arrives in this tick: bodies for the view, gossip for the election."""
         heard = []
         elects = self.election is not None and self.election.due(round_)
@@ -261,7 +261,7 @@ class Board(Firmware):
                 if elects:
                     best = Candidate(frame.urgency, frame.candidate)
                     vote = frame.epoch, frame.round, best, frame.payload, bool(frame.silent)
-                    heard.append(HeardGossip(link, Gossip(*vote)))
+                    heard.append(ReceivedGossip(link, Gossip(*vote)))
         return heard
 
     def _controlled(self, body: BodySample) -> AngleAndRate:
@@ -278,7 +278,7 @@ class Board(Firmware):
         tick: int,
         round_: int,
         urgency: float,
-        heard: list[HeardGossip],
+        heard: list[ReceivedGossip],
         observation: Observation,
     ) -> None:
         election = self.election

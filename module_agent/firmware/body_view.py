@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 from module_agent.firmware.dynamics import (
     UNLOADED,
     JointDynamics,
-    OwnAccelerations,
+    MeasuredAccelerations,
     acting_together,
     add_forces,
     felt_at_upper_end,
@@ -35,7 +35,7 @@ from module_agent.firmware.kinematics import (
     together,
 )
 from protocol.arithmetic.functions import LIBM, Arithmetic
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.robot.states import State
 from protocol.wire.frames import NO_TICK, LinkFrame
 
@@ -60,14 +60,14 @@ UNKNOWN = AngleAndRate(0.0, 0.0)
 """Stands in for an angle before its first reading."""
 
 
-class OwnAngles(NamedTuple):
+class MeasuredAngles(NamedTuple):
     """What a board's own sensors say of angles in one tick."""
 
     joint: AngleAndRate
     imu: AngleAndRate
     support: AngleAndRate = LEVEL
     """How the foot lies and turns; it counts at the bottom of the chain alone."""
-    accelerations: OwnAccelerations | None = None
+    accelerations: MeasuredAccelerations | None = None
     """None: there is no reading of the tick before to compare with."""
 
 
@@ -91,7 +91,7 @@ class BodyView:
 
     def __init__(
         self,
-        link: Link,
+        link: Segment,
         *,
         tick_s: float,
         lumped_delay_ticks: int,
@@ -121,14 +121,14 @@ class BodyView:
         self._kept_ticks = lumped_delay_ticks + GAP_TICKS_MAX + LATENESS_TICKS_MAX
         self._joint: dict[int, AngleAndRate] = {}
         self._imu: dict[int, AngleAndRate] = {}
-        self._accelerations: dict[int, OwnAccelerations] = {}
+        self._accelerations: dict[int, MeasuredAccelerations] = {}
         self._lower: dict[int, AngleAndRate] = {}
         self._above: dict[int, dict[int, LinkFrame]] = {}
         """What some of the boards above have said of a sample that the others have yet to join."""
         self._complete: dict[int, BodySample] = {}
         self._newest = NO_TICK
         """The newest own sample, and what it was."""
-        self._newest_own = OwnAngles(UNKNOWN, UNKNOWN)
+        self._newest_own = MeasuredAngles(UNKNOWN, UNKNOWN)
         self._forgotten = NO_TICK
         """Samples up to here are of no use any more; they are dropped in `_forget_tick`."""
         self._forget_tick = NO_TICK
@@ -152,7 +152,7 @@ class BodyView:
                 for old in [sample_tick for sample_tick in store if sample_tick <= expired]:
                     del store[old]
 
-    def sense(self, sampled: int, own: OwnAngles) -> None:
+    def sense(self, sampled: int, own: MeasuredAngles) -> None:
         """Store own sensors of the tick in which they were sampled, once.
 
         Where nothing stands on the link they are a complete sample.

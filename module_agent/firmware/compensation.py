@@ -24,7 +24,7 @@ from module_agent.firmware.estimators import (
 )
 from module_agent.firmware.force_estimators import ContactEstimate, TranslationEstimate
 from module_agent.firmware.servo import load_stiffness_nm_rad
-from protocol.robot.hardware import EstimatorSheet
+from protocol.robot.hardware import EstimatorSpec
 from protocol.robot.states import State
 from protocol.wire.frames import NO_TICK
 
@@ -32,7 +32,7 @@ from protocol.wire.frames import NO_TICK
 class Compensation:
     """A controller around a servo, which gets what to compensate beside its error."""
 
-    def __init__(self, servo: Controller, config: BoardConfig, sheet: EstimatorSheet) -> None:
+    def __init__(self, servo: Controller, config: BoardConfig, sheet: EstimatorSpec) -> None:
         self._servo = servo
         self._sheet = sheet
         self._arithmetic = arithmetic = config.math

@@ -11,17 +11,17 @@ from protocol.robot.events import LinkParameters
 from protocol.robot.hardware import (
     NO_ELEMENT,
     STEADY,
-    ClockSheet,
-    EstimatorSheet,
-    Link,
+    ClockSpec,
+    EstimatorSpec,
     PassiveElement,
+    Segment,
     ServoGains,
 )
-from protocol.robot.mcu import McuSheet
+from protocol.robot.mcu import McuSpec
 from protocol.robot.modules import Module, encode_module
 from protocol.robot.occupancy import with_module
-from protocol.robot.scenario import Controls, OutsideClass, Params, ProtocolName, Scenario
-from protocol.robot.sensors import EXACT, SensorSheet
+from protocol.robot.scenario import Controls, CustomClass, Params, ProtocolName, Scenario
+from protocol.robot.sensors import EXACT, SensorSpec
 from protocol.wire.board_file import BoardFile, encode_board_file
 from protocol.wire.wire_features import required_features
 
@@ -84,7 +84,7 @@ class BoardConfig:
     False: it holds the controlled variable (the paper's equation for epsilon)."""
     lumped_delay_ticks: int
     gains: ServoGains
-    link: Link
+    link: Segment
     has_imu: bool
     has_force_plate: bool
     election: ElectionConfig | None
@@ -95,9 +95,9 @@ class BoardConfig:
     """Custom election rule, or None for the built-in rule."""
     cadence: Cadence | None = None
     """Realtime loop periods, or None in lockstep."""
-    clock: ClockSheet = STEADY
-    sensor_sheet: SensorSheet = EXACT
-    estimators: EstimatorSheet | None = None
+    clock: ClockSpec = STEADY
+    sensor_sheet: SensorSpec = EXACT
+    estimators: EstimatorSpec | None = None
     """Disturbance estimators, or None for the control law as printed in the paper."""
     passive: PassiveElement = NO_ELEMENT
     """Passive spring and damper of the joint. The torque sensor does not measure them."""
@@ -118,7 +118,7 @@ class BoardConfig:
     """The line of this board's module (`protocol.robot.modules`); empty for an ordinary board."""
     on_bus: bool = False
     """Whether link frames travel on a bus, so that the receipts report their sizes."""
-    mcu: McuSheet | None = None
+    mcu: McuSpec | None = None
     """The emulated microcontroller, or None for a board that runs on the host."""
     elf: str | None = None
     """Path of the custom ELF file on this host, or None for the built-in firmware."""
@@ -226,7 +226,7 @@ def _election(scenario: Scenario) -> ElectionConfig | None:
     return ElectionConfig(election.period_ticks, election.rounds, keeps_last, voters=voters)
 
 
-def _source(scenario: Scenario, named: OutsideClass | None) -> Source | None:
+def _source(scenario: Scenario, named: CustomClass | None) -> Source | None:
     """Combine a class reference and its hash with the file's path on this host."""
     if named is None:
         return None

@@ -13,11 +13,11 @@ from math import fabs
 from typing import NamedTuple
 
 from protocol.arithmetic.functions import LIBM, Arithmetic
-from protocol.robot.hardware import GRAVITY_M_S2, Link
+from protocol.robot.hardware import GRAVITY_M_S2, Segment
 from protocol.wire.frames import MAGNITUDE_MAX
 
 
-class OwnAccelerations(NamedTuple):
+class MeasuredAccelerations(NamedTuple):
     """What a board's own sensors say of accelerations in one tick; 0 without an IMU but `joint`."""
 
     joint_rad_s2: float
@@ -62,7 +62,7 @@ def acting_together(above: Sequence[JointDynamics | None]) -> JointDynamics | No
 
 
 def felt_at_upper_end(
-    own: OwnAccelerations,
+    own: MeasuredAccelerations,
     above_imu_m: float,
     angle_rad: float,
     rate_rad_s: float,
@@ -79,7 +79,7 @@ def felt_at_upper_end(
 
 
 def add_forces(
-    link: Link,
+    link: Segment,
     angle_rad: float,
     rate_rad_s: float,
     joint_rad_s2: float,

@@ -49,7 +49,7 @@ SILENCE = Candidate(0.0, 0)
 """Placeholder for `best` in the frame of a silent board."""
 
 
-class HeardGossip(NamedTuple):
+class ReceivedGossip(NamedTuple):
     """A neighbour's gossip, and the index of the link on which it arrived."""
 
     link: int
@@ -89,7 +89,7 @@ class Election:
         self._complete = True
         self._playing = False
         self._played: int | None = None
-        self._heard: list[HeardGossip] = []
+        self._heard: list[ReceivedGossip] = []
         self._listens_always = listens_always
         self._period_rounds = config.period_rounds
 
@@ -98,7 +98,7 @@ class Election:
         return self._playing or self._listens_always or round_ % self._period_rounds == 0
 
     def tick(
-        self, now: int, urgency: float, heard: Sequence[HeardGossip], rostered: Sequence[int]
+        self, now: int, urgency: float, heard: Sequence[ReceivedGossip], rostered: Sequence[int]
     ) -> None:
         """Listen; in the first tick of round `now`, play it, and latch y if it was the last.
 
@@ -148,11 +148,11 @@ class Election:
         return marks
 
     def _play(
-        self, now: int, urgency: float, heard: Sequence[HeardGossip], rostered: Sequence[int]
+        self, now: int, urgency: float, heard: Sequence[ReceivedGossip], rostered: Sequence[int]
     ) -> None:
         """Open an epoch, or run a round and latch y if it was the last."""
         epoch, number = self.gossip.epoch, self.gossip.round
-        spoken: list[HeardGossip] = []
+        spoken: list[ReceivedGossip] = []
         if now % self._period_rounds == 0:
             epoch, number = now // self._period_rounds, 0
             self._complete = True
@@ -174,7 +174,7 @@ class Election:
         if last:
             self._latch(enabled=vote.enabled)
 
-    def _messages(self, spoken: Sequence[HeardGossip]) -> list[Message]:
+    def _messages(self, spoken: Sequence[ReceivedGossip]) -> list[Message]:
         """Return one message per link and round; realtime and faulty links repeat frames."""
         distinct = {(gossip.round, link): gossip for link, gossip in spoken}
         return [
@@ -199,7 +199,7 @@ class Election:
         self.enabled = enabled
 
 
-def _by_sums(antenna: Antenna, told: Round, heard: Sequence[HeardGossip]) -> Round:
+def _by_sums(antenna: Antenna, told: Round, heard: Sequence[ReceivedGossip]) -> Round:
     """Replace everything that identifies or counts the senders with the two sums."""
     if told.number == 0:
         return told

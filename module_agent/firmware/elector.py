@@ -18,10 +18,10 @@ from typing import NamedTuple
 from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.consensus import MaxConsensus
 from module_agent.firmware.controller import Candidate
-from module_agent.firmware.election import Election, Gossip, HeardGossip
+from module_agent.firmware.election import Election, Gossip, ReceivedGossip
 from module_agent.firmware.frame_writer import NOTHING_SEEN
 from module_agent.firmware.link_model import LinkModel
-from module_agent.firmware.link_receiver import Hearing
+from module_agent.firmware.link_receiver import LinkReceiver
 from protocol.robot.events import PERFECT
 from protocol.robot.random_hash import draw
 from protocol.wire.frames import NO_TICK, LinkFrame, Neighbour, encode
@@ -93,7 +93,7 @@ class Elector:
         self.urgency = 0.0
         self.learned_round = 0
         self.hearings = [
-            Hearing(
+            LinkReceiver(
                 LinkModel(
                     seed=config.seed,
                     sender=sender,
@@ -156,13 +156,13 @@ class Elector:
         epoch, _, best = self.election.gossip[:3]
         return Ballot(epoch, self.urgency, best, self.learned_round, self._elected)
 
-    def _heard(self, tick: int) -> list[HeardGossip]:
+    def _heard(self, tick: int) -> list[ReceivedGossip]:
         if tick == 0:
             return []
         there = _there(tick - 1)
         self._switch()
         return [
-            HeardGossip(
+            ReceivedGossip(
                 link, Gossip(frame.epoch, frame.round, Candidate(frame.urgency, frame.candidate))
             )
             for link, hearing in enumerate(self.hearings)

@@ -14,7 +14,7 @@ from module_agent.firmware.dynamics import UNLOADED
 from module_agent.firmware.election import Gossip
 from module_agent.firmware.kinematics import NOTHING
 from module_agent.firmware.link_receiver import LinkEnd
-from module_agent.firmware.realtime.translator import OwnTime
+from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.robot.states import State
 from protocol.wire.frames import (
     CRC_BYTES,
@@ -65,7 +65,7 @@ class FrameWriter:
         *,
         run_id: int,
         incarnation: int,
-        own_time: OwnTime | None = None,
+        own_time: SlotTranslator | None = None,
     ) -> None:
         self.run_id = run_id
         self.incarnation = incarnation

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from protocol.arithmetic.functions import LIBM, PORTABLE, Arithmetic
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 
 
 class CarriedMass(NamedTuple):
@@ -52,7 +52,7 @@ NOTHING = CarriedMass(0.0, 0.0, 0.0, 0.0, 0.0)
 
 
 def add_link(
-    link: Link,
+    link: Segment,
     angle_rad: float,
     rate_rad_s: float,
     above: CarriedMass,

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 
 from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.consensus import HasIndex
-from module_agent.firmware.election import Election, HeardGossip
+from module_agent.firmware.election import Election, ReceivedGossip
 from module_agent.firmware.quorum import Quorum
 
 GUARD_ROUNDS = 1
@@ -41,7 +41,7 @@ class LeasedElection(Election):
         """The first round that the newest lease does not cover."""
 
     def tick(
-        self, now: int, urgency: float, heard: Sequence[HeardGossip], rostered: Sequence[int]
+        self, now: int, urgency: float, heard: Sequence[ReceivedGossip], rostered: Sequence[int]
     ) -> None:
         """Run the rounds that are due, then renew or end the lease."""
         super().tick(now, urgency, heard, rostered)

@@ -15,7 +15,7 @@ BURST, LOSS, BURST_LOSS, CORRUPT, JITTER, REORDER, DUPLICATE, DUPLICATE_JITTER, 
 """What a draw is for; each has a number of its own, so that none disturbs another."""
 
 
-class Fate(NamedTuple):
+class FrameDelivery(NamedTuple):
     """What becomes of one frame."""
 
     late_ticks: tuple[int, ...]
@@ -24,8 +24,8 @@ class Fate(NamedTuple):
     """Which bit of all is flipped, modulo the length of the frame; the receiver will refuse it."""
 
 
-ON_TIME = Fate((0,))
-LOST = Fate(())
+ON_TIME = FrameDelivery((0,))
+LOST = FrameDelivery(())
 
 
 class LinkModel:
@@ -47,7 +47,7 @@ class LinkModel:
         """Begin anew with a new incarnation at the other end."""
         self._bad = False
 
-    def fate(self, said_tick: int) -> Fate:
+    def fate(self, said_tick: int) -> FrameDelivery:
         """Draw what becomes of the frame said in `said_tick`; ticks come in order."""
         now = self.parameters
         if now == PERFECT:
@@ -55,12 +55,12 @@ class LinkModel:
         if self._lost(said_tick):
             return LOST
         if self._happens(now.corrupt, said_tick, CORRUPT):
-            return Fate((), self._draw(said_tick, BIT))
+            return FrameDelivery((), self._draw(said_tick, BIT))
         late = self._late_ticks(said_tick, JITTER)
         late += self._happens(now.reorder, said_tick, REORDER)
         if self._happens(now.duplicate, said_tick, DUPLICATE):
-            return Fate((late, self._late_ticks(said_tick, DUPLICATE_JITTER)))
-        return Fate((late,))
+            return FrameDelivery((late, self._late_ticks(said_tick, DUPLICATE_JITTER)))
+        return FrameDelivery((late,))
 
     def _lost(self, tick: int) -> bool:
         now = self.parameters

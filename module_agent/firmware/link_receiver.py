@@ -15,7 +15,7 @@ from collections import Counter, deque
 from collections.abc import Iterator
 from operator import attrgetter
 
-from module_agent.firmware.link_model import Fate, LinkModel
+from module_agent.firmware.link_model import FrameDelivery, LinkModel
 from protocol.robot.bus import AGE_TICKS_MAX
 from protocol.wire.frames import (
     NO_TICK,
@@ -42,7 +42,7 @@ LATE_TICKS_MAX = 63
 class LinkEnd(ABC):
     """This board's end of the link from one neighbour: what it takes, refuses, and knows of it.
 
-    There are two: `Hearing` waits for each tick's frame, `Mailbox` takes the newest ones.
+    There are two: `LinkReceiver` waits for each tick's frame, `Mailbox` takes the newest ones.
     """
 
     def __init__(self, link: LinkModel, *, run_id: int, boards: int) -> None:
@@ -120,14 +120,14 @@ class LinkEnd(ABC):
             self.refused[error.reason] += 1
 
 
-class Hearing(LinkEnd):
+class LinkReceiver(LinkEnd):
     """Frames from one neighbour, kept until the tick that may use them."""
 
     def __init__(self, link: LinkModel, *, run_id: int, boards: int) -> None:
         super().__init__(link, run_id=run_id, boards=boards)
         self._waiting: dict[tuple[int, int], tuple[LinkFrame, bytes]] = {}
         self._late: dict[int, list[LinkFrame]] = {}
-        self._on_bus: dict[int, tuple[LinkFrame, bytes, Fate]] = {}
+        self._on_bus: dict[int, tuple[LinkFrame, bytes, FrameDelivery]] = {}
         self._used_tick = NO_TICK
 
     def put(self, payload: bytes) -> int:
@@ -202,7 +202,7 @@ class Hearing(LinkEnd):
         self._on_bus.pop(said_tick - AGE_TICKS_MAX + 1, None)
 
     def _with_faults(
-        self, tick: int, frame: LinkFrame, payload: bytes, fate: Fate
+        self, tick: int, frame: LinkFrame, payload: bytes, fate: FrameDelivery
     ) -> LinkFrame | None:
         """Apply the faults of a frame that is delivered in `tick`; return it if it is due now."""
         if fate.flipped_bit is not None:

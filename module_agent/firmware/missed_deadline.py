@@ -16,7 +16,7 @@ from module_agent.firmware.lease import revokes_repeated_y
 from protocol.robot.clocks import Clock
 
 
-class Lateness:
+class MissedDeadline:
     """What a board that is late now and then says: this tick's statement, or the one before."""
 
     def __init__(self, clock: Clock, election: ElectionConfig | None = None) -> None:

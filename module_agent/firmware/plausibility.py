@@ -41,7 +41,7 @@ OFF_RAD_S = 2.5
 of a second: a body that flails turns unevenly within a tick."""
 FADES_S = 0.128
 NOISE_DEVIATIONS = 10.0
-"""Noise is never so many standard deviations large (`protocol.robot.random_hash.Chance.normal`: 6.7)."""
+"""Noise is never so many standard deviations large (`protocol.robot.random_hash.RandomStream.normal`: 6.7)."""
 UNEVEN_RAD_S = 20.0
 """Readings taken at uneven times differ by the turning in between, up to this rate."""
 STUCK_RAD = 1e-4
@@ -66,7 +66,7 @@ class ReadingVerdict(IntEnum):
 FINE = ReadingVerdict.FINE
 
 
-class AngleSheet(NamedTuple):
+class AngleSpec(NamedTuple):
     """An angle and its rate, as the data sheet has them. All zero: exact."""
 
     step_rad: float = 0.0
@@ -86,7 +86,7 @@ class AngleSheet(NamedTuple):
 class Angle:
     """One angle sensor with its rate, judged tick by tick."""
 
-    def __init__(self, sheet: AngleSheet, *, tick_s: float) -> None:
+    def __init__(self, sheet: AngleSpec, *, tick_s: float) -> None:
         self._jump_rad = JUMP_RAD_S_MAX * tick_s
         self._slack_rad = _slack_rad(sheet, tick_s) if sheet.own_rate else self._jump_rad
         self._slack_rad += 1.5 * sheet.step_rad
@@ -170,7 +170,7 @@ class Angle:
 class Stillness:
     """An angle that stays the same to the bit, and what its rate and a witness say meanwhile."""
 
-    def __init__(self, sheet: AngleSheet, *, tick_s: float) -> None:
+    def __init__(self, sheet: AngleSpec, *, tick_s: float) -> None:
         self._tick_s = tick_s
         window_s = WINDOW_TICKS * tick_s
         noise_rad = NOISE_DEVIATIONS * sheet.rate_noise_rad_s_per_sqrt_hz * sqrt(window_s)
@@ -216,7 +216,7 @@ class Stillness:
         return self._accused_ticks > 0
 
 
-def _slack_rad(sheet: AngleSheet, tick_s: float) -> float:
+def _slack_rad(sheet: AngleSpec, tick_s: float) -> float:
     """How far an angle and a rate by this sheet can be off each other, but for steps."""
     deviation_rad = sheet.noise_rad_per_sqrt_hz / sqrt(tick_s)
     # White noise of the rate, summed up while it fades, as if it were there for half that time.

@@ -11,17 +11,17 @@ Rule 4: after a gap a reading is not compared with the one before it: how the jo
         meanwhile is not known well enough to accuse a sensor.
 """
 
-from module_agent.firmware.body_view import LEVEL, UNKNOWN, AngleAndRate, OwnAngles
-from module_agent.firmware.dynamics import OwnAccelerations
+from module_agent.firmware.body_view import LEVEL, UNKNOWN, AngleAndRate, MeasuredAngles
+from module_agent.firmware.dynamics import MeasuredAccelerations
 from module_agent.firmware.plausibility import (
     FINE,
     JUMP_RAD_S_MAX,
     STUCK_RAD,
     Angle,
-    AngleSheet,
+    AngleSpec,
     ReadingVerdict,
 )
-from protocol.robot.sensors import EXACT, Readings, SensorSheet
+from protocol.robot.sensors import EXACT, Readings, SensorSpec
 from protocol.wire.frames import NO_TICK, Observation
 
 HOLD_TICKS_MAX = 10
@@ -37,7 +37,7 @@ class Sensing:
 
     def __init__(
         self,
-        sheet: SensorSheet = EXACT,
+        sheet: SensorSpec = EXACT,
         *,
         tick_s: float,
         has_imu: bool,
@@ -51,7 +51,7 @@ class Sensing:
         self.stuck_samples = 0
         self._joint = Angle(joint_sheet(sheet, uneven=uneven), tick_s=tick_s)
         self._imu = Angle(imu_sheet(sheet, uneven=uneven), tick_s=tick_s) if has_imu else None
-        self._last = OwnAngles(UNKNOWN, UNKNOWN)
+        self._last = MeasuredAngles(UNKNOWN, UNKNOWN)
         """The last good readings."""
         self._judged_tick = NO_TICK
         """The tick that the last reading was taken in."""
@@ -65,7 +65,7 @@ class Sensing:
         """Whether the readings are recent enough to drive on."""
         return self._held_ticks <= HOLD_TICKS_MAX
 
-    def read(self, observation: Observation) -> OwnAngles:
+    def read(self, observation: Observation) -> MeasuredAngles:
         """The readings of the tick that they were taken in, or those that stand in for them."""
         tick, now = observation.tick, observation.readings
         judged, self._judged_tick = self._judged_tick, tick
@@ -84,22 +84,22 @@ class Sensing:
             accelerations = None
             if tick == judged + 1:
                 accelerations = self._accelerations(now)
-            self._last = OwnAngles(joint, imu, LEVEL, accelerations)
+            self._last = MeasuredAngles(joint, imu, LEVEL, accelerations)
         else:
-            self._doubt(verdict, OwnAngles(joint, imu))
+            self._doubt(verdict, MeasuredAngles(joint, imu))
         return self._last
 
-    def _accelerations(self, now: Readings) -> OwnAccelerations:
+    def _accelerations(self, now: Readings) -> MeasuredAccelerations:
         """Of angles by what their rates have gained since the tick before."""
         last = self._last
-        return OwnAccelerations(
+        return MeasuredAccelerations(
             (now.joint_rad_s - last.joint.rad_s) / self._tick_s,
             (now.imu_rad_s - last.imu.rad_s) / self._tick_s,
             now.imu_across_m_s2,
             now.imu_along_m_s2,
         )
 
-    def _doubt(self, verdict: ReadingVerdict, now: OwnAngles) -> None:
+    def _doubt(self, verdict: ReadingVerdict, now: MeasuredAngles) -> None:
         """Count what is wrong; hold, give up, or take the sensors back."""
         given_up = not self.safe
         if verdict is FINE:
@@ -124,9 +124,9 @@ class Sensing:
                 self.stuck_samples += 1
 
 
-def joint_sheet(sheet: SensorSheet, *, uneven: bool) -> AngleSheet:
+def joint_sheet(sheet: SensorSpec, *, uneven: bool) -> AngleSpec:
     """The encoder and its rate; the witness is the joint's torque."""
-    return AngleSheet(
+    return AngleSpec(
         step_rad=sheet.encoder_step_rad,
         rate_noise_rad_s_per_sqrt_hz=sheet.joint_rate_noise_rad_s_per_sqrt_hz,
         own_rate=not sheet.differentiates,
@@ -136,9 +136,9 @@ def joint_sheet(sheet: SensorSheet, *, uneven: bool) -> AngleSheet:
     )
 
 
-def imu_sheet(sheet: SensorSheet, *, uneven: bool) -> AngleSheet:
+def imu_sheet(sheet: SensorSpec, *, uneven: bool) -> AngleSpec:
     """The IMU; the witness is the joint's angle."""
-    return AngleSheet(
+    return AngleSpec(
         noise_rad_per_sqrt_hz=sheet.imu_noise_rad_per_sqrt_hz,
         rate_noise_rad_s_per_sqrt_hz=sheet.imu_rate_noise_rad_s_per_sqrt_hz,
         rate_bias_rad_s=sheet.imu_rate_bias_rad_s,

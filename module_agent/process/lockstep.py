@@ -11,7 +11,7 @@ from typing import NoReturn
 
 import zenoh
 
-from module_agent.assembly import quickest
+from module_agent.assembly import build_board
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import FinishedError
 from module_agent.firmware.firmware import AnsweredError, Firmware, ReplacedError
@@ -102,7 +102,7 @@ class BoardLockstepLoop:
     def make_board(self, run_id: int, incarnation: int) -> Firmware:
         """Make the board that has been let in."""
         self.timing.begin(run_id, incarnation)
-        return quickest(self.config, run_id=run_id, incarnation=incarnation)
+        return build_board(self.config, run_id=run_id, incarnation=incarnation)
 
     def begin(self, _board: Firmware) -> None:
         """Take up an observation that has overtaken the answer to the enrolment."""

@@ -21,7 +21,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.states import State, entered
 from protocol.wire.datagrams import HANDSHAKE_MS
 from protocol.wire.enrolment import EnrolmentReply
-from protocol.wire.floods import Refused, Storms
+from protocol.wire.floods import FloodDetector, Refused
 from protocol.wire.frames import End, ProtocolError, StallReport, decode, encode
 from protocol.wire.wiring import Rig
 
@@ -92,7 +92,7 @@ class Membership:
         self._reach: Reach | None = None
         """The state of the plant's port when the last wait for its return expired."""
         self._last_line = ""
-        self.storms = Storms()
+        self.storms = FloodDetector()
         self._waiting_state = State.BOOT
 
     @property

@@ -18,7 +18,7 @@ from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.firmware.timing import BoardTiming
 from protocol.process.connections import Connections
 from protocol.process.fingerprint import BOARD_FUNCTIONS, libm_fingerprint
-from protocol.process.receive_queue import SAMPLES_MAX, Intake
+from protocol.process.receive_queue import SAMPLES_MAX, ReceiveQueue
 from protocol.wire import keys
 from protocol.wire.frames import Report, reports_of
 from protocol.wire.timing import Timing
@@ -31,7 +31,7 @@ Event = tuple[int, Any]
 class Inbox(Protocol):
     """Where observations and link frames are left for the loop of a board."""
 
-    events: Intake
+    events: ReceiveQueue
     """Everything else, each with its kind."""
 
     def observation_handler(self) -> "zenoh.handlers.Callback[zenoh.Sample]":
@@ -55,7 +55,7 @@ class LockstepInbox:
     """An inbox whose observations wake the loop; link frames wake nobody."""
 
     def __init__(self, links: int) -> None:
-        self.events = Intake(lambda _sample: 0, backlog_max=BACKLOG_MAX)
+        self.events = ReceiveQueue(lambda _sample: 0, backlog_max=BACKLOG_MAX)
         """Observations as they come, everything else with its kind."""
         self.could_hear: Callable[[bytes], bool] = lambda _payload: False
         """Whether a neighbour's frame may be one that this board needs."""

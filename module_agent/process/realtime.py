@@ -30,7 +30,7 @@ from module_agent.process.membership import ASK_EVERY_S, Membership
 from module_agent.process.network import REPLY, BoardNetwork, Event
 from module_agent.process.watchdog import Watchdog
 from protocol.process.exit_codes import ExitCode
-from protocol.process.receive_queue import Intake
+from protocol.process.receive_queue import ReceiveQueue
 from protocol.wire.enrolment import EnrolmentReply
 from protocol.wire.frames import ProtocolError
 from protocol.wire.wiring import Rig
@@ -47,11 +47,11 @@ FRAMES_MAX = 16
 """Per link and turn: more is a storm, and the newest count."""
 
 
-class OwnTimeInbox:
+class RealtimeInbox:
     """An inbox that wakes nobody, and has the board's own clock."""
 
     def __init__(self, config: BoardConfig) -> None:
-        self.events = Intake(lambda _sample: None)
+        self.events = ReceiveQueue(lambda _sample: None)
         self.arrived: deque[tuple[int, zenoh.Sample]] = deque(maxlen=OBSERVATIONS_MAX)
         """Observations, each with its time on the board's own clock, in ns."""
         self.rate = 1.0 + config.clock.skew_ppm * PPM
@@ -91,13 +91,13 @@ class OwnTimeInbox:
         self.arrived.clear()
 
 
-class BoardOwnTimeLoop:
+class BoardRealtimeLoop:
     """One board process in realtime, from its place on the network to the end of the run."""
 
     def __init__(
         self,
         network: BoardNetwork,
-        inbox: OwnTimeInbox,
+        inbox: RealtimeInbox,
         config: BoardConfig,
         rig: Rig,
         *,
@@ -110,7 +110,7 @@ class BoardOwnTimeLoop:
         self._asked_ns = self._observed_ns = inbox.now_ns()
         self._rounds = 0
 
-    def move(self, network: BoardNetwork, inbox: OwnTimeInbox, trouble: str | None) -> None:
+    def move(self, network: BoardNetwork, inbox: RealtimeInbox, trouble: str | None) -> None:
         """Go on from another place on the network."""
         self.inbox = inbox
         self.member.move(network, trouble)

@@ -8,13 +8,13 @@ from typing import Any, NoReturn
 
 import zenoh
 
-from module_agent.assembly import quickest
+from module_agent.assembly import build_board
 from module_agent.custom import sandbox
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import FinishedError, UnansweredError
 from module_agent.process.lockstep import BoardLockstepLoop
 from module_agent.process.network import BoardNetwork, LockstepInbox
-from module_agent.process.realtime import BoardOwnTimeLoop, OwnTimeInbox
+from module_agent.process.realtime import BoardRealtimeLoop, RealtimeInbox
 from protocol.process.addresses import network_trouble, udp_port_in_use
 from protocol.process.connections import Connections
 from protocol.process.credentials import refusal, with_credentials
@@ -38,7 +38,7 @@ def serve(config: BoardConfig, rig: Rig) -> int:
     """
     sandbox.check(config)
     if config.mcu is not None:
-        quickest(config, run_id=2**31, incarnation=1)  # Try the firmware before enrolling.
+        build_board(config, run_id=2**31, incarnation=1)  # Try the firmware before enrolling.
     if not rig.datagram:
         set_runtime_threads()
     lower = [rig.address(1 + other).port for other in config.neighbours if other < config.index]
@@ -55,7 +55,7 @@ def serve(config: BoardConfig, rig: Rig) -> int:
 def _live(config: BoardConfig, rig: Rig, connections: Connections) -> NoReturn:
     """Play the board's part, in one session after another if the plant does not answer."""
     boot = int.from_bytes(os.urandom(8), "little") >> 1
-    loop: BoardLockstepLoop | BoardOwnTimeLoop | None = None
+    loop: BoardLockstepLoop | BoardRealtimeLoop | None = None
     while True:
         if loop is not None and rig.datagram:
             _wait_for_own_port(rig.address(1 + config.index))
@@ -83,14 +83,14 @@ def _wait_for_own_port(place: ProcessAddress) -> None:
 
 
 def _placed(
-    loop: BoardLockstepLoop | BoardOwnTimeLoop | None,
+    loop: BoardLockstepLoop | BoardRealtimeLoop | None,
     session: zenoh.Session,
     config: BoardConfig,
     rig: Rig,
     *,
     boot: int,
     trouble: str | None,
-) -> BoardLockstepLoop | BoardOwnTimeLoop:
+) -> BoardLockstepLoop | BoardRealtimeLoop:
     """The loop of this board at its place in a session: the one that it has had, or its first."""
     if config.cadence is None:
         inbox = LockstepInbox(len(config.neighbours))
@@ -100,15 +100,15 @@ def _placed(
             loop.move(network, inbox, trouble)
             return loop
         return BoardLockstepLoop(network, inbox, config, rig, trouble=trouble)
-    own_inbox = OwnTimeInbox(config)
+    own_inbox = RealtimeInbox(config)
     with restarted_when_stuck():
         network = BoardNetwork(
             session, own_inbox, config, rig=rig.name, boot=boot, datagram=rig.datagram
         )
-    if isinstance(loop, BoardOwnTimeLoop):
+    if isinstance(loop, BoardRealtimeLoop):
         loop.move(network, own_inbox, trouble)
         return loop
-    return BoardOwnTimeLoop(network, own_inbox, config, rig, trouble=trouble)
+    return BoardRealtimeLoop(network, own_inbox, config, rig, trouble=trouble)
 
 
 def _join(config: BoardConfig, rig: Rig) -> tuple[zenoh.Session, str | None]:

@@ -33,7 +33,7 @@ from struct import pack
 from plant_server.body.chain import LINKS_MAX, Chain
 from plant_server.body.linkage import Linkage
 from protocol.arithmetic.functions import LIBM, Arithmetic
-from protocol.robot.hardware import GRAVITY_M_S2, Link
+from protocol.robot.hardware import GRAVITY_M_S2, Segment
 from protocol.robot.structure import GROUND, Structure
 
 ShortChain: type[Chain]
@@ -59,7 +59,7 @@ class Tree(Linkage):
 
     def __init__(
         self,
-        links: Sequence[Link],
+        links: Sequence[Segment],
         gravity_m_s2: float = GRAVITY_M_S2,
         structure: Structure | None = None,
         arithmetic: Arithmetic = LIBM,
@@ -249,7 +249,7 @@ class TreeInC(Tree):
 
 
 def chain_of(
-    links: Sequence[Link],
+    links: Sequence[Segment],
     gravity_m_s2: float = GRAVITY_M_S2,
     structure: Structure | None = None,
     arithmetic: Arithmetic = LIBM,

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from plant_server.body.chain import Chain
 from plant_server.body.chain_core import Equations
 from protocol.arithmetic.functions import LIBM, Arithmetic
-from protocol.robot.hardware import GRAVITY_M_S2, Link
+from protocol.robot.hardware import GRAVITY_M_S2, Segment
 from protocol.robot.structure import Structure
 
 
@@ -17,7 +17,7 @@ class ChainInC(Equations, Chain):
 
     def __init__(
         self,
-        links: Sequence[Link],
+        links: Sequence[Segment],
         gravity_m_s2: float = GRAVITY_M_S2,
         structure: Structure | None = None,
         arithmetic: Arithmetic = LIBM,

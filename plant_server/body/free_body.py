@@ -25,7 +25,7 @@ from plant_server.body.spring import NO_SPRING, Spring
 from plant_server.body.stops import Stops
 from plant_server.body.support import LEVEL
 from protocol.arithmetic.functions import ordered_sum
-from protocol.robot.hardware import FootSheet
+from protocol.robot.hardware import FootSpec
 from protocol.robot.scenario import SUBSTEPS_MAX
 
 STEP_MAX_S = 1e-3
@@ -47,7 +47,7 @@ class FreeBody:
         self,
         chain: Linkage,
         *,
-        sole: FootSheet,
+        sole: FootSpec,
         friction: float,
         initial_angles_rad: Sequence[float],
         tick_s: float,

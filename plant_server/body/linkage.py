@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 
 from plant_server.body import runge_kutta
 from protocol.arithmetic.functions import LIBM, Arithmetic
-from protocol.robot.hardware import GRAVITY_M_S2, Link
+from protocol.robot.hardware import GRAVITY_M_S2, Segment
 from protocol.robot.structure import Structure, in_line
 
 
@@ -19,7 +19,7 @@ class Linkage(ABC):
 
     def __init__(
         self,
-        links: Sequence[Link],
+        links: Sequence[Segment],
         gravity_m_s2: float = GRAVITY_M_S2,
         structure: Structure | None = None,
         arithmetic: Arithmetic = LIBM,

@@ -18,7 +18,7 @@ import numpy as np
 
 from plant_server.body.linkage import Linkage
 from plant_server.body.stops import Stops
-from protocol.robot.hardware import FootSheet
+from protocol.robot.hardware import FootSpec
 from protocol.robot.structure import GROUND
 
 TRANSLATION, TILT, SLIP, LIFT, TIP, ANKLE = range(6)
@@ -48,7 +48,7 @@ class MujocoModel:
     def __init__(
         self,
         chain: Linkage,
-        sole: FootSheet,
+        sole: FootSpec,
         stops: Sequence[Stops | None],
         *,
         friction: float,
@@ -146,7 +146,7 @@ def _add_body(
 
 
 def _add_foot(
-    spec: Any, sole: FootSheet, mass_kg: float, friction: float, response: tuple[float, float]
+    spec: Any, sole: FootSpec, mass_kg: float, friction: float, response: tuple[float, float]
 ) -> Any:
     """Add the support and the foot on it; return the foot."""
     support = _add_body(spec.worldbody, 0.0, 1.0, (0.0, 0.0), 1.0)

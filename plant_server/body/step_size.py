@@ -30,7 +30,7 @@ from typing import Literal, NamedTuple
 from plant_server.body.articulated import chain_of
 from plant_server.body.linkage import Linkage
 from protocol.arithmetic.functions import LIBM, Arithmetic, ordered_sum
-from protocol.robot.hardware import GRAVITY_M_S2, Link
+from protocol.robot.hardware import GRAVITY_M_S2, Segment
 from protocol.robot.structure import Structure
 
 ERROR_MAX = 2e-5
@@ -84,7 +84,7 @@ class StepDemand(NamedTuple):
 
 
 def step_demand(
-    links: Sequence[Link],
+    links: Sequence[Segment],
     elements: Sequence[Element],
     *,
     initial_angles_rad: Sequence[float],

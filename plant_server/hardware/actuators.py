@@ -14,7 +14,7 @@ from math import copysign, fabs, floor, isfinite
 from plant_server.body.interface import SimulatedBody
 from plant_server.hardware.foot import Foot
 from protocol.arithmetic.functions import LIBM, Arithmetic
-from protocol.robot.hardware import IDEAL, FootSheet, MotorSheet
+from protocol.robot.hardware import IDEAL, FootSpec, MotorSpec
 
 SAFE_TORQUE_NM = 0.0
 
@@ -30,7 +30,7 @@ class Motor:
     of that curve; the end of the curve is where the next tick begins.
     """
 
-    def __init__(self, sheet: MotorSheet, *, tick_s: float, arithmetic: Arithmetic = LIBM) -> None:
+    def __init__(self, sheet: MotorSpec, *, tick_s: float, arithmetic: Arithmetic = LIBM) -> None:
         self._step_nm = sheet.torque_step_nm
         rate = sheet.torque_rate_nm_s
         self._change_nm_max = None if rate is None else rate * tick_s
@@ -68,8 +68,8 @@ class Actuators:
     def __init__(
         self,
         limits_nm: Sequence[float],
-        motor_sheets: Sequence[MotorSheet],
-        foot: FootSheet | None,
+        motor_sheets: Sequence[MotorSpec],
+        foot: FootSpec | None,
         *,
         tick_s: float,
         arithmetic: Arithmetic = LIBM,
@@ -95,7 +95,7 @@ class Actuators:
         self.tipping = False
         """Whether the ankle was asked for more than the foot can bear."""
 
-    def install(self, joint: int, limit_nm: float, sheet: MotorSheet) -> None:
+    def install(self, joint: int, limit_nm: float, sheet: MotorSpec) -> None:
         """Replace a joint's motor by that of a module."""
         self._limits_nm[joint], self._hold_ticks[joint] = limit_nm, sheet.hold_ticks
         self._motors.pop(joint, None)

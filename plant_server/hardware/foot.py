@@ -12,13 +12,13 @@ when the foot was *tipping*. F is the mean of the tick before, as the force plat
 """
 
 from plant_server.body.interface import SimulatedBody
-from protocol.robot.hardware import FootSheet
+from protocol.robot.hardware import FootSpec
 
 
 class Foot:
     """One sole on the ground."""
 
-    def __init__(self, sheet: FootSheet) -> None:
+    def __init__(self, sheet: FootSpec) -> None:
         self._sheet = sheet
         self.tipping = False
 

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from typing import NamedTuple, assert_never
 
 from protocol.robot.events import SensorFault
-from protocol.robot.random_hash import GARBAGE, INTERMITTENT, Chance
+from protocol.robot.random_hash import GARBAGE, INTERMITTENT, RandomStream
 from protocol.robot.sensors import (
     ALL,
     FULL_SCALES,
@@ -42,7 +42,9 @@ class ActiveFault(NamedTuple):
 class SensorFaults:
     """Faults of the sensors of one board, which `has` them by these names, read `every_ticks`."""
 
-    def __init__(self, has: Sequence[SensorName], chance: Chance, *, every_ticks: int = 1) -> None:
+    def __init__(
+        self, has: Sequence[SensorName], chance: RandomStream, *, every_ticks: int = 1
+    ) -> None:
         self._has = has
         self._chance = chance
         self._every_ticks = every_ticks

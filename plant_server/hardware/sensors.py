@@ -20,8 +20,8 @@ from plant_server.hardware.sensor_faults import SensorFaults
 from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.clocks import Clock
 from protocol.robot.events import SensorFault
-from protocol.robot.hardware import STEADY, ClockSheet
-from protocol.robot.random_hash import Chance
+from protocol.robot.hardware import STEADY, ClockSpec
+from protocol.robot.random_hash import RandomStream
 from protocol.robot.sensors import (
     EXACT,
     READINGS,
@@ -29,7 +29,7 @@ from protocol.robot.sensors import (
     FaultKind,
     Readings,
     SensorName,
-    SensorSheet,
+    SensorSpec,
     noises,
 )
 
@@ -99,9 +99,9 @@ class Instruments:
 
     def __init__(
         self,
-        sheet: SensorSheet,
+        sheet: SensorSpec,
         clock: Clock,
-        chance: Chance,
+        chance: RandomStream,
         *,
         has: Collection[SensorName],
         tick_s: float,
@@ -159,8 +159,8 @@ class Sensors:
     def __init__(
         self,
         names: Sequence[tuple[SensorName, ...]],
-        sheets: Sequence[SensorSheet],
-        clock_sheets: Sequence[ClockSheet],
+        sheets: Sequence[SensorSpec],
+        clock_sheets: Sequence[ClockSpec],
         *,
         ticks_per_period: Sequence[int],
         seed: int,
@@ -183,7 +183,7 @@ class Sensors:
         for board, (sheet, clock_sheet) in enumerate(zip(sheets, clock_sheets, strict=True)):
             self.install(board, sheet, clock_sheet)
 
-    def install(self, board: int, sheet: SensorSheet, clock_sheet: ClockSheet = STEADY) -> None:
+    def install(self, board: int, sheet: SensorSpec, clock_sheet: ClockSpec = STEADY) -> None:
         """Give a joint new sensors, without faults."""
         self._imu_heights_m[board] = sheet.imu_height_m
         self._faults.pop(board, None)
@@ -195,7 +195,7 @@ class Sensors:
         self._instruments[board] = Instruments(
             sheet,
             Clock(clock_sheet, seed=self._seed, board=board, tick_s=self._tick_s),
-            Chance(seed=self._seed, board=board),
+            RandomStream(seed=self._seed, board=board),
             has=self._has[board],
             tick_s=self._tick_s,
             every_ticks=self._ticks_per_period[board],
@@ -228,7 +228,7 @@ class Sensors:
         """Let a sensor fail, or be whole again. The fault is the joint's: it outlives its board."""
         board = command.board
         if board not in self._faults:
-            chance = Chance(seed=self._seed, board=board)
+            chance = RandomStream(seed=self._seed, board=board)
             self._faults[board] = SensorFaults(
                 [name for name in SENSORS if name in self._has[board]],
                 chance,

@@ -15,7 +15,7 @@ from plant_server.process.network import STALLED, Event
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.pace import Pace
 from plant_server.session.silence import Silence
-from protocol.process.stop_signals import undisturbed
+from protocol.process.stop_signals import signals_deferred
 from protocol.robot.events import Plug, Unplug, Why
 
 STALL_AFTER_S = 1.0
@@ -102,7 +102,7 @@ class PlantLockstepLoop:
             self._network.observe(board, payload)
         self._wait_for_answers()
         walls = opened_ns, tuple(boards.answered_ns), time.monotonic_ns()
-        with undisturbed:  # A body that is half way to the next tick is no ending.
+        with signals_deferred:  # A body that is half way to the next tick is no ending.
             record = lockstep.close()
             if self._recorder is not None:
                 self._recorder.keep(record, walls)

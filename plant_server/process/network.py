@@ -13,7 +13,7 @@ import zenoh
 
 from plant_server.process.holder_probe import Peer
 from protocol.process.connections import Connections
-from protocol.process.receive_queue import BACKLOG_MAX, Intake
+from protocol.process.receive_queue import BACKLOG_MAX, ReceiveQueue
 from protocol.wire import keys
 from protocol.wire.enrolment import decode_request
 from protocol.wire.frames import ProtocolError, Report, reports_of
@@ -56,7 +56,7 @@ class PlantNetwork:
         self._links: dict[tuple[str, int], tuple[str, str | None]] = {}
         self._listener = session.info.declare_link_events_listener(_callback(self._link_changed))
         backlog_max = max(BACKLOG_MAX, 4 * len(joints))
-        self.events = Intake(self._board_of, backlog_max=backlog_max)
+        self.events = ReceiveQueue(self._board_of, backlog_max=backlog_max)
         """Torque frames as they come, everything else with its kind."""
         name = rig.name
         self.torque_keys = {keys.torque(name, joint): i for i, joint in enumerate(joints)}

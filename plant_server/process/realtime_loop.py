@@ -16,7 +16,7 @@ from plant_server.session.pace import Pace
 from plant_server.session.realtime import FreeRunning
 from plant_server.session.record import TickWallTimes
 from plant_server.spool.spool import PLANT
-from protocol.process.stop_signals import undisturbed
+from protocol.process.stop_signals import signals_deferred
 from protocol.robot.events import Plug, StaleTorque, Unplug
 
 COMPLAIN_EVERY_S = 1.0
@@ -100,7 +100,7 @@ class PlantRealtimeLoop:
             self._observe(board, payload)
         walls = TickWallTimes(opened_ns, tuple(boards.answered_ns), time.monotonic_ns())
         boards.answered_ns = [0] * len(boards.joints)
-        with undisturbed:  # A body that is half way to the next tick is no ending.
+        with signals_deferred:  # A body that is half way to the next tick is no ending.
             record = running.close()
             if self._recorder is not None:
                 self._recorder.keep(record, walls)

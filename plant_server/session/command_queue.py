@@ -27,7 +27,7 @@ class Entry(NamedTuple):
     command: Scheduled
 
 
-class Agenda:
+class CommandQueue:
     """Commands that have yet to be carried out."""
 
     def __init__(self, scheduled: list[tuple[int, Scheduled]]) -> None:
@@ -112,7 +112,7 @@ class Agenda:
 class StartUp:
     """Turns the plugging of boards into their admission, now or later."""
 
-    def __init__(self, config: PlantConfig, agenda: Agenda) -> None:
+    def __init__(self, config: PlantConfig, agenda: CommandQueue) -> None:
         self._agenda = agenda
         self._clocks = [
             Clock(sheet, seed=config.run.seed, board=board, tick_s=config.run.tick_s)

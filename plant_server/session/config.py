@@ -11,17 +11,17 @@ from plant_server.bus.links import BusLayout, bus_layout
 from protocol.robot.cadence import Cadence, cadence_of
 from protocol.robot.events import Command, LinkParameters
 from protocol.robot.hardware import (
-    ClockSheet,
-    FootSheet,
-    Link,
-    MotorSheet,
+    ClockSpec,
+    FootSpec,
+    MotorSpec,
     PassiveElement,
-    StopSheet,
+    Segment,
+    StopSpec,
     UnattendedJoint,
 )
 from protocol.robot.quorum import PHASES
 from protocol.robot.scenario import RunSettings, Scenario
-from protocol.robot.sensors import SensorName, SensorSheet
+from protocol.robot.sensors import SensorName, SensorSpec
 from protocol.robot.structure import Near, Structure
 
 
@@ -46,7 +46,7 @@ class PlantConfig(NamedTuple):
     joints: tuple[str, ...]
     segments: tuple[str, ...]
     """Names of the links."""
-    links: tuple[Link, ...]
+    links: tuple[Segment, ...]
     initial_angles_rad: tuple[float, ...]
     torque_limits_nm: tuple[float, ...]
     references_rad: tuple[float, ...]
@@ -65,15 +65,15 @@ class PlantConfig(NamedTuple):
     """None: lockstep."""
     sensors: tuple[tuple[SensorName, ...], ...] = ()
     """Names of the sensors of each board."""
-    sensor_sheets: tuple[SensorSheet, ...] = ()
-    clock_sheets: tuple[ClockSheet, ...] = ()
-    motor_sheets: tuple[MotorSheet, ...] = ()
+    sensor_sheets: tuple[SensorSpec, ...] = ()
+    clock_sheets: tuple[ClockSpec, ...] = ()
+    motor_sheets: tuple[MotorSpec, ...] = ()
     """Of each board; empty: everything is ideal."""
     passive: tuple[Spring | None, ...] = ()
     """The joints' own springs and dampers."""
     stops: tuple[Stops | None, ...] = ()
     """Of the joints."""
-    foot: FootSheet | None = None
+    foot: FootSpec | None = None
     """None: the ground takes any torque."""
     lumped_delays_ticks: tuple[int, ...] = ()
     election_hops: ElectionHops | None = None
@@ -121,12 +121,12 @@ def plant_config(scenario: Scenario) -> PlantConfig:
     )
 
 
-def _clock(sheet: ClockSheet, cadence: Cadence | None) -> ClockSheet:
+def _clock(sheet: ClockSpec, cadence: Cadence | None) -> ClockSpec:
     """In realtime boards have clocks, and the plant makes none up."""
     return sheet if cadence is None else replace(sheet, skew_ppm=0.0)
 
 
-def _stops(sheet: StopSheet | None) -> Stops | None:
+def _stops(sheet: StopSpec | None) -> Stops | None:
     if sheet is None:
         return None
     low_rad, high_rad = sheet.low_rad, sheet.high_rad

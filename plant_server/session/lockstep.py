@@ -18,7 +18,7 @@ from typing import cast
 from plant_server.session.plant import Plant
 from plant_server.session.record import TickRecord
 from plant_server.session.telemetry import Failure
-from protocol.robot.events import Excuse, Why
+from protocol.robot.events import FrameWaived, Why
 from protocol.wire.frames import Observation, ProtocolError, decode, encode
 from protocol.wire.trace import HeardFrame
 
@@ -68,7 +68,7 @@ class Lockstep:
             completed_tick = min(about[link].completed_tick, plant.tick - 2)
             about[link] = about[link]._replace(completed_tick=completed_tick, waits=0)
             self._given[receiver] = encode(given._replace(neighbours=tuple(about)))
-            plant.events.append(Excuse(sender, receiver))
+            plant.events.append(FrameWaived(sender, receiver))
         return self.observation(receiver)
 
     def observation(self, board: int) -> bytes:

@@ -26,7 +26,7 @@ from plant_server.bus.robot_bus import RobotBus
 from plant_server.hardware.actuators import Actuators
 from plant_server.hardware.sensors import Sensors
 from plant_server.session.board_frames import checked_frame
-from plant_server.session.command_queue import Agenda, StartUp
+from plant_server.session.command_queue import CommandQueue, StartUp
 from plant_server.session.config import PlantConfig
 from plant_server.session.engines import simulated_body
 from plant_server.session.record import COMPLETE, DIVERGED, FELL, Outcome, TickRecord
@@ -34,7 +34,7 @@ from plant_server.session.roster import Roster
 from plant_server.session.sockets import Sockets
 from plant_server.session.telemetry import Failure, Telemetry
 from plant_server.session.termination import BoardLosses, is_loss, losses
-from plant_server.session.undriven_joints import Attendance
+from plant_server.session.undriven_joints import UndrivenJoints
 from protocol.robot.body_changes import BodyCommand, LoadError, Refit, refitted, said_of
 from protocol.robot.bus import BusOrder
 from protocol.robot.events import (
@@ -109,7 +109,7 @@ class Plant:
             config.near, config.standing_links, config.references_rad, config.links
         )
         self.bus = None if config.bus is None else RobotBus(config.bus)
-        self.agenda = Agenda(list(config.events))
+        self.agenda = CommandQueue(list(config.events))
         self.start_up = StartUp(config, self.agenda)
         self.refused: Counter[Reason] = Counter()
         self.telemetry = Telemetry(self.size)
@@ -121,7 +121,7 @@ class Plant:
         """What was recorded last, with its tick, for whoever wants to know what goes on."""
         self.events_recorded = 0
         self._lost: list[tuple[int, Event]] = []
-        self._attendance = Attendance(config, self.body)
+        self._attendance = UndrivenJoints(config, self.body)
         self.sockets = Sockets(self, self._attendance)
         self._left: dict[int, Why] = {}
         """Boards that are gone since the tick was opened, and did not answer it."""

@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Sequence
 from itertools import compress
 
-from protocol.robot.body_changes import LinkSheetOrder, said_of
+from protocol.robot.body_changes import SegmentOrder, said_of
 from protocol.robot.events import (
     ANY,
     PERFECT,
@@ -22,7 +22,7 @@ from protocol.robot.events import (
     encode_board_command,
     parameters_after,
 )
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.robot.structure import Near
 from protocol.wire.frames import FRAME_BYTES_MAX, NO_TICK
 
@@ -35,7 +35,7 @@ class Roster:
         near: Near,
         standing: dict[tuple[int, int], LinkParameters],
         references_rad: Sequence[float],
-        sheets: Sequence[Link],
+        sheets: Sequence[Segment],
     ) -> None:
         self.near = near
         """Of each board, its neighbours."""
@@ -97,12 +97,12 @@ class Roster:
         self.references_rad[command.board] = command.reference_rad
         self._refer(command.board)
 
-    def refit(self, board: int, sheet: Link) -> None:
+    def refit(self, board: int, sheet: Segment) -> None:
         """The link above a joint is another; nobody but its own board is told."""
         self.sheets[board] = sheet
         self._tell_sheet(board)
 
-    def install(self, socket: int, sheet: Link, reference_rad: float) -> None:
+    def install(self, socket: int, sheet: Segment, reference_rad: float) -> None:
         """Set the values with which the next board of a socket boots."""
         _, references_rad, sheets = self._at_boot
         self.sheets[socket] = sheets[socket] = sheet
@@ -170,7 +170,7 @@ class Roster:
         self._send(board, ReferenceOrder(self.references_rad[board]))
 
     def _tell_sheet(self, board: int) -> None:
-        self._send(board, LinkSheetOrder(*said_of(self.sheets[board])))
+        self._send(board, SegmentOrder(*said_of(self.sheets[board])))
 
     def _send(self, board: int, message: BoardCommand) -> None:
         if self.present(board):

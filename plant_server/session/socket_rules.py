@@ -6,7 +6,7 @@ from plant_server.session.config import PlantConfig, plant_config
 from plant_server.session.step_check import check_body, links_after
 from protocol.robot.body_changes import BodyCommand, LoadError, Swap
 from protocol.robot.events import LinkCommand, Plug, Scheduled, Unplug, boards_of
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.robot.modules import Attach, Module, ModuleError, decode_module
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.robot.structure import Structure
@@ -19,7 +19,7 @@ class SocketPlan:
         self,
         config: PlantConfig,
         modules: Mapping[int, Module],
-        links: Iterable[Link],
+        links: Iterable[Segment],
         latest: Mapping[int, Attach],
     ) -> None:
         self._config = config

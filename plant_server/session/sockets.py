@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 
 from plant_server.body.articulated import chain_of
 from plant_server.session.socket_rules import SocketPlan
-from plant_server.session.undriven_joints import Attendance
+from plant_server.session.undriven_joints import UndrivenJoints
 from protocol.robot.body_changes import Refit, said_of
 from protocol.robot.events import Plug, Scheduled
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.robot.modules import PLACEHOLDER, Attach, Module, ModuleError, ModuleRejection
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 class Sockets:
     """The sockets of one plant. All start empty."""
 
-    def __init__(self, plant: "Plant", attendance: Attendance) -> None:
+    def __init__(self, plant: "Plant", attendance: UndrivenJoints) -> None:
         self._plant = plant
         self._attendance = attendance
         self.boards = plant.config.structure.sockets
@@ -79,7 +79,7 @@ class Sockets:
         plant = self._plant
         return SocketPlan(plant.config, self.modules, plant.body.chain.links, self._latest)
 
-    def _set_segment(self, board: int, link: Link) -> None:
+    def _set_segment(self, board: int, link: Segment) -> None:
         plant, config = self._plant, self._plant.config
         links = list(plant.body.chain.links)
         links[board] = link

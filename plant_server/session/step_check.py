@@ -14,7 +14,7 @@ from plant_server.body.step_size import Element, StepDemand, step_demand
 from plant_server.session.config import PlantConfig, plant_config
 from protocol.robot.body_changes import BodyCommand, LoadError, refitted
 from protocol.robot.events import Scheduled, Unplug
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.robot.modules import PLACEHOLDER, Attach, decode_module
 from protocol.robot.scenario import SUBSTEPS_MAX, Scenario, ScenarioError
 
@@ -31,7 +31,7 @@ def check_steps(scenario: Scenario) -> None:
         check_body(config, links)
 
 
-def check_body(config: PlantConfig, links: Sequence[Link]) -> None:
+def check_body(config: PlantConfig, links: Sequence[Segment]) -> None:
     """Let a body pass, with these links, for which the steps are short enough.
 
     Raises `ScenarioError`, as `check_steps`.
@@ -55,7 +55,7 @@ def with_enough_steps(scenario: Scenario) -> Scenario:
     return replace(scenario, run=replace(scenario.run, substeps=needed))
 
 
-def _bodies(config: PlantConfig) -> Iterator[Sequence[Link]]:
+def _bodies(config: PlantConfig) -> Iterator[Sequence[Segment]]:
     """The links at first, and as each event of the scenario leaves them."""
     links = config.links
     yield links
@@ -66,8 +66,8 @@ def _bodies(config: PlantConfig) -> Iterator[Sequence[Link]]:
 
 
 def links_after(
-    config: PlantConfig, links: tuple[Link, ...], command: Scheduled
-) -> tuple[Link, ...]:
+    config: PlantConfig, links: tuple[Segment, ...], command: Scheduled
+) -> tuple[Segment, ...]:
     """Return the segments after a command; `links` if it has no effect. Raises `LoadError`."""
     if isinstance(command, BodyCommand):
         return refitted(links, command)
@@ -77,7 +77,7 @@ def links_after(
     return links
 
 
-def _demand(config: PlantConfig, links: Sequence[Link]) -> StepDemand:
+def _demand(config: PlantConfig, links: Sequence[Segment]) -> StepDemand:
     return step_demand(
         links,
         [*_own(config), *_standing_in(config)],

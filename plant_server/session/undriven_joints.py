@@ -13,7 +13,7 @@ NOT_YET = (State.SYNCING, State.FAULT)
 """A board that has not driven its joint so far does not begin to in these states."""
 
 
-class Attendance:
+class UndrivenJoints:
     """The joints of one body."""
 
     def __init__(self, config: PlantConfig, body: SimulatedBody) -> None:

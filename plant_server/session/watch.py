@@ -10,7 +10,7 @@ from collections.abc import Callable
 from plant_server.session.pace import Pace
 from plant_server.session.plant import Plant
 from plant_server.session.plugs import Plugs
-from protocol.wire.floods import Storm, Storms
+from protocol.wire.floods import FloodDetector, FrameFlood
 from protocol.wire.frames import Reason
 
 ENROLMENT_REQUESTS = "enrolment requests"
@@ -34,14 +34,14 @@ class PlantWatch:
         """Before the run begins: enrolled boards whose links are not up."""
         self.stuck = [0] * len(joints)
         """How often each board's watchdog has found it hanging."""
-        self.storms = Storms()
+        self.storms = FloodDetector()
         self._unreadable: dict[str, Counter[Reason]] = {ENROLMENT_REQUESTS: Counter()}
 
     def count(self, origin: str, reason: Reason) -> None:
         """Count a frame that could not be used and belongs to no tick."""
         self._unreadable.setdefault(origin, Counter())[reason] += 1
 
-    def look(self, now_s: float, plant: Plant) -> list[Storm]:
+    def look(self, now_s: float, plant: Plant) -> list[FrameFlood]:
         """Look for storms; those that are worth a line."""
         telemetry, refused = plant.telemetry, dict[str, dict[Reason, int]]()
         for board, joint in enumerate(self.joints):

@@ -12,7 +12,7 @@ from plant_server.session.enrolment import Enrolment
 from plant_server.session.record import Outcome, TickRecord, TickWallTimes
 from plant_server.spool.spool import SpoolWriter
 from protocol.process.fingerprint import valid_part
-from protocol.process.stop_signals import undisturbed
+from protocol.process.stop_signals import signals_deferred
 from protocol.wire.frames import NO_TICK, ProtocolError, Reason, Report, receive
 
 Reports = Iterable[tuple[int, type[Report], bytes]]
@@ -53,7 +53,7 @@ class Recorder:
 
     def write(self, reports: Reports) -> None:
         """Write what has been taken, and what boards have reported meanwhile."""
-        with undisturbed:  # A tick is written once.
+        with signals_deferred:  # A tick is written once.
             if self._fingerprints_changed:
                 joints = {text: sorted(names) for text, names in self._fingerprints.items()}
                 self._writer.note({"board_fingerprints": joints})

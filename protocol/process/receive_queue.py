@@ -36,7 +36,7 @@ CouldUse = Callable[[Any], Hashable | None]
 """Whose a sample is, such as a board; None if it could not be used. By whichever thread."""
 
 
-class Intake:
+class ReceiveQueue:
     """One queue; `get` is for the thread that thinks alone."""
 
     def __init__(self, could_use: CouldUse, *, backlog_max: int = BACKLOG_MAX) -> None:

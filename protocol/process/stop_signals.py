@@ -72,7 +72,7 @@ class StopsHeld:
         self._stopped = True
 
 
-undisturbed = StopsHeld()
+signals_deferred = StopsHeld()
 """The one of this process."""
 
 
@@ -86,7 +86,7 @@ def stop_on_signals() -> None:
 
     def stop(_number: int, _frame: FrameType | None) -> None:
         ignore_signals()
-        undisturbed.stop()
+        signals_deferred.stop()
 
     print_lost = sys.unraisablehook
 

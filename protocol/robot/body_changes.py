@@ -19,7 +19,7 @@ import msgspec
 from msgspec import Meta, Struct
 from msgspec.structs import replace
 
-from protocol.robot.hardware import BOARDS_MAX, Length, Link, Mass, NotNegative
+from protocol.robot.hardware import BOARDS_MAX, Length, Mass, NotNegative, Segment
 
 LOAD_KG_MAX = 1e4
 ROUNDING = 1e-9
@@ -89,9 +89,9 @@ class _NewLink(Struct, frozen=True, array_like=True, forbid_unknown_fields=True)
     inertia_kg_m2: SheetInertia
 
     @property
-    def sheet(self) -> Link:
+    def sheet(self) -> Segment:
         """The new link by itself."""
-        return Link(self.mass_kg, self.length_m, self.com_m, self.inertia_kg_m2)
+        return Segment(self.mass_kg, self.length_m, self.com_m, self.inertia_kg_m2)
 
 
 class Swap(_NewLink, frozen=True, tag="swap"):
@@ -106,7 +106,7 @@ class Refit(_NewLink, frozen=True, tag="refit"):
     ]
 
 
-class LinkSheetOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag=3):
+class SegmentOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag=3):
     """A board is told the data sheet of its own link, with all that the link carries."""
 
     mass_kg: SheetMass
@@ -115,21 +115,21 @@ class LinkSheetOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields
     inertia_kg_m2: SheetInertia
 
     @property
-    def sheet(self) -> Link:
+    def sheet(self) -> Segment:
         """The link by itself."""
-        return Link(self.mass_kg, self.length_m, self.com_m, self.inertia_kg_m2)
+        return Segment(self.mass_kg, self.length_m, self.com_m, self.inertia_kg_m2)
 
 
 SheetSaid = tuple[float, float, float, float]
 """Mass, length, place of the centre of mass along the link, inertia."""
 
 
-def said_of(link: Link) -> SheetSaid:
+def said_of(link: Segment) -> SheetSaid:
     """What commands, orders and events say of a link."""
     return link.mass_kg, link.length_m, link.com_m, link.inertia_kg_m2
 
 
-def heard_of(said: Link, at_first: Link) -> Link:
+def heard_of(said: Segment, at_first: Segment) -> Segment:
     """A link of which that was said, for whoever knows what it was at first (rule 4)."""
     if at_first.com_forward_m == 0.0:
         return said
@@ -141,7 +141,7 @@ BodyCommand = Load | Swap
 """What makes another body of a body."""
 
 
-def refitted(links: Sequence[Link], command: BodyCommand) -> tuple[Link, ...]:
+def refitted(links: Sequence[Segment], command: BodyCommand) -> tuple[Segment, ...]:
     """The links of a body after a command. Raises `LoadError`."""
     place = command.link
     if isinstance(command, Load):
@@ -153,7 +153,7 @@ def refitted(links: Sequence[Link], command: BodyCommand) -> tuple[Link, ...]:
     return (*links[:place], new, *links[place + 1 :])
 
 
-def loaded(link: Link, load: Load) -> Link:
+def loaded(link: Segment, load: Load) -> Segment:
     """A link with a load on it, or without one that was on it. Raises `LoadError`."""
     mass_kg = link.mass_kg + load.mass_kg
     if mass_kg <= 0.0:
@@ -176,7 +176,7 @@ def loaded(link: Link, load: Load) -> Link:
         "com_forward_m": link.mass_kg * link.com_forward_m / mass_kg,
     }
     try:
-        return msgspec.convert(values, Link)
+        return msgspec.convert(values, Segment)
     except msgspec.ValidationError as error:
         what = f"{load.mass_kg:+g} kg at {load.at_m:g} m"
         raise LoadError(

@@ -16,19 +16,19 @@ same again and changes nothing.
 
 from math import floor
 
-from protocol.robot.hardware import ClockSheet
-from protocol.robot.random_hash import JITTER, PHASE, START_UP, Chance
+from protocol.robot.hardware import ClockSpec
+from protocol.robot.random_hash import JITTER, PHASE, START_UP, RandomStream
 
 
 class Clock:
     """One board's clock, seen from the plant's ticks."""
 
-    def __init__(self, sheet: ClockSheet, *, seed: int, board: int, tick_s: float) -> None:
+    def __init__(self, sheet: ClockSpec, *, seed: int, board: int, tick_s: float) -> None:
         self._skew = sheet.skew_ppm * 1e-6
         self._jitter_ticks = sheet.jitter_s / tick_s
         self._start_up = sheet.start_up_ticks, sheet.start_up_jitter_ticks
         self._overruns = frozenset(sheet.overrun_ticks)
-        self._chance = Chance(seed=seed, board=board)
+        self._chance = RandomStream(seed=seed, board=board)
         self._phase = self._chance.uniform(0, PHASE) if self._skew else 0.0
 
     def age_ticks(self, tick: int) -> float:

@@ -22,7 +22,7 @@ import msgspec
 from msgspec import Meta, Struct
 
 from protocol.robot import sensors
-from protocol.robot.body_changes import BodyCommand, LinkSheetOrder, OfLink, Refit
+from protocol.robot.body_changes import BodyCommand, OfLink, Refit, SegmentOrder
 from protocol.robot.bus import BusOrder
 from protocol.robot.hardware import BOARDS_MAX
 from protocol.robot.modules import Attach, ModuleRejection
@@ -257,7 +257,7 @@ class MidwayDeparture(_Array, frozen=True, tag="gone_midway"):
     why: Why
 
 
-class Excuse(_Array, frozen=True, tag="excused"):
+class FrameWaived(_Array, frozen=True, tag="excused"):
     """A board goes on without a frame that it has waited for."""
 
     sender: Annotated[Board, Meta(description="board that sent the frame")]
@@ -323,7 +323,7 @@ Command = (
 Scheduled = Command | Ready
 """What may be on the agenda."""
 BetweenTicks = Scheduled | Admission | Departure
-Midway = MidwayDeparture | Excuse
+Midway = MidwayDeparture | FrameWaived
 Consequence = (
     EnergyLoss | Refit | BoardFault | Sides | Tipping | StaleTorque | FreshTorque | ModuleRejection
 )
@@ -443,7 +443,7 @@ class ReferenceOrder(_Array, frozen=True, tag=2):
     reference_rad: Annotated[Radians, Meta(description="new setpoint")]
 
 
-BoardCommand = LinkOrder | ReferenceOrder | LinkSheetOrder | BusOrder
+BoardCommand = LinkOrder | ReferenceOrder | SegmentOrder | BusOrder
 """A command as a board gets it: within its observation, without a CRC of its own."""
 encode_board_command = msgspec.msgpack.Encoder().encode
 _board_command = msgspec.msgpack.Decoder(BoardCommand)

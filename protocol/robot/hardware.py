@@ -28,7 +28,7 @@ Beside = Annotated[float, Meta(ge=-1e3, le=1e3)]
 """In m, to either side."""
 
 
-class Sheet(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+class Spec(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """A table whose defaults are not written down, so that new fields leave old digests alone."""
 
     def __post_init__(self) -> None:
@@ -39,7 +39,7 @@ class Sheet(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True)
                 structs.force_setattr(self, name, default)
 
 
-class Link(Sheet, frozen=True):
+class Segment(Spec, frozen=True):
     """Anthropometrics of the link above a board's joint."""
 
     mass_kg: Mass
@@ -74,7 +74,7 @@ class ServoGains(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=
     K_d and K_i are multiples of it."""
 
 
-class EstimatorSheet(Sheet, frozen=True):
+class EstimatorSpec(Spec, frozen=True):
     """The disturbance estimators of one DEC module. A gain of 0: that one is off."""
 
     servo_gain: NotNegative = 1.0
@@ -105,13 +105,13 @@ class EstimatorSheet(Sheet, frozen=True):
     further_delay_ticks: Annotated[int, Meta(ge=0, le=LUMPED_DELAY_TICKS_MAX)] = 0
     """By which estimates are older than the servo's own samples."""
 
-    def in_periods(self, ticks_per_period: int) -> "EstimatorSheet":
+    def in_periods(self, ticks_per_period: int) -> "EstimatorSpec":
         """The same for a loop that counts in periods of so many ticks: to the nearest one."""
         periods = (self.further_delay_ticks + ticks_per_period // 2) // ticks_per_period
         return structs.replace(self, further_delay_ticks=periods)
 
 
-class ClockSheet(Struct, frozen=True, forbid_unknown_fields=True):
+class ClockSpec(Struct, frozen=True, forbid_unknown_fields=True):
     """What is wrong with a board's clock and loop."""
 
     skew_ppm: Annotated[float, Meta(ge=-10_000.0, le=10_000.0)] = 0.0
@@ -130,7 +130,7 @@ class ClockSheet(Struct, frozen=True, forbid_unknown_fields=True):
         return self.skew_ppm == self.jitter_s == 0.0
 
 
-class MotorSheet(Struct, frozen=True, forbid_unknown_fields=True):
+class MotorSpec(Struct, frozen=True, forbid_unknown_fields=True):
     """What a motor cannot do, besides its torque limit. None and zeros: nothing."""
 
     torque_rate_nm_s: Positive | None = None
@@ -165,14 +165,14 @@ class PassiveElement(Struct, frozen=True, forbid_unknown_fields=True):
     damping_nm_s_rad: NotNegative
 
 
-class StopSheet(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+class StopSpec(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """How far the joint turns; None: there is no stop on that side."""
 
     low_rad: Angle | None = None
     high_rad: Angle | None = None
 
 
-class FootSheet(Struct, frozen=True, forbid_unknown_fields=True):
+class FootSpec(Struct, frozen=True, forbid_unknown_fields=True):
     """The sole, from the ankle."""
 
     ahead_m: Positive
@@ -180,5 +180,5 @@ class FootSheet(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 NO_ELEMENT = PassiveElement(0.0, 0.0, 0.0)
-STEADY = ClockSheet()
-IDEAL = MotorSheet()
+STEADY = ClockSpec()
+IDEAL = MotorSpec()

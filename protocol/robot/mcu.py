@@ -9,7 +9,7 @@ CLOCK_MHZ_MIN, CLOCK_MHZ_MAX = 0.001, 100_000.0
 CYCLES_MIN, CYCLES_MAX = 0.1, 100.0
 
 
-class McuSheet(Struct, frozen=True, forbid_unknown_fields=True):
+class McuSpec(Struct, frozen=True, forbid_unknown_fields=True):
     """The `[board.mcu]` table of a resolved scenario."""
 
     core: CoreName

@@ -18,13 +18,13 @@ from protocol.robot.hardware import (
     BOARDS_MAX,
     IDEAL,
     LUMPED_DELAY_TICKS_MAX,
-    Link,
-    MotorSheet,
+    MotorSpec,
+    Segment,
     ServoGains,
 )
-from protocol.robot.sensors import EXACT, SensorSheet
+from protocol.robot.sensors import EXACT, SensorSpec
 
-PLACEHOLDER = Link(mass_kg=1e-6, length_m=1e-4, com_m=1e-4, inertia_kg_m2=1e-6)
+PLACEHOLDER = Segment(mass_kg=1e-6, length_m=1e-4, com_m=1e-4, inertia_kg_m2=1e-6)
 """The segment of an empty socket. Its mass keeps the mass matrix invertible."""
 MODULE_BYTES_MAX = 1600
 """A module with every key set is shorter; a request with this much fits into one Zenoh batch."""
@@ -41,10 +41,10 @@ class Module(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit
     controls: Literal["body-sway", "joint-angle", "link-orientation"]
     reference_rad: Annotated[float, Meta(ge=-3.2, le=3.2)]
     lumped_delay_ticks: Annotated[int, Meta(ge=0, le=LUMPED_DELAY_TICKS_MAX)]
-    link: Link
+    link: Segment
     servo: ServoGains
-    sensors: SensorSheet = EXACT
-    actuator: MotorSheet = IDEAL
+    sensors: SensorSpec = EXACT
+    actuator: MotorSpec = IDEAL
 
     def __post_init__(self) -> None:
         """Reject a segment that the `refit` event cannot describe."""

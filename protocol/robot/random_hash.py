@@ -41,7 +41,7 @@ def _root(seed: int, sender: int, receiver: int) -> int:
     return mix(mix(value ^ (sender & MASK)) ^ (receiver & MASK))
 
 
-class Chance:
+class RandomStream:
     """What chance does to one board: `draw` with the board for both ends of the link."""
 
     def __init__(self, *, seed: int, board: int) -> None:

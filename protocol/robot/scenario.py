@@ -38,21 +38,21 @@ from protocol.robot.hardware import (
     BOARDS_MAX,
     LUMPED_DELAY_TICKS_MAX,
     Angle,
-    ClockSheet,
-    EstimatorSheet,
-    FootSheet,
-    Link,
-    MotorSheet,
+    ClockSpec,
+    EstimatorSpec,
+    FootSpec,
+    MotorSpec,
     PassiveElement,
     Positive,
+    Segment,
     ServoGains,
-    StopSheet,
+    StopSpec,
     Ticks,
     UnattendedJoint,
 )
-from protocol.robot.mcu import McuSheet
+from protocol.robot.mcu import McuSpec
 from protocol.robot.scenario_conflicts import ConflictError, conflicts
-from protocol.robot.sensors import SensorName, SensorSheet, sensors_of
+from protocol.robot.sensors import SensorName, SensorSpec, sensors_of
 from protocol.robot.structure import Near, Structure
 
 TicksSome = Annotated[int, Meta(ge=1, lt=2**31)]
@@ -97,7 +97,7 @@ class Controls(StrEnum):
     """Orientation in space of the link above the joint (the hip's TS)."""
 
 
-class OutsideClass(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class CustomClass(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """A controller or an election rule from outside: which class, and with which bytes."""
 
     reference: Annotated[
@@ -227,7 +227,7 @@ class ElectionSettings(
     its link's orientation in space (the paper's figure 4)."""
     incomplete: Literal["each-side", "keep-last"]
     """What a board does at the latch when it has not heard from everybody."""
-    rule: OutsideClass | None
+    rule: CustomClass | None
     """An election from outside; None: ours."""
     air: AirSettings | None = None
     """None: the cables carry it."""
@@ -299,29 +299,29 @@ class BoardSettings(
     """Whether the link carries one."""
     force_plate: bool
     """Whether the board reads one under the foot."""
-    controller: OutsideClass | None
+    controller: CustomClass | None
     """A servo from outside; None: ours."""
     servo: ServoGains
     unattended: UnattendedJoint
-    link: Link
-    clock: ClockSheet
-    sensors: SensorSheet
-    actuator: MotorSheet
+    link: Segment
+    clock: ClockSpec
+    sensors: SensorSpec
+    actuator: MotorSpec
     passive: PassiveElement
-    foot: FootSheet | None
+    foot: FootSpec | None
     """Of the lowest board; None: the ground takes any torque."""
     ticks_per_period: PeriodTicks | None = None
     """Of the plant, in one period of the board's own loop; None: in lockstep it has none."""
-    estimators: EstimatorSheet | None = None
+    estimators: EstimatorSpec | None = None
     """None: the paper's printed equation, which has none."""
-    stops: StopSheet | None = None
+    stops: StopSpec | None = None
     """Of the joint; None: it turns as far as it likes."""
     parent: Annotated[int, Meta(ge=0, lt=BOARDS_MAX)] | None = None
     """The board on whose link the joint stands, which comes before; None: the board before, and of
     the first one the ground."""
     socket: Annotated[bool, ADDED] = False
     """True for a free socket, whose entry is a placeholder (`protocol.robot.modules`)."""
-    mcu: Annotated[McuSheet | None, ADDED] = None
+    mcu: Annotated[McuSpec | None, ADDED] = None
     """The emulated microcontroller that runs the firmware; None: it runs on the host."""
     params: Annotated[Params, ADDED] = {}
     """For the custom controller."""

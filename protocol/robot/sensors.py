@@ -13,7 +13,7 @@ from typing import Annotated, Final, Literal, NamedTuple, TypeVar, assert_never,
 
 from msgspec import Meta, field
 
-from protocol.robot.hardware import NotNegative, Sheet
+from protocol.robot.hardware import NotNegative, Spec
 
 SensorName = Literal["encoder", "gyroscope", "torque", "imu", "foot"]
 ALL: Final = "all"
@@ -34,7 +34,7 @@ class Noise(NamedTuple):
     """White noise of a reading."""
 
     density: str
-    """The field of `SensorSheet` that says how much: deviation per square root of a hertz."""
+    """The field of `SensorSpec` that says how much: deviation per square root of a hertz."""
     purpose: int
     """What it is drawn for (`protocol.robot.random_hash`); 12 to 15 are free."""
 
@@ -150,7 +150,7 @@ def _always(kind: type[T]) -> T:
     return field(default_factory=kind)
 
 
-class SensorSheet(Sheet, frozen=True):
+class SensorSpec(Spec, frozen=True):
     """How good a board's sensors are, and where. All zero: exact, and at the joint."""
 
     encoder_step_rad: NotNegative = _always(float)
@@ -174,10 +174,10 @@ class SensorSheet(Sheet, frozen=True):
     foot_cop_noise_m_per_sqrt_hz: NotNegative = 0.0
 
 
-EXACT = SensorSheet()
+EXACT = SensorSpec()
 
 
-def noises(sheet: SensorSheet) -> list[tuple[str, float, int]]:
+def noises(sheet: SensorSpec) -> list[tuple[str, float, int]]:
     """Readings with noise: name, density in the reading's unit per root hertz, purpose."""
     found = []
     for name, reading in READINGS.items():
@@ -187,7 +187,7 @@ def noises(sheet: SensorSheet) -> list[tuple[str, float, int]]:
     return found
 
 
-def sensors_of(sheet: SensorSheet, *, imu: bool, force_plate: bool) -> tuple[SensorName, ...]:
+def sensors_of(sheet: SensorSpec, *, imu: bool, force_plate: bool) -> tuple[SensorName, ...]:
     """Names of the sensors of a board with this equipment."""
 
     def has(sensor: SensorName) -> bool:

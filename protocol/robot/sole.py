@@ -8,7 +8,7 @@ of Winter's table put the centre of mass 0.56 of the stature above the ankle. Th
 from collections.abc import Sequence
 
 from protocol.arithmetic.functions import ordered_sum
-from protocol.robot.hardware import FootSheet
+from protocol.robot.hardware import FootSpec
 from protocol.robot.scenario import BoardSettings, structure_of
 
 AHEAD_PER_COM_HEIGHT = 0.21
@@ -17,10 +17,10 @@ COM_HEIGHT_MIN_M = 0.01
 """Lower bound, so that a body with its mass at or below the ankle still gets a valid sole."""
 
 
-def sole_for_height(com_height_m: float) -> FootSheet:
+def sole_for_height(com_height_m: float) -> FootSpec:
     """Return the sole, to three digits, for an upright centre of mass this far above the ankle."""
     height_m = max(com_height_m, COM_HEIGHT_MIN_M)
-    return FootSheet(
+    return FootSpec(
         ahead_m=float(f"{AHEAD_PER_COM_HEIGHT * height_m:.3g}"),
         behind_m=float(f"{BEHIND_PER_COM_HEIGHT * height_m:.3g}"),
     )
@@ -37,6 +37,6 @@ def upright_com_height_m(boards: Sequence[BoardSettings]) -> float:
     return moment_kg_m / ordered_sum(masses_kg)
 
 
-def plausible_sole(boards: Sequence[BoardSettings]) -> FootSheet:
+def plausible_sole(boards: Sequence[BoardSettings]) -> FootSpec:
     """Return the sole of a human whose centre of mass is as high as this body's."""
     return sole_for_height(upright_com_height_m(boards))

@@ -21,7 +21,7 @@ Refused = Mapping[str, Mapping[Reason, int]]
 """How many frames have been refused so far: of what, and why."""
 
 
-class Storm(NamedTuple):
+class FrameFlood(NamedTuple):
     """Frames of one origin that are refused."""
 
     origin: str
@@ -35,11 +35,11 @@ class Storm(NamedTuple):
         )
 
 
-class Storms:
+class FloodDetector:
     """Compares counts from time to time."""
 
     def __init__(self) -> None:
-        self.raging: list[Storm] = []
+        self.raging: list[FrameFlood] = []
         """Storms between the last two looks."""
         self.due_s = 0.0
         """When to look again."""
@@ -47,7 +47,7 @@ class Storms:
         self._seen_s = self._seen_tick = 0.0
         self._reported_s: dict[str, float] = {}
 
-    def look(self, now_s: float, tick: int, refused: Refused) -> list[Storm]:
+    def look(self, now_s: float, tick: int, refused: Refused) -> list[FrameFlood]:
         """Compare with the last look; returns the storms that are worth a line."""
         elapsed_s = max(now_s - self._seen_s, LOOK_EVERY_S / 2)
         limit = max(PER_S_MAX * elapsed_s, PER_TICK_MAX * (tick - self._seen_tick))
@@ -58,7 +58,7 @@ class Storms:
                 more = {reason: count - seen.get(reason, 0) for reason, count in counts.items()}
                 if sum(more.values()) > limit:
                     per_s = sum(more.values()) / elapsed_s
-                    self.raging.append(Storm(origin, per_s, max(more, key=more.__getitem__)))
+                    self.raging.append(FrameFlood(origin, per_s, max(more, key=more.__getitem__)))
             self._seen[origin] = dict(counts)
         self._seen_s, self._seen_tick, self.due_s = now_s, tick, now_s + LOOK_EVERY_S
         return [storm for storm in self.raging if self._is_news(storm.origin, now_s)]

@@ -8,7 +8,14 @@ that every board is electing in every tick, however many there are.
 
 import math
 
-from protocol.robot.hardware import IDEAL, STEADY, Link, PassiveElement, ServoGains, UnattendedJoint
+from protocol.robot.hardware import (
+    IDEAL,
+    STEADY,
+    PassiveElement,
+    Segment,
+    ServoGains,
+    UnattendedJoint,
+)
 from protocol.robot.scenario import (
     BoardSettings,
     Controls,
@@ -70,7 +77,7 @@ def _board(board: int, hops: int) -> BoardSettings:
             torque_limit_nm=10.0,
         ),
         unattended=UnattendedJoint("limp", 0.0, 0.0),
-        link=Link(
+        link=Segment(
             mass_kg=MASS_KG,
             length_m=LENGTH_M,
             com_m=LENGTH_M / 2.0,

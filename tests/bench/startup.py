@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from decmesh.launch.control_client import Terminal
+from decmesh.launch.control_client import ControlClient
 from decmesh.scenario.load import load
 from protocol.robot.scenario import Scenario
 from protocol.wire.wiring import rig_of
@@ -94,7 +94,7 @@ def plugged() -> Figures:
         started.children.processes[JOINT].kill()
         _wait_for_line(started, f"{JOINT} died")
         notice_s = time.perf_counter() - began
-        with Terminal(rig_of(started.scenario)) as terminal:
+        with ControlClient(rig_of(started.scenario)) as terminal:
             terminal.status()
             began = time.perf_counter()
             started.start_board(JOINT, "another")

@@ -7,7 +7,7 @@ from tempfile import TemporaryDirectory
 
 from decmesh.launch.twin import BoardFactory, Twin
 from decmesh.scenario.load import load
-from module_agent.assembly import assemble, quickest
+from module_agent.assembly import assemble, build_board
 from plant_server.spool.spool import SpoolWriter
 from protocol.wire.frames import LinkFrame, Observation, TorqueFrame, decode, encode
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
@@ -27,9 +27,9 @@ def group(settings: Settings) -> Group:
         "plant and 3 boards in one process, ticks per second of CPU time",
         [
             Contender(IN_PYTHON, partial(in_twin, settings, assemble)),
-            Contender(IN_C, partial(in_twin, settings, quickest)),
-            Contender(PORTABLE, partial(in_twin, settings, quickest, "run.arithmetic=portable")),
-            Contender(FREE_FOOT, partial(in_twin, settings, quickest, "run.engine=mujoco")),
+            Contender(IN_C, partial(in_twin, settings, build_board)),
+            Contender(PORTABLE, partial(in_twin, settings, build_board, "run.arithmetic=portable")),
+            Contender(FREE_FOOT, partial(in_twin, settings, build_board, "run.engine=mujoco")),
             Contender(RECORDED, partial(recorded, settings)),
             Contender(FRAMES, partial(frames_alone, settings)),
         ],
@@ -84,7 +84,7 @@ def recorded(settings: Settings) -> Figures:
         TemporaryDirectory(prefix="decmesh-bench-") as folder,
         SpoolWriter(Path(folder, "run.spool"), scenario) as spool,
     ):
-        for record in Twin(scenario, quickest).run():
+        for record in Twin(scenario, build_board).run():
             spool.append(record, None)
             if record.tick == settings.warm_up:
                 started_s = time.process_time()

@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 
 from decmesh.recording.arrays import LinkHistory, Recording
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import epochs
 from decmesh.recording.reading import read_recording
 from decmesh.recording.trajectory import Trajectory, simulated
@@ -85,16 +85,16 @@ def unfinished(of: Recording) -> Recording:
 def _link(rng: np.random.Generator, sent: Flags, said_ns: Integers) -> LinkHistory:
     ticks = len(sent)
     drawn = rng.choice(
-        [FrameFate.HEARD, FrameFate.LATE, FrameFate.LOST, FrameFate.CORRUPT],
+        [DeliveryStatus.HEARD, DeliveryStatus.LATE, DeliveryStatus.LOST, DeliveryStatus.CORRUPT],
         ticks,
         p=[0.8, 0.08, 0.08, 0.04],
     )
-    fate = np.where(sent, drawn, FrameFate.UNSAID).astype(np.int64)
+    fate = np.where(sent, drawn, DeliveryStatus.UNSAID).astype(np.int64)
     said = np.arange(ticks)
     heard = np.where(
-        fate == FrameFate.HEARD, said + 1, np.where(fate == FrameFate.LATE, said + 3, -1)
+        fate == DeliveryStatus.HEARD, said + 1, np.where(fate == DeliveryStatus.LATE, said + 3, -1)
     )
-    fate[heard >= ticks] = FrameFate.PENDING
+    fate[heard >= ticks] = DeliveryStatus.PENDING
     heard[heard >= ticks] = -1
     way_ns = rng.lognormal(11.5, 0.4, ticks).astype(np.int64)
     return LinkHistory(
@@ -104,7 +104,7 @@ def _link(rng: np.random.Generator, sent: Flags, said_ns: Integers) -> LinkHisto
         frame_bytes=np.where(sent, 104, 0),
         sent_ns=said_ns - (said_ns > 0) * 1000,
         arrived_ns=np.where(said_ns > 0, said_ns + way_ns, 0),
-        refused={"corrupt": int((fate == FrameFate.CORRUPT).sum())},
+        refused={"corrupt": int((fate == DeliveryStatus.CORRUPT).sum())},
     )
 
 

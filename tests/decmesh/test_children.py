@@ -8,7 +8,7 @@ import time
 import pytest
 
 from decmesh.children import LINE_BYTES_MAX, Children
-from protocol.process.stop_signals import StoppedError, undisturbed
+from protocol.process.stop_signals import StoppedError, signals_deferred
 from protocol.process.streams import child_environment
 
 pytestmark = pytest.mark.processes
@@ -39,7 +39,7 @@ def test_a_stop_loses_no_line_that_is_just_being_told() -> None:
     lines: list[str] = []
 
     def tell(line: str) -> None:
-        undisturbed.stop()  # As Ctrl-C does.
+        signals_deferred.stop()  # As Ctrl-C does.
         lines.append(line)
 
     with Children(lines.append) as children:

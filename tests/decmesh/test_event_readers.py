@@ -20,7 +20,7 @@ from msgspec import to_builtins
 
 from decmesh.launch.twin import Twin
 from decmesh.metrics.summary import summary
-from decmesh.recording.event_text import Wording
+from decmesh.recording.event_text import EventFormatter
 from decmesh.recording.mcap import channels, messages
 from decmesh.recording.mcap.channel import encode_all
 from decmesh.recording.replay.engine import Replay
@@ -31,7 +31,7 @@ from plant_server.session.control import Control
 from plant_server.session.record import COMPLETE, Outcome, TickRecord
 from plant_server.session.watch import PlantWatch
 from plant_server.spool.spool import SpoolWriter, read_spool
-from protocol.robot.events import COMMANDS, EVENTS, Consequence, Excuse, check_event, values_of
+from protocol.robot.events import COMMANDS, EVENTS, Consequence, FrameWaived, check_event, values_of
 from protocol.robot.named_events import event_from
 from protocol.robot.scenario import Scenario
 from protocol.wire.control_requests import encode_terminal_request
@@ -72,7 +72,7 @@ def test_every_event_has_words_and_a_place_in_the_summary(tag: str, data: st.Dat
     event = data.draw(of_kind(EVENTS[tag], 3))
     check_event(event, scenario().joints, scenario().near)
     trajectory = replace(short(), events=[(7, event)])
-    words = Wording.of(scenario()).event(event)
+    words = EventFormatter.of(scenario()).event(event)
     assert words
     assert [found.words for found in happenings(trajectory)] == [words]
     timeline(trajectory)
@@ -131,7 +131,7 @@ def test_a_replay_carries_out_every_event_but_those_that_follow(
     replay = Replay(scenario(), EXECUTED)
     replay.play(first)
     played = replay.play(second._replace(events=(event,))).record
-    if isinstance(event, Consequence | Excuse):
+    if isinstance(event, Consequence | FrameWaived):
         return  # Nobody is excused a frame of a board that is no neighbour.
     assert event in played.events
 

@@ -12,7 +12,7 @@ from module_agent.firmware.board import Board
 from module_agent.firmware.config import BoardConfig, ElectionConfig
 from module_agent.firmware.firmware import Actuation
 from protocol.robot.events import PERFECT
-from protocol.robot.hardware import Link, ServoGains
+from protocol.robot.hardware import Segment, ServoGains
 from protocol.robot.scenario import Controls
 from protocol.robot.sensors import Readings
 from protocol.robot.structure import in_line
@@ -32,8 +32,8 @@ PERIOD_TICKS = 40
 ROUNDS = 2
 JOINTS = ("ankle", "knee", "hip")
 CONTROLS = (Controls.BODY_SWAY, Controls.JOINT_ANGLE, Controls.LINK_ORIENTATION)
-THIGH = Link(10.0, 0.5, 0.25, 0.2)
-TRUNK = Link(30.0, 0.5, 0.25, 0.6)
+THIGH = Segment(10.0, 0.5, 0.25, 0.2)
+TRUNK = Segment(30.0, 0.5, 0.25, 0.6)
 LINKS = (THIGH, THIGH, TRUNK)
 PROPORTIONAL = ServoGains(
     kp_nm_rad=100.0,

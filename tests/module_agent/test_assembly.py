@@ -6,11 +6,11 @@ import pytest
 
 from module_agent.assembly import assemble
 from module_agent.firmware.sensing import Sensing
-from protocol.robot.hardware import STEADY, ClockSheet
+from protocol.robot.hardware import STEADY, ClockSpec
 from protocol.wire.frames import Observation, decode
 from tests.module_agent.robot import RUN, UNSENSED, config, observation
 
-UNEVEN = ClockSheet(jitter_s=0.5e-3)
+UNEVEN = ClockSpec(jitter_s=0.5e-3)
 TURNS_RAD_S = 15.0
 
 
@@ -30,7 +30,7 @@ def accused(sensing: Sensing, *, jitter_s: float) -> int:
     ids=["even", "even by its sheet alone", "uneven"],
 )
 def test_a_board_doubts_uneven_readings_unless_its_clock_is_uneven(
-    clock: ClockSheet, jitter_s: float, *, doubted: bool
+    clock: ClockSpec, jitter_s: float, *, doubted: bool
 ) -> None:
     sensing = assemble(config(1, clock=clock), run_id=RUN, incarnation=1).sensing
     assert (accused(sensing, jitter_s=jitter_s) > 0) == doubted

@@ -18,7 +18,7 @@ from decmesh.scenario.load import load
 from decmesh.studies.posture.frequency_response import FrequencyResponse, frequency_response
 from decmesh.tabular.columns import Floats
 from plant_server.session.record import COMPLETE
-from protocol.robot.hardware import EstimatorSheet
+from protocol.robot.hardware import EstimatorSpec
 from tests.decmesh.studies.posture import theory
 from tests.decmesh.studies.posture.theory import pendulum_sway_deg
 
@@ -62,7 +62,7 @@ def test_the_scenario_has_the_published_parameters() -> None:
     assert about_ankle_kg_m2 == pytest.approx(theory.INERTIA_KG_M2, rel=1e-6)
     assert board.servo.heard == "gains"
     assert board.servo.kd_nm_s_rad == theory.DAMPING_S
-    assert sheet == EstimatorSheet(
+    assert sheet == EstimatorSpec(
         servo_gain=theory.SERVO_GAIN,
         gravity_gain=theory.GRAVITY_WEIGHT,
         tilt_gain=theory.TILT_WEIGHT,

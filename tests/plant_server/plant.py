@@ -9,7 +9,7 @@ from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
 from plant_server.session.record import TickRecord
 from protocol.robot.events import Command, LinkParameters, values_of
-from protocol.robot.hardware import Link, UnattendedJoint
+from protocol.robot.hardware import Segment, UnattendedJoint
 from protocol.robot.scenario import RunSettings
 from protocol.robot.sensors import EXACT, sensors_of
 from protocol.robot.states import State
@@ -26,7 +26,7 @@ from protocol.wire.frames import (
 RUN, OTHER_RUN = 0x8000_0001, 0x8000_0002
 JOINTS = ("ankle", "knee", "hip")
 ANKLE, KNEE, HIP = range(3)
-LINK = Link(10.0, 0.5, 0.25, 10.0 * 0.5**2 / 12.0)
+LINK = Segment(10.0, 0.5, 0.25, 10.0 * 0.5**2 / 12.0)
 LIMIT_NM = 50.0
 POSTURE_RAD = (0.1, -0.2, 0.3)
 LIMP = UnattendedJoint("limp", 0.0, 0.0)

@@ -18,7 +18,7 @@ from protocol.robot.events import (
     ReferenceOrder,
     SensorFault,
 )
-from protocol.robot.hardware import BOARDS_MAX, Link, ServoGains
+from protocol.robot.hardware import BOARDS_MAX, Segment, ServoGains
 from protocol.robot.modules import Attach, Module, encode_module
 from protocol.robot.stimuli import AbsolutePoints, Points, Prts, RaisedCosine, Ramp, Sines, Stimulus
 
@@ -60,7 +60,7 @@ MODULES = st.builds(
     controls=st.just("joint-angle"),
     reference_rad=st.floats(-1.0, 1.0),
     lumped_delay_ticks=st.integers(0, 20),
-    link=st.builds(Link, MORE_S, SOME_S, SOME_S, SOME_S),
+    link=st.builds(Segment, MORE_S, SOME_S, SOME_S, SOME_S),
     servo=st.just(ServoGains(1.0, 0.25, 0.0, 1.0, 0.0, 10.0)),
 ).map(encode_module)
 

@@ -21,7 +21,7 @@ from math import fabs
 from protocol.robot.states import COUNTERS, State
 from protocol.wire.frames import NO_EPOCH, TorqueFrame
 from tests.sim.broken import law
-from tests.sim.observer import Witness
+from tests.sim.observer import Observer
 
 Said = dict[int, TorqueFrame]
 Claim = tuple[float, int]
@@ -39,7 +39,7 @@ class Ballot:
 class Agreement:
     """What the boards elect, epoch after epoch."""
 
-    def __init__(self, witness: Witness) -> None:
+    def __init__(self, witness: Observer) -> None:
         robot = witness.robot
         election = robot.twin.scenario.election
         self.witness = witness

@@ -9,7 +9,7 @@ from protocol.robot.sensors import Readings
 from protocol.robot.states import COUNTERS, State
 from protocol.wire.frames import TorqueFrame
 from tests.sim.broken import law
-from tests.sim.observer import Life, Witness
+from tests.sim.observer import Life, Observer
 
 HELD_OUT_TICKS = 10
 BACK_TICKS = 50
@@ -68,7 +68,7 @@ class Doubt:
 class Believing:
     """The sensors of all boards."""
 
-    def __init__(self, witness: Witness) -> None:
+    def __init__(self, witness: Observer) -> None:
         self.witness = witness
         self._doubts: dict[int, Doubt] = {}
 

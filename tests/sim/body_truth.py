@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from math import atan2, cos, fabs, hypot, pi, sin
 from typing import NamedTuple
 
-from tests.sim.observer import SAME, Witness
+from tests.sim.observer import SAME, Observer
 
 
 class Turn(NamedTuple):
@@ -48,24 +48,24 @@ class Belief(NamedTuple):
         return SAME * (1.0 + 1.0 / max(1e-12, hypot(self.carried.x_m, self.carried.y_m)))
 
 
-def joint_at(witness: Witness, board: int, tick: int) -> Turn:
+def joint_at(witness: Observer, board: int, tick: int) -> Turn:
     """The joint of a board."""
     motion = witness.motions[tick]
     return Turn(motion.joints_rad[board], motion.joint_rates_rad_s[board])
 
 
-def link_at(witness: Witness, board: int, tick: int) -> Turn:
+def link_at(witness: Observer, board: int, tick: int) -> Turn:
     """The link above the joint of a board, in space; below the lowest is the ground."""
     motion = witness.motions[tick]
     return Turn(motion.links_rad[board], motion.link_rates_rad_s[board]) if board >= 0 else GROUND
 
 
-def carried_at(witness: Witness, board: int, tick: int) -> Carried:
+def carried_at(witness: Observer, board: int, tick: int) -> Carried:
     """All that the joint of a board carries."""
     return standing_at(witness, [board], tick)
 
 
-def standing_at(witness: Witness, joints: Sequence[int], tick: int) -> Carried:
+def standing_at(witness: Observer, joints: Sequence[int], tick: int) -> Carried:
     """All that some joints carry which are at one place, seen from there."""
     motion, structure = witness.motions[tick], witness.structure
     mass = x = y = x_m_s = y_m_s = 0.0
@@ -94,7 +94,7 @@ def standing_at(witness: Witness, joints: Sequence[int], tick: int) -> Carried:
     return Carried(mass, x / mass, y / mass, x_m_s / mass, y_m_s / mass)
 
 
-def sampled(witness: Witness, board: int, tick: int, *, joint_tick: int) -> Belief:
+def sampled(witness: Observer, board: int, tick: int, *, joint_tick: int) -> Belief:
     """The body as of one tick, with a newer joint."""
     link, carried = link_at(witness, board, tick), carried_at(witness, board, tick)
     return Belief(joint_at(witness, board, joint_tick), link, carried)
@@ -111,7 +111,7 @@ def extrapolated(belief: Belief, ahead_s: float) -> Belief:
 
 
 def reckoned(
-    witness: Witness, board: int, joint: Turn, link: Turn, shape_tick: int | None
+    witness: Observer, board: int, joint: Turn, link: Turn, shape_tick: int | None
 ) -> Belief:
     """Everything above is bolted to the link as it was in `shape_tick`; None: there is nothing."""
     own = witness.links[board]

@@ -1,7 +1,7 @@
 """What the hunt is for."""
 
 
-class BrokenLawError(Exception):
+class InvariantError(Exception):
     """The product did what a law forbids."""
 
     def __init__(self, law: str, detail: str) -> None:
@@ -11,6 +11,6 @@ class BrokenLawError(Exception):
 
 
 def law(holds: bool, name: str, detail: object = "") -> None:
-    """Raise `BrokenLawError` unless it holds."""
+    """Raise `InvariantError` unless it holds."""
     if not holds:
-        raise BrokenLawError(name, str(detail))
+        raise InvariantError(name, str(detail))

@@ -4,13 +4,13 @@ from plant_server.bus.frame_times import frame_time_ns
 from plant_server.bus.robot_bus import BusStatus
 from protocol.robot.bus import AGE_TICKS_MAX
 from tests.sim.broken import law
-from tests.sim.observer import Witness
+from tests.sim.observer import Observer
 
 
 class BusInvariants:
     """Every frame is settled once and in time, and is delivered only after its full bus time."""
 
-    def __init__(self, witness: Witness) -> None:
+    def __init__(self, witness: Observer) -> None:
         self.witness, self.bus = witness, witness.robot.twin.lockstep.plant.bus
         self._sizes: dict[tuple[tuple[int, int], int], int] = {}
         """Of the unsettled frames, by link and sending tick."""

@@ -14,8 +14,8 @@ from module_agent.firmware.sensing import BACK_TICKS, HOLD_TICKS_MAX
 from plant_server.session.record import TickRecord
 from protocol.robot.states import State
 from protocol.wire.frames import TorqueFrame, decode
-from tests.sim.broken import BrokenLawError, law
-from tests.sim.invariants import Laws
+from tests.sim.broken import InvariantError, law
+from tests.sim.invariants import InvariantChecker
 from tests.sim.mutants.mutant import Bug
 from tests.sim.plans import Plan, has_quorum, plan
 from tests.sim.robot import Robot
@@ -62,7 +62,7 @@ class Game:
     def __init__(self, plan: Plan, *, quiet: bool = False, bug: Bug | None = None) -> None:
         self.plan = plan
         self.robot = Robot(plan, quiet=quiet, bug=bug)
-        self.laws = Laws(self.robot)
+        self.laws = InvariantChecker(self.robot)
         self.records: list[TickRecord] = []
         self.said: dict[int, TorqueFrame] = {}
 
@@ -184,7 +184,7 @@ def _broken(game: Game) -> Broken | None:
     try:
         with no_collector():
             game.play()
-    except BrokenLawError as error:
+    except InvariantError as error:
         return Broken(game.robot.twin.lockstep.plant.tick, error.law, error.detail)
     except Exception as error:  # noqa: BLE001 - whatever it is, it should not have happened.
         tick = game.robot.twin.lockstep.plant.tick

@@ -17,7 +17,7 @@ from protocol.robot.states import DRIVING, State
 from protocol.wire.frames import TorqueFrame
 from tests.sim.body_truth import Belief, Turn
 from tests.sim.broken import law
-from tests.sim.observer import Life, Witness
+from tests.sim.observer import Life, Observer
 
 TORQUE_NM = 1e-6
 """Rounding of an angle, times a gain."""
@@ -101,7 +101,7 @@ class Drive:
 class Driving:
     """The servos of all boards, and the joints without one."""
 
-    def __init__(self, witness: Witness) -> None:
+    def __init__(self, witness: Observer) -> None:
         self.witness = witness
         boards = witness.robot.twin.scenario.boards
         self._brakes = [board.unattended.how == "braked" for board in boards]

@@ -9,7 +9,7 @@ from typing import get_args
 
 from module_agent.firmware.board import Board
 from module_agent.firmware.body_view import FORGET_EVERY_TICKS
-from module_agent.firmware.link_receiver import EARLY_FRAMES_MAX, Hearing, LinkEnd
+from module_agent.firmware.link_receiver import EARLY_FRAMES_MAX, LinkEnd, LinkReceiver
 from plant_server.session.record import TickRecord
 from protocol.robot.events import DELAY_TICKS_MAX, PERFECT, Command
 from protocol.robot.hardware import IDEAL
@@ -20,7 +20,7 @@ from tests.sim.believing import Believing
 from tests.sim.broken import law
 from tests.sim.bus import BusInvariants
 from tests.sim.driving import Driving
-from tests.sim.observer import Witness
+from tests.sim.observer import Observer
 from tests.sim.quorum import QuorumAgreement
 from tests.sim.receipts import Receipts
 from tests.sim.robot import Robot
@@ -33,13 +33,13 @@ OUTBOX_MAX = 400
 """A simulated run has fewer commands than half of this; what has no bound grows beyond it."""
 
 
-class Laws:
+class InvariantChecker:
     """The checker of one run."""
 
     def __init__(self, robot: Robot) -> None:
         self.robot = robot
         self.lockstep = robot.twin.lockstep
-        self.witness = Witness(robot)
+        self.witness = Observer(robot)
         has_quorum = robot.twin.scenario.election.has_quorum
         self.agreement = (QuorumAgreement if has_quorum else Agreement)(self.witness)
         self.believing = Believing(self.witness)
@@ -158,7 +158,7 @@ class Laws:
             self._bounded(hearing)
 
     def _bounded(self, hearing: LinkEnd) -> None:
-        assert isinstance(hearing, Hearing), "the robot is one in lockstep"
+        assert isinstance(hearing, LinkReceiver), "the robot is one in lockstep"
         law(len(hearing._waiting) <= EARLY_FRAMES_MAX, "mailboxes are bounded", hearing._waiting)
         late = sum(map(len, hearing._late.values()))
         law(late <= LATE_FRAMES_MAX, "frames on the way are bounded", late)

@@ -14,7 +14,7 @@ from module_agent.firmware.board import Board
 from module_agent.firmware.plausibility import WINDOW_TICKS
 from plant_server.session.record import TickRecord
 from protocol.robot.events import EnergyLoss
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.robot.sensors import EXACT
 from protocol.wire.frames import LinkFrame, TorqueFrame, decode
 from tests.sim.robot import Robot
@@ -70,12 +70,12 @@ class Life:
         return self.never_lied or self.true_ticks > TRUSTED_TICKS
 
 
-class Witness:
+class Observer:
     """What has happened up to the last tick."""
 
     def __init__(self, robot: Robot) -> None:
         self.robot = robot
-        self.links: list[Link] = [board.link for board in robot.twin.scenario.boards]
+        self.links: list[Segment] = [board.link for board in robot.twin.scenario.boards]
         self.structure = robot.twin.scenario.structure
         self.tick = 0
         self.said: dict[int, TorqueFrame] = {}

@@ -16,9 +16,9 @@ from decmesh.stability.bus import bus_forecast, without_bus
 from decmesh.stability.election_network import rounds_needed
 from protocol.robot.bus import bus_settings
 from protocol.robot.events import DELAY_TICKS_MAX
-from protocol.robot.hardware import STEADY, ClockSheet, UnattendedJoint
+from protocol.robot.hardware import STEADY, ClockSpec, UnattendedJoint
 from protocol.robot.scenario import BoardSettings, Controls, LinkFaults, Scenario
-from protocol.robot.sensors import EXACT, SensorSheet
+from protocol.robot.sensors import EXACT, SensorSpec
 from protocol.robot.structure import GROUND, NEIGHBOURS_MAX, Structure, in_line
 
 RUN_TICKS = 100_000
@@ -27,7 +27,7 @@ BOARD_TICKS = 180
 """How many ticks of a board are played with faults on; a body of more boards gets fewer ticks."""
 LIMITS_NM = (1000.0, 1000.0, 20.0)
 """Of motors that are strong enough, and of one that is at its limit for most of the time."""
-SLOW_TO_START = ClockSheet(start_up_ticks=7, start_up_jitter_ticks=9)
+SLOW_TO_START = ClockSpec(start_up_ticks=7, start_up_jitter_ticks=9)
 """Of a board that is plugged in, and is there a while later."""
 PROBABILITIES = (
     "loss",
@@ -216,14 +216,14 @@ def _board(
     )
 
 
-def _sensors(chance: Random) -> SensorSheet:
+def _sensors(chance: Random) -> SensorSpec:
     """Exact ones, or a good encoder with a noisy gyroscope and IMU, or a bad one of few steps.
 
     Angles in steps make ties of w as well.
     """
     if chance.random() < 0.8:
         return EXACT
-    return SensorSheet(
+    return SensorSpec(
         encoder_step_rad=chance.choice((0.0, 2.0 * pi / 2**14, 0.01)),
         joint_rate_noise_rad_s_per_sqrt_hz=chance.choice((0.0, 1e-4, 2e-3)),
         imu_noise_rad_per_sqrt_hz=chance.choice((0.0, 1e-5, 1e-4)),

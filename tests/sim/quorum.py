@@ -6,13 +6,13 @@ from protocol.robot.states import State
 from protocol.wire.frames import TorqueFrame
 from tests.sim.agreement import Agreement, Said
 from tests.sim.broken import law
-from tests.sim.observer import Witness
+from tests.sim.observer import Observer
 
 
 class QuorumAgreement(Agreement):
     """Safety in every tick, and one winner in every undisturbed epoch."""
 
-    def __init__(self, witness: Witness) -> None:
+    def __init__(self, witness: Observer) -> None:
         super().__init__(witness)
         self.vote_round = self.rounds // 2
         self.votes: dict[int, int] = {}

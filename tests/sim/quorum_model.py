@@ -19,7 +19,7 @@ from module_agent.firmware.config import BoardConfig, board_config
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.firmware.overrun import OverrunRule
 from protocol.robot.events import ReferenceOrder, encode_board_command
-from protocol.robot.hardware import ClockSheet
+from protocol.robot.hardware import ClockSpec
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import Readings
 from protocol.wire.frames import (
@@ -111,7 +111,7 @@ class BoardModel:
 
     def _config_with_overruns(self, ticks: tuple[int, ...]) -> BoardConfig:
         boards = list(self._scenario.boards)
-        boards[self._index] = replace(boards[self._index], clock=ClockSheet(overrun_ticks=ticks))
+        boards[self._index] = replace(boards[self._index], clock=ClockSpec(overrun_ticks=ticks))
         scenario = replace(self._scenario, boards=tuple(boards))
         return board_config(scenario, scenario.joints[self._index])
 

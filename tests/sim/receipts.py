@@ -12,7 +12,7 @@ from plant_server.bus.robot_bus import BusStatus
 from protocol.robot.events import PERFECT, LinkParameters
 from protocol.wire.frames import NO_TICK, UNHEARD_TICKS_MAX
 from tests.sim.broken import law
-from tests.sim.observer import Life, Witness
+from tests.sim.observer import Life, Observer
 from tests.sim.robot import Said
 
 
@@ -56,7 +56,7 @@ class Link:
 class Receipts:
     """All links."""
 
-    def __init__(self, witness: Witness) -> None:
+    def __init__(self, witness: Observer) -> None:
         self.witness = witness
         self._links: dict[tuple[int, int], Link] = {}
         self._bus = witness.robot.twin.lockstep.plant.bus

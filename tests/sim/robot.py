@@ -15,7 +15,7 @@ from protocol.robot.events import LinkRepair, Plug, SensorFault
 from protocol.robot.sensors import Readings
 from protocol.wire.frames import ProtocolError
 from tests.sim.adversary import Adversary, Fate
-from tests.sim.broken import BrokenLawError
+from tests.sim.broken import InvariantError
 from tests.sim.mutants.mutant import Bug, SpoiledTwin
 from tests.sim.noise import PLANT, Noise
 from tests.sim.plans import Plan
@@ -166,7 +166,7 @@ class Robot:
         if link is not None:
             sender = firmware.config.neighbours[link]
             detail = f"{board} waits for the frame of {sender}, {observation.neighbours[link]}"
-            raise BrokenLawError("S6 nobody waits for a frame that cannot come", detail)
+            raise InvariantError("S6 nobody waits for a frame that cannot come", detail)
         actuation = self.twin.answer(firmware, observation)
         self.answered[board], self.ticked[board] = actuation.torque, firmware
         self.readings[board] = observation.readings
@@ -203,7 +203,7 @@ class Robot:
                 firmware.read(frozen.farewell)
             except (ReplacedError, ProtocolError):
                 continue
-            raise BrokenLawError("S2 a board that was replaced stops", f"{board} goes on")
+            raise InvariantError("S2 a board that was replaced stops", f"{board} goes on")
         self.asleep = still
 
     def _say(self, sender: Board, payloads: tuple[bytes, ...], *, deaf: bool) -> None:

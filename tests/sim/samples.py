@@ -26,7 +26,7 @@ from tests.sim.body_truth import (
     sampled,
 )
 from tests.sim.broken import law
-from tests.sim.observer import REMEMBERED_TICKS, Life, Witness, close
+from tests.sim.observer import REMEMBERED_TICKS, Life, Observer, close
 
 FIRST_SEEN = LinkFrame._fields.index("lower_link_rad")
 HELD_TICKS = 5
@@ -123,7 +123,7 @@ class Knowledge:
 class Samples:
     """What all boards know, and say that they know."""
 
-    def __init__(self, witness: Witness) -> None:
+    def __init__(self, witness: Observer) -> None:
         self.witness = witness
         self.beliefs: dict[int, Belief] = {}
         """What those boards of the last tick drive on of which that is certain."""

@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Any
 
 from decmesh.launch.certificates import key_files
-from decmesh.launch.control_client import LiveError, Terminal
+from decmesh.launch.control_client import ControlClient, LiveError
 from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import canonical
@@ -89,7 +89,7 @@ class Lan(Rig):
         self.spool = folder / "run.spool"
         self.boards: dict[str, Process] = {}
         self.hosts: set[str] = set()
-        self.terminal = Terminal(rig_of(self.scenario)._replace(lease_ms=LEASE_LOCKSTEP_MS))
+        self.terminal = ControlClient(rig_of(self.scenario)._replace(lease_ms=LEASE_LOCKSTEP_MS))
 
     def start_plant(self, *options: str) -> None:
         self.plant_process = self.plant("--spool", str(self.spool), *options)

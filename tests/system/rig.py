@@ -14,7 +14,7 @@ from typing import Any
 
 import psutil
 
-from decmesh.launch.control_client import LiveError, Terminal, find_rig
+from decmesh.launch.control_client import ControlClient, LiveError, find_rig
 from plant_server.spool.spool import read_spool
 from protocol.robot.scenario import Scenario, canonical
 from tests.commands import decmesh
@@ -158,7 +158,7 @@ class Launched:
         self.launcher = subprocess.Popen(
             [*command, *settings], stderr=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True
         )
-        self._terminal: Terminal | None = None
+        self._terminal: ControlClient | None = None
         try:
             eventually(self._is_found)
             eventually(lambda: self.status()["tick"] > 0)
@@ -173,7 +173,7 @@ class Launched:
     def status(self) -> dict[str, Any]:
         """What the plant says of its robot, by one connection for all."""
         if self._terminal is None:
-            self._terminal = Terminal(find_rig(str(self.folder.resolve())))
+            self._terminal = ControlClient(find_rig(str(self.folder.resolve())))
         return self._terminal.status()
 
     def _is_found(self) -> bool:

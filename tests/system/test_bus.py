@@ -9,13 +9,13 @@ import pytest
 
 from decmesh.launch.twin import Twin
 from decmesh.metrics.summary import summary as summary_of
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.trajectory import simulated
 from decmesh.report.compose import compose
 from decmesh.report.runs import look_at
 from decmesh.scenario.load import load
 from decmesh.studies.study.measures import bus_measures, names_for
-from module_agent.assembly import quickest
+from module_agent.assembly import build_board
 from module_agent.firmware.board_in_c import THERE, BoardInC
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import ScenarioError
@@ -81,7 +81,7 @@ def test_c_and_python_boards_agree_on_any_bus(seed):
     settings += [f"run.link_frame={draw.choice(['full', 'compact'])}", "run.duration_s=0.4"]
     settings += ["link.delay_ms=31", "link.jitter_ms=31"] * (seed >= 6)
     scenario = load(name, settings)
-    quick = Twin(scenario, quickest)
+    quick = Twin(scenario, build_board)
     assert list(quick.run()) == list(Twin(scenario).run())
     assert all(isinstance(board, BoardInC) for board in quick.boards)
 
@@ -92,13 +92,15 @@ def test_each_frame_has_the_status_that_the_bus_and_the_link_faults_gave_it():
     assert len(frames) == 4 * len(spool.ticks)
     for link, tally in recording.trajectory.bus.tallies.items():
         fates = recording.links[link].fate
-        assert (fates == FrameFate.DROPPED).sum() == tally.dropped
-        assert not (fates[::2] == FrameFate.SKIPPED).any()
+        assert (fates == DeliveryStatus.DROPPED).sum() == tally.dropped
+        assert not (fates[::2] == DeliveryStatus.SKIPPED).any()
         assert set(fates[1::2].tolist()) <= {
-            FrameFate.SKIPPED, FrameFate.UNSAID, FrameFate.NOBODY, FrameFate.PENDING,
+            DeliveryStatus.SKIPPED, DeliveryStatus.UNSAID, DeliveryStatus.NOBODY, DeliveryStatus.PENDING,
         }  # fmt: skip
     found = Counter(frame.fate for frame in frames.values())
-    assert all(found[fate] for fate in (FrameFate.LATE, FrameFate.LOST, FrameFate.DROPPED))
+    assert all(
+        found[fate] for fate in (DeliveryStatus.LATE, DeliveryStatus.LOST, DeliveryStatus.DROPPED)
+    )
 
 
 def test_an_unplugged_board_frees_the_bus_and_a_module_loads_it():

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from decmesh.launch.control_client import Terminal
+from decmesh.launch.control_client import ControlClient
 from decmesh.recording.trajectory import Trajectory
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import (
@@ -250,7 +250,7 @@ def test_who_asks_for_the_status_all_the_time_excuses_nobody(make_rig: Callable[
     plant = rig.plant("--progress", "--patience", "1500ms")
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: moves(plant))
-    with Terminal(rig_of(rig.scenario)) as terminal:
+    with ControlClient(rig_of(rig.scenario)) as terminal:
         boards["knee"].send_signal(signal.SIGSTOP)
         waits = []
 
@@ -329,7 +329,7 @@ def test_who_is_to_start_and_end_boards_by_hand_is_told_how_and_is_not_waited_fo
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: "the run begins" in said(plant))
     start = f"start knee within 1 s: python -m module_agent knee --scenario {rig.file}"
-    with Terminal(rig_of(rig.scenario)) as terminal:
+    with ControlClient(rig_of(rig.scenario)) as terminal:
 
         def goes_on() -> None:
             tick = terminal.status()["tick"]

@@ -3,7 +3,7 @@
 import pytest
 import zenoh
 
-from decmesh.launch.control_client import LiveError, Terminal, find_rig
+from decmesh.launch.control_client import ControlClient, LiveError, find_rig
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import LinkRepair
 from tests.commands import decmesh
@@ -56,10 +56,10 @@ def test_a_client_reports_a_robot_that_ends_before_or_after_it_connects(tmp_path
 
     try:
         rig = find_rig(str(run.folder))
-        with Terminal(rig) as connected:
+        with ControlClient(rig) as connected:
             monkeypatch.setattr(zenoh, "open", connect_after_the_end)
             requests = (
-                lambda: Terminal(rig),
+                lambda: ControlClient(rig),
                 connected.status,
                 lambda: connected.command(LinkRepair(())),
             )

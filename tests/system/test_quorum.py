@@ -11,7 +11,7 @@ from decmesh.launch.twin import Twin, run_twin
 from decmesh.metrics.verdicts import RunEvidence, verdicts
 from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
-from module_agent.assembly import assemble, quickest
+from module_agent.assembly import assemble, build_board
 from protocol.robot.quorum import VOTERS_MAX
 from protocol.robot.scenario import LinkFaults, ScenarioError
 from protocol.robot.scenario_conflicts import ConflictError
@@ -107,7 +107,7 @@ def test_a_module_takes_part_but_does_not_count_towards_the_majority():
 def test_the_largest_robot_elects_alike_in_python_and_c():
     scenario = scenario_of(Case(tuple(index // 2 for index in range(VOTERS_MAX - 1)), rounds=22))
     scenario = structs.replace(scenario, run=structs.replace(scenario.run, ticks=23))
-    python, c = (list(Twin(scenario, build).run())[-1].answers for build in (assemble, quickest))
+    python, c = (list(Twin(scenario, build).run())[-1].answers for build in (assemble, build_board))
     assert python == c
     assert sum(decode(TorqueFrame, answer).enabled for answer in c) == 1
     with pytest.raises(ConflictError, match=r"election\.protocol.*at most 64"):

@@ -15,7 +15,7 @@ from random import Random
 
 import pytest
 
-from decmesh.launch.control_client import LiveError, Terminal
+from decmesh.launch.control_client import ControlClient, LiveError
 from decmesh.recording.reading import read_recording
 from plant_server.session.record import COMPLETE, CUT_OFF, STOPPED
 from plant_server.session.termination import exit_code, losses
@@ -91,7 +91,7 @@ class Vandal:
         self.chance = Random(seed)
         self.boards: dict[str, Process | None] = {joint: rig.board(joint) for joint in JOINTS}
 
-    def act(self, terminal: Terminal, plant: Process) -> None:
+    def act(self, terminal: ControlClient, plant: Process) -> None:
         """All of it, in some order, with a while of peace after each deed."""
         deeds = [self.kill] * 2 + [self.start] * 3 + [self.freeze, self.unplug]
         deeds += [self.type] * 6
@@ -103,7 +103,7 @@ class Vandal:
             deed(terminal)
             time.sleep(self.chance.uniform(0.0, 0.1))
 
-    def type(self, terminal: Terminal) -> None:
+    def type(self, terminal: ControlClient) -> None:
         """Type a command; one that cannot take effect is refused, and did not happen."""
         with suppress(LiveError):
             terminal.command(self.command())
@@ -132,27 +132,27 @@ class Vandal:
         running = [(joint, board) for joint, board in self.boards.items() if board is not None]
         return self.chance.choice(running)
 
-    def kill(self, _terminal: Terminal) -> None:
+    def kill(self, _terminal: ControlClient) -> None:
         """In whatever it is doing."""
         joint, board = self.some_board()
         os.kill(board.pid, signal.SIGKILL)
         board.wait()
         self.boards[joint] = None
 
-    def start(self, _terminal: Terminal | None) -> None:
+    def start(self, _terminal: ControlClient | None) -> None:
         """Put boards in unasked."""
         for joint, board in self.boards.items():
             if board is None:
                 self.boards[joint] = self.rig.board(joint)
 
-    def freeze(self, _terminal: Terminal) -> None:
+    def freeze(self, _terminal: ControlClient) -> None:
         """For longer than the plant is patient; it may enrol again."""
         _, board = self.some_board()
         board.send_signal(signal.SIGSTOP)
         time.sleep(0.5)
         board.send_signal(signal.SIGCONT)
 
-    def unplug(self, terminal: Terminal) -> None:
+    def unplug(self, terminal: ControlClient) -> None:
         """Ask first, then end the process."""
         joint, board = self.some_board()
         with suppress(LiveError):
@@ -172,7 +172,7 @@ def test_a_robot_that_was_poked_from_outside_at_random_replays(
     plant = rig.plant("--progress", "--patience", "300ms", "--spool", str(spool))
     vandal = Vandal(rig, seed)
     eventually(lambda: moves(plant))
-    with Terminal(rig_of(rig.scenario)) as terminal:
+    with ControlClient(rig_of(rig.scenario)) as terminal:
         vandal.act(terminal, plant)
     plant.send_signal(signal.SIGINT)
     code = plant.wait(PATIENCE_S)

@@ -37,7 +37,7 @@ NOTEBOOK_DOTS_PER_INCH = 120
 KEPT_BYTES_MAX = 64 << 20
 
 
-class HappenedEvent(NamedTuple):
+class RecordedEvent(NamedTuple):
     """An event recorded during a run."""
 
     tick: int
@@ -126,11 +126,11 @@ class Result:
         return None if self.epochs is None else time_to_leader(self.ticks, self.epochs)
 
     @cached_property
-    def events(self) -> list[HappenedEvent]:
+    def events(self) -> list[RecordedEvent]:
         """The recorded events in chronological order."""
         run = self.ticks
         return [
-            HappenedEvent(tick, tick * run.tick_s, tag_of(event), named(event, run.scenario))
+            RecordedEvent(tick, tick * run.tick_s, tag_of(event), named(event, run.scenario))
             for tick, event in run.events
             if max(tick, 0) >= run.start_tick
         ]

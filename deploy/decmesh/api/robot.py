@@ -14,11 +14,11 @@ from decmesh.api.scenario import Changes, EditableScenario, resolve
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.twin import Twin, no_collector
 from decmesh.launch.twin_reports import TwinReports
-from decmesh.scenario.event_tables import AnyEvent, BodyNames, commands
+from decmesh.scenario.event_tables import AnyEvent, EventContext, commands
 from decmesh.scenario.module_file import read_module
-from decmesh.scenario.ticks import MeaningError
+from decmesh.scenario.ticks import ResolutionError
 from decmesh.tabular.columns import Floats
-from module_agent.assembly import EXECUTED, quickest
+from module_agent.assembly import EXECUTED, build_board
 from plant_server.session.control import schedule
 from plant_server.session.record import STOPPED, TickRecord
 from plant_server.session.watch import PlantWatch
@@ -71,7 +71,7 @@ class Robot:
             )
         check_emulation(self.scenario)
         self._twin = Twin(
-            self.scenario, quickest, custom=ObjectParts(classes) if classes else EXECUTED
+            self.scenario, build_board, custom=ObjectParts(classes) if classes else EXECUTED
         )
         self._sent = TwinReports(self.scenario, self._twin.boards)
         self._reports: list[tuple[int, Report]] = []
@@ -223,7 +223,7 @@ class Robot:
         except ValidationError as error:
             issues = [(*issue["loc"][1:], issue["msg"]) for issue in error.errors()]
             raise EventError("; ".join(": ".join(map(str, issue)) for issue in issues)) from error
-        except MeaningError as error:
+        except ResolutionError as error:
             raise EventError(str(error)) from error
 
     def _schedule(self, steps: list[tuple[int, Command]]) -> None:
@@ -253,10 +253,10 @@ class Robot:
         )
 
     @property
-    def _names(self) -> BodyNames:
+    def _names(self) -> EventContext:
         """What names in events stand for."""
         scenario = self.scenario
-        return BodyNames(
+        return EventContext(
             arithmetic=self.scenario.run.arithmetic,
             joints=scenario.joints,
             near=scenario.near,

@@ -67,7 +67,7 @@ def serve_foxglove(rig: str | None, port: int) -> None:
     found = control_client.find_rig(rig)
     name = control_client.about_rig(found).get("scenario", "decmesh")
     with (
-        control_client.Terminal(found) as terminal,
+        control_client.ControlClient(found) as terminal,
         FoxgloveServer(name, port) as server,
         RunningRobot(terminal) as robot,
     ):

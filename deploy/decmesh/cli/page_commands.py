@@ -13,7 +13,7 @@ from decmesh.cli.control import faults, pace, stimuli
 from decmesh.cli.terminal import PAGE_ANSWER
 
 if TYPE_CHECKING:
-    from decmesh.launch.control_client import Terminal
+    from decmesh.launch.control_client import ControlClient
 
 PROGRAM = "decmesh"
 
@@ -21,7 +21,7 @@ PROGRAM = "decmesh"
 class TypedCommands:
     """Carries out what is typed, over one connection."""
 
-    def __init__(self, terminal: "Terminal") -> None:
+    def __init__(self, terminal: "ControlClient") -> None:
         self.terminal = terminal
         app = typer.Typer(add_completion=False)
         settings = {"ignore_unknown_options": True, "help_option_names": []}

@@ -34,7 +34,12 @@ from decmesh.scenario.stimulus_notes import stimulus_notes
 from plant_server.session.termination import RUN_ENDS
 from protocol.process.durations import duration_s
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stop_signals import StoppedError, end_at_signal, stop_on_signals, undisturbed
+from protocol.process.stop_signals import (
+    StoppedError,
+    end_at_signal,
+    signals_deferred,
+    stop_on_signals,
+)
 from protocol.process.streams import OutputError
 from protocol.robot.scenario import Scenario
 from protocol.wire.control_requests import PACE_MAX, PACE_MIN
@@ -433,7 +438,7 @@ def _run(
 
 def _load_results() -> None:
     """Load what sums a run up while its processes start, and not when somebody waits for it."""
-    with undisturbed:  # Half a library would be of no use for what a stopped run leaves.
+    with signals_deferred:  # Half a library would be of no use for what a stopped run leaves.
         import decmesh.metrics.results
         import decmesh.text.run_output  # noqa: F401 - loaded ahead of their use
 

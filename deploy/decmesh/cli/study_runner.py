@@ -9,8 +9,8 @@ import typer
 
 from decmesh.cli.strict import strict_code
 from decmesh.cli.terminal import say
-from decmesh.launch.cluster import ClusterCrew
-from decmesh.launch.workers import LocalCrew, Result, Work
+from decmesh.launch.cluster import ClusterPool
+from decmesh.launch.workers import LocalPool, Result, Work
 from decmesh.progress import progress
 from decmesh.studies.study.journal import Journal, study_folder
 from decmesh.studies.sweep import Experiment, Sweep
@@ -172,7 +172,7 @@ def _open_sweep(
 ) -> Iterator[Sweep[Work, Result]]:
     work = experiment.work
     with (
-        LocalCrew(work) if scheduler is None else ClusterCrew(work, scheduler) as crew,
+        LocalPool(work) if scheduler is None else ClusterPool(work, scheduler) as crew,
         Journal(study_folder(out_folder, name, exclusive=True)) as journal,
     ):
         if len(journal):

@@ -31,15 +31,15 @@ def top(rig: RigOption = None) -> None:
     Example: decmesh top
     """
     from decmesh.launch.control_client import (
+        ControlClient,
         LiveError,
-        Terminal,
         find_rig,
     )
 
     if not (sys.stdin.isatty() and out.is_terminal):
         line = "top needs an interactive terminal; use decmesh status in scripts"
         raise FailedError(ExitCode.BAD_INPUT, line)
-    with Terminal(find_rig(rig)) as terminal:
+    with ControlClient(find_rig(rig)) as terminal:
         before, before_s = terminal.status(), time.monotonic()
         with _keys() as pressed, Live(console=out, screen=True, auto_refresh=False) as screen:
             while pressed(REFRESH_EVERY_S) not in QUIT:

@@ -11,7 +11,7 @@ from math import nan
 from decmesh.conformance.script import Cue, Input, Script, answered, overheard, written
 from decmesh.scenario.load import load
 from module_agent.firmware.config import BoardConfig, board_config
-from protocol.robot.body_changes import LinkSheetOrder
+from protocol.robot.body_changes import SegmentOrder
 from protocol.robot.events import PERFECT, LinkOrder, ReferenceOrder, encode_board_command
 from protocol.robot.scenario import Scenario, next_run_id, run_id
 from protocol.wire.enrolment import EnrolmentVerdict
@@ -125,7 +125,7 @@ def _heard(
     return _changed(script, changed)
 
 
-def _commanded(script: Script, order: LinkOrder | ReferenceOrder | LinkSheetOrder) -> Script:
+def _commanded(script: Script, order: LinkOrder | ReferenceOrder | SegmentOrder) -> Script:
     command = encode_board_command(order)
     return _observed(script, COMMAND_TICK, lambda seen: seen._replace(command=command))
 
@@ -400,7 +400,7 @@ def reference(robot: ScriptedRobot) -> Script:
 def own_link(robot: ScriptedRobot) -> Script:
     """The board's own link is exchanged for a heavier one."""
     own = robot.board.link
-    heavier = LinkSheetOrder(2.0 * own.mass_kg, own.length_m, 0.5 * own.com_m, own.inertia_kg_m2)
+    heavier = SegmentOrder(2.0 * own.mass_kg, own.length_m, 0.5 * own.com_m, own.inertia_kg_m2)
     return _commanded(robot.run(NO_ELECTION), heavier)
 
 

@@ -19,7 +19,7 @@ WAITING = 2
 """Pieces for each thread of the cluster: one to do, and one to go on with."""
 
 
-class ClusterCrew(Generic[Work, Result]):
+class ClusterPool(Generic[Work, Result]):
     """The workers of a cluster, by the address of its scheduler; see `decmesh.launch.workers`."""
 
     def __init__(self, work: Callable[[Work], Result], scheduler: str) -> None:
@@ -50,7 +50,7 @@ class ClusterCrew(Generic[Work, Result]):
         on_result: Callable[[Result], object],
         given_up: Callable[[Work, LostWorkError], Result] = insist,
     ) -> tuple[list[Result], bool]:
-        """Do all pieces; see `decmesh.launch.workers.Crew.do`.
+        """Do all pieces; see `decmesh.launch.workers.WorkerPool.do`.
 
         Raises `FailedError` if the cluster goes away, or has no decmesh.
         """

@@ -20,7 +20,7 @@ import zenoh
 from decmesh.failure import FailedError
 from decmesh.launch import rigs
 from decmesh.scenario.event_tables import directed_pairs
-from decmesh.scenario.ticks import MeaningError
+from decmesh.scenario.ticks import ResolutionError
 from protocol.process.addresses import Reach, is_loopback, name_trouble, reach
 from protocol.process.credentials import silence_trouble, with_terminal_credentials
 from protocol.process.exit_codes import ExitCode
@@ -140,7 +140,7 @@ def _registration(rig: Rig) -> dict[str, Any]:
     return {}
 
 
-class Terminal:
+class ControlClient:
     """A connection to one robot's plant; a context. Raises `LiveError` if the robot is gone."""
 
     def __init__(self, rig: Rig) -> None:
@@ -291,18 +291,18 @@ def tools_config(rig: Rig) -> dict[str, Any]:
     return {**config, "mode": "client", "connect": dial, "listen": {"endpoints": []}}
 
 
-SHARED: ContextVar[Terminal | None] = ContextVar("shared", default=None)
+SHARED: ContextVar[ControlClient | None] = ContextVar("shared", default=None)
 """The connection that commands use which are given in a page, one for all."""
 
 
 @contextmanager
-def terminal_for(wanted: str | None) -> Iterator[Terminal]:
+def terminal_for(wanted: str | None) -> Iterator[ControlClient]:
     """Give a connection to the robot that is meant. Raises `LiveError`."""
     shared = SHARED.get()
     if shared is not None:
         yield shared
         return
-    with Terminal(find_rig(wanted)) as terminal:
+    with ControlClient(find_rig(wanted)) as terminal:
         yield terminal
 
 
@@ -315,7 +315,7 @@ def pairs_of(link: str, status: dict[str, Any], *, one_way: bool) -> Pairs:
     )
     try:
         return directed_pairs(link, joints, near, one_way=one_way)
-    except MeaningError as error:
+    except ResolutionError as error:
         raise LiveError(ExitCode.BAD_INPUT, str(error).removeprefix("link: ")) from error
 
 

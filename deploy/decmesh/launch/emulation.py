@@ -6,10 +6,10 @@ from protocol.robot.scenario import Scenario, run_id
 def check_emulation(scenario: Scenario) -> None:
     """Build, validate and boot each emulated board's firmware. Raises `ScenarioError`."""
     for board in sorted(scenario.emulated):
-        from module_agent.assembly import quickest  # noqa: PLC0415 - keeps other commands fast
+        from module_agent.assembly import build_board  # noqa: PLC0415 - keeps other commands fast
         from module_agent.firmware.config import board_config  # noqa: PLC0415 - as above
 
-        quickest(board_config(scenario, scenario.joints[board]), run_id(scenario.digest), 1)
+        build_board(board_config(scenario, scenario.joints[board]), run_id(scenario.digest), 1)
 
 
 def built_in_firmware_hashes(scenario: Scenario) -> list[str]:

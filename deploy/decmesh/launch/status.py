@@ -6,7 +6,7 @@ from typing import Any
 
 from rich.table import Table
 
-from protocol.wire.floods import Storm
+from protocol.wire.floods import FrameFlood
 from protocol.wire.frames import Reason
 
 
@@ -40,7 +40,7 @@ def status_shown(now: dict[str, Any]) -> Iterator[Table | str]:
     if "realtime" in now:
         yield _deadlines(now["realtime"], now["tick_s"])
     for storm in now["storms"]:
-        yield str(Storm(storm["origin"], storm["per_s"], Reason(storm["reason"])))
+        yield str(FrameFlood(storm["origin"], storm["per_s"], Reason(storm["reason"])))
 
 
 def _headline(now: dict[str, Any]) -> Iterator[str]:

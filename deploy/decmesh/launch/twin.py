@@ -12,7 +12,7 @@ from functools import partial
 from typing import Generic, Protocol, TypeVar
 
 from decmesh.launch.twin_reports import TwinReports
-from module_agent.assembly import EXECUTED, CustomParts, assemble, quickest
+from module_agent.assembly import EXECUTED, CustomParts, assemble, build_board
 from module_agent.custom import sandbox
 from module_agent.firmware.board import Board
 from module_agent.firmware.config import BoardConfig, board_config
@@ -30,7 +30,7 @@ F_co = TypeVar("F_co", bound=Firmware, covariant=True)
 
 
 class BoardFactory(Protocol[F_co]):
-    """Builds a board: `assemble` for inspectable Python boards, `quickest` to prefer C."""
+    """Builds a board: `assemble` for inspectable Python boards, `build_board` to prefer C."""
 
     def __call__(
         self, config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts
@@ -189,7 +189,7 @@ def run_twin(
     scenario: Scenario, reports: list[tuple[int, Report]] | None = None
 ) -> tuple[list[TickRecord], Outcome]:
     """Play a whole run and return what a spool would hold; append board reports to `reports`."""
-    twin = Twin(scenario, quickest)
+    twin = Twin(scenario, build_board)
     records, sent = [], TwinReports(scenario, twin.boards)
     payloads: list[tuple[int, bytes]] = []
     started = time.perf_counter()

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from decmesh.launch.twin import Twin, no_collector
 from decmesh.launch.twin_reports import TwinReports
-from module_agent.assembly import quickest
+from module_agent.assembly import build_board
 from module_agent.firmware.firmware import Firmware
 from module_agent.process.watchdog import Watchdog
 from plant_server.process.console import Console
@@ -26,9 +26,9 @@ from protocol.process.os_errors import run_among_controllers
 from protocol.process.scenario_loader import load
 from protocol.process.stop_signals import (
     StoppedError,
+    signals_deferred,
     stop_at_end_of_input,
     stop_on_signals,
-    undisturbed,
 )
 from protocol.process.streams import output_apart
 from protocol.robot.events import BoardFault
@@ -68,7 +68,7 @@ def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> 
     """
     for joint in scenario.rig.commands:
         tell(f"{joint}: an in-process run uses the built-in board instead of the external program")
-    twin = Twin(scenario, quickest, empty=True)
+    twin = Twin(scenario, build_board, empty=True)
     plant = twin.lockstep.plant
     reports = TwinReports(scenario, twin.boards)
     released_s: float | None = None
@@ -86,7 +86,7 @@ def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> 
                     if plant.tick == 0:
                         released_s = time.monotonic()
                     twin.think()  # Somebody's controller may never come back: a stop ends it.
-                    with undisturbed:
+                    with signals_deferred:
                         record = twin.lockstep.close()
                         spool.append(record, None)
                         if scenario.emulated:
@@ -95,7 +95,7 @@ def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> 
                     _tell_faults(twin, record, tell)
         except StoppedError:
             cut_short = STOPPED
-        with undisturbed:
+        with signals_deferred:
             wall_s = 0.0 if released_s is None else time.monotonic() - released_s
             outcome = plant.outcome(wall_s, cut_short)
             _keep(reports, spool, final=True)

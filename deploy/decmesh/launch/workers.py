@@ -44,7 +44,7 @@ def insist(_piece: object, error: LostWorkError) -> Any:
     raise error
 
 
-class Crew(Protocol[Work, Result]):
+class WorkerPool(Protocol[Work, Result]):
     """Somebody who does pieces of one kind of work. A context: on leaving it, all are sent home."""
 
     def __enter__(self) -> Self: ...
@@ -66,7 +66,7 @@ class Crew(Protocol[Work, Result]):
         ...
 
 
-class LocalCrew(Generic[Work, Result]):
+class LocalPool(Generic[Work, Result]):
     """A process on each core of this machine, for as long as there is something to do."""
 
     def __init__(self, work: Callable[[Work], Result]) -> None:
@@ -92,7 +92,7 @@ class LocalCrew(Generic[Work, Result]):
         on_result: Callable[[Result], object],
         given_up: Callable[[Work, LostWorkError], Result] = insist,
     ) -> tuple[list[Result], bool]:
-        """Do all pieces; see `Crew.do`."""
+        """Do all pieces; see `WorkerPool.do`."""
         results: list[Result] = []
         todo = ((piece, 0) for piece in pieces)
         again: list[tuple[Work, int]] = []

@@ -7,10 +7,10 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-from decmesh.launch.control_client import Terminal, about_rig
+from decmesh.launch.control_client import ControlClient, about_rig
 from decmesh.launch.folders import CLAIM
 from decmesh.live.finished_runs import FinishedRuns
-from decmesh.live.page_sources import LiveExhibit, NothingYet, RecordedExhibit
+from decmesh.live.page_sources import LiveSource, NothingYet, RecordedSource
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.running_robot import RunningRobot
 from decmesh.live.server import PageServer
@@ -41,7 +41,7 @@ def serve(port: int, exhibit: Any) -> PageServer:
 def follow(
     server: PageServer,
     rig: Rig,
-    interpreter: Callable[[Terminal], Interpreter],
+    interpreter: Callable[[ControlClient], Interpreter],
     *,
     release: bool = False,
     repeat: Callable[[], None] | None = None,
@@ -52,9 +52,9 @@ def follow(
     """
     yield_to_robot()
     about = about_rig(rig)
-    with Terminal(rig) as terminal, RunningRobot(terminal) as robot:
+    with ControlClient(rig) as terminal, RunningRobot(terminal) as robot:
         name = about.get("scenario", f"{rig.host}:{rig.base_port}")
-        exhibit = server.exhibit = LiveExhibit(name, robot, interpreter(terminal))
+        exhibit = server.exhibit = LiveSource(name, robot, interpreter(terminal))
         release = release and "realtime" not in robot.status  # A realtime run is never held.
         # A local robot's rig file disappears seconds before a status request times out.
         while not robot.over and about_rig(rig) == about:
@@ -81,10 +81,10 @@ def show_recording(server: PageServer, folder: Path, repeat: Callable[[], None] 
 
 def recorded_exhibit(
     paths: Sequence[Path], repeat: Callable[[], None] | None = None
-) -> RecordedExhibit:
+) -> RecordedSource:
     """Read recordings for playback. Raises `UnreadableError`."""
     runs = [recorded_run(path) for path in paths]
-    exhibit = RecordedExhibit(runs)
+    exhibit = RecordedSource(runs)
     recordings = [(path, run.recording) for path, run in zip(paths, runs, strict=True)]
     exhibit.routes = {**exhibit.routes, **FinishedRuns(recordings, repeat).routes}
     return exhibit

@@ -41,7 +41,7 @@ class NothingYet:
         raise FailedError(ExitCode.REFUSED, "no robot is running")
 
 
-class LiveExhibit:
+class LiveSource:
     """A running robot, to which the page may do things."""
 
     def __init__(self, name: str, robot: RunningRobot, obey: Callable[[str], str]) -> None:
@@ -69,7 +69,7 @@ class LiveExhibit:
         return found
 
 
-class RecordedExhibit:
+class RecordedSource:
     """Recordings beside each other, in step by their time."""
 
     def __init__(self, runs: Sequence[RecordedRun]) -> None:

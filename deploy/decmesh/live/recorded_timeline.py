@@ -17,7 +17,7 @@ from decmesh.metrics.election_latency import ElectionLatency, election_latency
 from decmesh.metrics.indices import counted
 from decmesh.metrics.time_to_leader import time_to_leader
 from decmesh.plots.decimation import bin_rows
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.report.delivery import delivery_label
 from decmesh.tabular.columns import release_pages
 
@@ -93,8 +93,8 @@ class RecordedTimeline:
 
     def _delivery(self, sender: int, receiver: int, tick: int) -> tuple[str, int]:
         link, row = self._recorded.recording.links[sender, receiver], tick - self._run.start_tick
-        fate = FrameFate(int(link.fate[row]))
-        late_ticks = int(link.heard_tick[row]) - tick - 1 if fate is FrameFate.LATE else 0
+        fate = DeliveryStatus(int(link.fate[row]))
+        late_ticks = int(link.heard_tick[row]) - tick - 1 if fate is DeliveryStatus.LATE else 0
         return delivery_label(fate), late_ticks
 
 

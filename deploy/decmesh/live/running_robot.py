@@ -13,7 +13,7 @@ from threading import Condition, Thread
 from types import TracebackType
 from typing import Any, Self
 
-from decmesh.launch.control_client import LiveError, Terminal
+from decmesh.launch.control_client import ControlClient, LiveError
 from decmesh.live.curves import Point, curves, drawn
 from decmesh.live.view import (
     EVENT,
@@ -28,10 +28,10 @@ from decmesh.live.view import (
     SegmentView,
     foot_view,
 )
-from decmesh.recording.event_text import Trouble, Wording, faults_in_words
+from decmesh.recording.event_text import EventFormatter, Trouble, faults_in_words
 from plant_server.body.foot_state import FootState
 from protocol.robot.events import Admission, event_of
-from protocol.robot.hardware import FootSheet
+from protocol.robot.hardware import FootSpec
 
 ASK_EVERY_S, ASK_UNWATCHED_EVERY_S = 1 / 30, 0.5
 WATCHED_FOR_S = 3.0
@@ -49,12 +49,12 @@ class RunningRobot:
     A context: on leaving it, nobody asks any more, and the connection can be closed.
     """
 
-    def __init__(self, terminal: Terminal) -> None:
+    def __init__(self, terminal: ControlClient) -> None:
         self.terminal = terminal
         self.over = False
         """The plant is gone, or nobody wants to know."""
         self.status = terminal.status()
-        self.wording = Wording(
+        self.wording = EventFormatter(
             [board["joint"] for board in self.status["boards"]],
             self.status["segments"],
             self.status["tick_s"],
@@ -254,7 +254,7 @@ def _foot(status: dict[str, Any]) -> FootView | None:
     if foot is None:
         return None
     return foot_view(
-        FootSheet(foot["ahead_m"], foot["behind_m"]),
+        FootSpec(foot["ahead_m"], foot["behind_m"]),
         FootState._make(foot[name] for name in FootState._fields),
         status.get("support", {}).get("translation_m", 0.0),
     )

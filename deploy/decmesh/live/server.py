@@ -50,7 +50,7 @@ Routes = Mapping[str, Callable[[Request], Any]]
 send as JSON. `FailedError` and ValueError are sent as `{"refused": reason}` with status 400."""
 
 
-class Exhibit(Protocol):
+class PageSource(Protocol):
     """What is shown: a running robot, or recordings. An attribute `routes` adds `Routes`."""
 
     def about(self) -> Any:
@@ -68,7 +68,7 @@ class PageServer(ThreadingHTTPServer):
 
     daemon_threads = True
 
-    def __init__(self, exhibit: Exhibit, port: int = 0) -> None:
+    def __init__(self, exhibit: PageSource, port: int = 0) -> None:
         """`port`: 0 is any that is free. Raises `FailedError`."""
         self.exhibit = exhibit
         self.token = secrets.token_urlsafe(18)

@@ -10,7 +10,7 @@ from msgspec import Struct
 
 from decmesh.recording.posture import sole_ends_m
 from plant_server.body.foot_state import FootState
-from protocol.robot.hardware import FootSheet
+from protocol.robot.hardware import FootSpec
 from protocol.robot.states import State
 
 PointM = tuple[float, float]
@@ -38,7 +38,7 @@ class FootView(Struct, frozen=True):
     """The point about which the support tilts."""
 
 
-def foot_view(sole: FootSheet, foot: FootState, translation_m: float) -> FootView:
+def foot_view(sole: FootSpec, foot: FootState, translation_m: float) -> FootView:
     """Place a sole in space, above a support that has moved forward by `translation_m`."""
     ends_m = sole_ends_m(sole, np.array([foot.tilt_rad]))[0] + [foot.forward_m, foot.up_m]
     heel_m, toes_m = map(tuple, ends_m.tolist())

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.recording.arrays import LinkHistory, Recording
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.tabular.column_statistics import (
     integer_sum,
 )
@@ -19,19 +19,25 @@ from decmesh.tabular.columns import (
 )
 
 FATES = (
-    FrameFate.HEARD,
-    FrameFate.LATE,
-    FrameFate.LOST,
-    FrameFate.CORRUPT,
-    FrameFate.CUT,
-    FrameFate.DROPPED,
-    FrameFate.SKIPPED,
-    FrameFate.NOBODY,
-    FrameFate.VOID,
-    FrameFate.PENDING,
+    DeliveryStatus.HEARD,
+    DeliveryStatus.LATE,
+    DeliveryStatus.LOST,
+    DeliveryStatus.CORRUPT,
+    DeliveryStatus.CUT,
+    DeliveryStatus.DROPPED,
+    DeliveryStatus.SKIPPED,
+    DeliveryStatus.NOBODY,
+    DeliveryStatus.VOID,
+    DeliveryStatus.PENDING,
 )
 """What a frame that was sent can come to, from good to bad to unknown."""
-MISSED = (FrameFate.LOST, FrameFate.CORRUPT, FrameFate.CUT, FrameFate.DROPPED, FrameFate.VOID)
+MISSED = (
+    DeliveryStatus.LOST,
+    DeliveryStatus.CORRUPT,
+    DeliveryStatus.CUT,
+    DeliveryStatus.DROPPED,
+    DeliveryStatus.VOID,
+)
 """What becomes of a frame that somebody was there to hear, and did not."""
 
 
@@ -41,7 +47,7 @@ class LinkCounts(NamedTuple):
     sender: int
     receiver: int
     sent: int
-    fates: dict[FrameFate, int]
+    fates: dict[DeliveryStatus, int]
     """Each of `FATES`; they add up to `sent`."""
     refused: dict[str, int]
     bytes_sent: int
@@ -62,14 +68,14 @@ def counts(recording: Recording) -> list[LinkCounts]:
     ]
 
 
-def _fate_counts(link: LinkHistory) -> dict[FrameFate, int]:
-    counted = np.zeros(len(FrameFate), np.int64)
+def _fate_counts(link: LinkHistory) -> dict[DeliveryStatus, int]:
+    counted = np.zeros(len(DeliveryStatus), np.int64)
     for block in blocks(len(link.sent)):
-        counted += np.bincount(link.fate[block][link.sent[block]], minlength=len(FrameFate))
+        counted += np.bincount(link.fate[block][link.sent[block]], minlength=len(DeliveryStatus))
     return {fate: int(counted[fate]) for fate in FATES}
 
 
-def total(links: Sequence[LinkCounts]) -> tuple[int, dict[FrameFate, int]]:
+def total(links: Sequence[LinkCounts]) -> tuple[int, dict[DeliveryStatus, int]]:
     """Frames sent and their fates, over all links."""
     fates = {fate: sum(link.fates[fate] for link in links) for fate in FATES}
     return sum(link.sent for link in links), fates
@@ -87,7 +93,7 @@ def missed_share(link: LinkHistory, bin_ticks: int) -> Floats:
         bins = np.arange(block.start, block.stop) // bin_ticks
         sent, fate = link.sent[block], link.fate[block]
         missed = sent & np.isin(fate, MISSED)
-        counted = missed | (sent & np.isin(fate, (FrameFate.HEARD, FrameFate.LATE)))
+        counted = missed | (sent & np.isin(fate, (DeliveryStatus.HEARD, DeliveryStatus.LATE)))
         of += np.bincount(bins[counted], minlength=length)
         lost += np.bincount(bins[missed], minlength=length)
     share: Floats = np.divide(lost, of, out=np.full(length, np.nan), where=of > 0)

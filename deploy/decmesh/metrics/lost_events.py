@@ -9,7 +9,7 @@ from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from decmesh.recording.event_text import Wording
+from decmesh.recording.event_text import EventFormatter
 from protocol.robot.body_changes import BodyCommand, Refit
 from protocol.robot.events import (
     Admission,
@@ -40,14 +40,14 @@ class LostEvent(NamedTuple):
     reason: str
 
 
-def event_name(wording: Wording, event: ScenarioEvent) -> str:
+def event_name(wording: EventFormatter, event: ScenarioEvent) -> str:
     """Identify an event by its time and its command."""
     return f"the event at {event.tick * wording.tick_s:.10g} s ({wording.event(event.command)})"
 
 
 def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) -> Iterator[str]:
     """Yield a line for each lost event. If the run ended early, its ending explains the rest."""
-    wording, ticks = Wording.of(scenario), scenario.run.ticks
+    wording, ticks = EventFormatter.of(scenario), scenario.run.ticks
     executed, pending = _matched(scenario, timeline)
     lost = list(_without_effect(scenario, timeline, executed))
     for event in pending if complete else ():
@@ -88,7 +88,7 @@ def unfinished_fault_notes(scenario: Scenario) -> Iterator[str]:
         more = f" and {len(ends) - 1:,} more" if len(ends) > 1 else ""
         yield (
             f"a timed fault outlasts the run of {ticks * scenario.run.tick_s:.10g} s, so its end"
-            f" will not be executed: {event_name(Wording.of(scenario), ends[0])}{more}"
+            f" will not be executed: {event_name(EventFormatter.of(scenario), ends[0])}{more}"
         )
 
 

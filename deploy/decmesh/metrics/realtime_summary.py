@@ -5,7 +5,7 @@ from typing import TypedDict, cast
 import numpy as np
 
 from decmesh.metrics.latency import spread
-from decmesh.recording.realtime_times import OwnTimeBoardTimes, RealtimeTimes
+from decmesh.recording.realtime_times import RealtimeBoardTimes, RealtimeTimes
 from decmesh.tabular.column_statistics import integer_sum
 from decmesh.tabular.columns import Floats
 
@@ -121,7 +121,7 @@ def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:
     }
 
 
-def _deadlines(board: OwnTimeBoardTimes) -> DeadlineKeys:
+def _deadlines(board: RealtimeBoardTimes) -> DeadlineKeys:
     late, skipped = integer_sum(board.late), integer_sum(board.skipped)
     periods = len(board.late) + skipped
     return {
@@ -138,7 +138,7 @@ def _deadlines(board: OwnTimeBoardTimes) -> DeadlineKeys:
     }
 
 
-def _elections(board: OwnTimeBoardTimes, epochs: int | None) -> ElectionKeys:
+def _elections(board: RealtimeBoardTimes, epochs: int | None) -> ElectionKeys:
     epochs = epochs if board.traced else None
     decided_ms = board.decision_ms[np.isfinite(board.decision_ms)]
     return {

@@ -22,7 +22,7 @@ from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_ev
 from decmesh.metrics.lost_posture import SampledJoints, lost_postures
 from decmesh.metrics.sole_needed import SoleNeeded, sole_needed
 from decmesh.recording.epochs import Epochs
-from decmesh.recording.event_text import Wording
+from decmesh.recording.event_text import EventFormatter
 from decmesh.recording.realtime_times import RealtimeTimes, SilentLink
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_rows, parts
@@ -178,7 +178,7 @@ def _not_reached(run: Trajectory) -> str:
     if not (pending := pending_events(run.scenario, run.events)):
         return ""
     rest = f"and {len(pending) - 1:,} more were" if len(pending) > 1 else "was"
-    return f"; {event_name(Wording.of(run.scenario), pending[0])} {rest} not executed"
+    return f"; {event_name(EventFormatter.of(run.scenario), pending[0])} {rest} not executed"
 
 
 def _lost_events(evidence: RunEvidence) -> Iterator[RunVerdict]:

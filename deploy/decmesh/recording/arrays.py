@@ -9,13 +9,13 @@ Rule 3: the history of a link follows the frame, by the tick in which it was sai
 from dataclasses import dataclass
 from typing import Any
 
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Flags, Integers
 
-__all__ = ["FrameFate", "LinkHistory", "Recording"]
+__all__ = ["DeliveryStatus", "LinkHistory", "Recording"]
 
 NOT_HEARD = -1
 """In arrays, in place of the tick in which a frame was heard."""
@@ -28,7 +28,7 @@ class LinkHistory:
     sent: Flags
     """Whether a frame was sent, as far as the plant got to know: its sender answered, (T,)."""
     fate: Integers
-    """`FrameFate`, (T,)."""
+    """`DeliveryStatus`, (T,)."""
     heard_tick: Integers
     """The tick in which it was first used, or `NOT_HEARD`, (T,)."""
     frame_bytes: Integers

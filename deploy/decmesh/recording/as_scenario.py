@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from decmesh.failure import FailedError
 from decmesh.launch.twin import Twin
-from decmesh.recording.event_text import Wording
+from decmesh.recording.event_text import EventFormatter
 from decmesh.recording.reading import read_recording
 from decmesh.recording.replay.custom import named_controllers, shipped_files
 from decmesh.recording.schedule import schedule_of
@@ -27,7 +27,7 @@ from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import FILE_BYTES_MAX, WrittenScenario
 from decmesh.scenario.writing import EXTENDS, toml
 from decmesh.upgrade.origin import Origin
-from module_agent.assembly import quickest
+from module_agent.assembly import build_board
 from plant_server.session.record import BY_ITSELF
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
@@ -66,7 +66,7 @@ def saved_scenario(path: Path) -> SavedScenario:
     if run.ending not in BY_ITSELF:
         scenario = replace(scenario, run=replace(scenario.run, ticks=run.end_tick), events=())
     schedule = schedule_of(run.events, scenario, run.end_tick)
-    tables, wording = scenario_tables(scenario), Wording.of(scenario)
+    tables, wording = scenario_tables(scenario), EventFormatter.of(scenario)
     if any(named.sha256 in shipped_files() for named in named_controllers(scenario)):
         tables = {EXTENDS: "paper"} | tables  # The built-in controllers are in its folder.
     body = toml(tables)
@@ -93,7 +93,7 @@ def same_motion(saved: SavedScenario, on_tick: Callable[[int], None]) -> bool | 
     """Simulate the file and compare its motion; None if this machine cannot simulate it."""
     assert saved.simulable is not None
     try:
-        twin = Twin(saved.simulable, quickest)
+        twin = Twin(saved.simulable, build_board)
     except ScenarioError:
         return None
     digest = sha256()

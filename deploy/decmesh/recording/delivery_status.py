@@ -10,7 +10,7 @@ NEVER = NO_TICK
 """In place of the tick in which a frame was heard; -1 is one of the warm-up."""
 
 
-class FrameFate(IntEnum):
+class DeliveryStatus(IntEnum):
     """What became of a link frame in the end."""
 
     HEARD = 0
@@ -43,6 +43,6 @@ class FrameOutcome(Struct, frozen=True, gc=False):
 
     link: tuple[int, int]
     said_tick: int
-    fate: FrameFate
+    fate: DeliveryStatus
     heard_tick: int
     """When it was used first, or `NEVER`."""

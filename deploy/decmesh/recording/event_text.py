@@ -17,7 +17,7 @@ from protocol.robot.events import (
     Disturbance,
     EnergyLoss,
     Event,
-    Excuse,
+    FrameWaived,
     FreshTorque,
     LinkChange,
     LinkCommand,
@@ -48,7 +48,7 @@ from protocol.robot.structure import all_pairs
 
 ALL_LINKS, APART, NO_BOARD = "all links", "partitioned", "no board"
 Pair = tuple[int, int]
-Trouble = BoardFault | Departure | MidwayDeparture | Excuse | StaleTorque | ModuleRejection
+Trouble = BoardFault | Departure | MidwayDeparture | FrameWaived | StaleTorque | ModuleRejection
 """What nobody has ordered, and somebody should know of."""
 OfBoard = (
     Ready
@@ -64,7 +64,7 @@ OfBoard = (
 """What happens to one board, but for commands."""
 
 
-class Wording:
+class EventFormatter:
     """Describes events using the joint and segment names of one robot."""
 
     def __init__(
@@ -104,7 +104,7 @@ class Wording:
             return f"{self.segments[event.link]}: {self._of_body(event)}"
         if isinstance(event, SupportCommand):
             return f"the support begins to {self.moved(event)}"
-        if isinstance(event, Excuse | Sides | Tipping):
+        if isinstance(event, FrameWaived | Sides | Tipping):
             return self._of_robot(event)
         if isinstance(event, ReferenceChange | SensorFault | Plugging | Attach):
             return f"{self.joints[event.board]}: {self._of_command(event)}"
@@ -159,9 +159,9 @@ class Wording:
             case _:
                 assert_never(event)
 
-    def _of_robot(self, event: Excuse | Sides | Tipping) -> str:
+    def _of_robot(self, event: FrameWaived | Sides | Tipping) -> str:
         match event:
-            case Excuse(sender, receiver):
+            case FrameWaived(sender, receiver):
                 return (
                     f"{self.joints[receiver]}: continues without a frame from {self.joints[sender]}"
                 )

@@ -14,7 +14,7 @@ import numpy as np
 
 from decmesh.recording.arrays import Recording
 from decmesh.recording.changing_body import as_it_was
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.mcap.channels import EVENT
 from decmesh.recording.posture import com_m
@@ -97,7 +97,7 @@ def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
     yield "plant_closed_ns", recording.closed_ns[rows]
     for (sender, receiver), frames in recording.links.items():
         link_name = f"{run.joints[sender]}_to_{run.joints[receiver]}"
-        yield f"{link_name}_fate", _words(frames.fate[rows], FrameFate)
+        yield f"{link_name}_fate", _words(frames.fate[rows], DeliveryStatus)
         yield f"{link_name}_heard_tick", frames.heard_tick[rows]
         yield f"{link_name}_size_bytes", frames.frame_bytes[rows]
         yield f"{link_name}_sent_ns", frames.sent_ns[rows]

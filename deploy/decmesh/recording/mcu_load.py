@@ -9,7 +9,7 @@ from decmesh.recording.chunk import AHEAD_TICKS_MAX, RecordChunk
 from decmesh.tabular.columns import ColumnBuffer, Floats
 from decmesh.tabular.percentiles import histogram_percentiles
 from protocol.process.streams import one_line
-from protocol.robot.mcu import McuSheet
+from protocol.robot.mcu import McuSpec
 from protocol.robot.scenario import Scenario
 from protocol.wire.mcu import SHARE_WHOLE, FunctionShare, Mcu
 
@@ -93,7 +93,7 @@ class McuLoadBuilder:
 
 
 class _BoardLoad:
-    def __init__(self, sheet: McuSheet, tick_s: float) -> None:
+    def __init__(self, sheet: McuSpec, tick_s: float) -> None:
         self.histogram: Counter[int] = Counter()
         self._sheet, self.budget = sheet, sheet.budget(tick_s)
         self._most = self._overruns = self._stack_bytes = self._flash_bytes = self._ram_bytes = 0

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from decmesh.tabular.columns import Floats
-from protocol.robot.hardware import FootSheet
+from protocol.robot.hardware import FootSpec
 from protocol.robot.scenario import BoardSettings, structure_of
 
 
@@ -39,7 +39,7 @@ def com_m(boards: Sequence[BoardSettings], orientations_rad: Floats, joint: int 
     return centre
 
 
-def sole_ends_m(sole: FootSheet, tilt_rad: Floats) -> Floats:
+def sole_ends_m(sole: FootSpec, tilt_rad: Floats) -> Floats:
     """Return heel and toes relative to the ankle for each tilt of the foot, (S, 2, 2)."""
     forward = np.stack([np.cos(tilt_rad), -np.sin(tilt_rad)], axis=-1)
     return np.stack([-sole.behind_m * forward, sole.ahead_m * forward], axis=1)

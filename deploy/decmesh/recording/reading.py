@@ -13,7 +13,7 @@ from decmesh.launch.twin import no_collector
 from decmesh.progress import ticks_shown
 from decmesh.recording.arrays import NOT_HEARD, LinkHistory, Recording
 from decmesh.recording.chunk import RecordChunk
-from decmesh.recording.delivery_status import NEVER, FrameFate
+from decmesh.recording.delivery_status import NEVER, DeliveryStatus
 from decmesh.recording.epochs import epochs
 from decmesh.recording.logical_digest import LogicalDigest
 from decmesh.recording.mcap import channels, topics, viewer_schema
@@ -27,7 +27,7 @@ from decmesh.tabular.columns import ColumnBuffer, Integers, blockwise
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario
 
-FATES = {fate.name.lower(): int(fate) for fate in FrameFate}
+FATES = {fate.name.lower(): int(fate) for fate in DeliveryStatus}
 UNUSED = frozenset(
     kind.name for kind in (channels.OBSERVATION, channels.EPOCH, *viewer_schema.CHANNELS.values())
 )
@@ -141,7 +141,7 @@ class _LinkBuilder:
         self._pairs = [(other, board) for board, near in enumerate(scenario.near) for other in near]
         self._columns = [
             ColumnBuffer(np.int64, len(self._pairs), fill=fill)
-            for fill in (FrameFate.UNSAID, NOT_HEARD, 0)
+            for fill in (DeliveryStatus.UNSAID, NOT_HEARD, 0)
         ]
 
     def add(self, chunk: RecordChunk) -> None:

@@ -33,7 +33,7 @@ TURN_FIELDS = ("incarnation", *TickTrace._fields[:-1])
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class OwnTimeBoardTimes:
+class RealtimeBoardTimes:
     """One board: its K turns, the T ticks of the plant, and E epochs."""
 
     rate_hz: float
@@ -94,7 +94,7 @@ class SilentLink(NamedTuple):
 class RealtimeTimes:
     """A run."""
 
-    boards: list[OwnTimeBoardTimes]
+    boards: list[RealtimeBoardTimes]
     policy: str
     """What boards do about a missed deadline."""
     round_ms: float
@@ -204,7 +204,7 @@ class _TimingAnalysis:
         self.tick_ms = run.tick_s * 1e3
         self.epochs = epoch_numbers(run) if run.scenario.election.enabled else range(0)
 
-    def board(self, board: int, table: Integers) -> OwnTimeBoardTimes:
+    def board(self, board: int, table: Integers) -> RealtimeBoardTimes:
         scenario, tick_ms = self._run.scenario, self.tick_ms
         period_ms = (scenario.boards[board].ticks_per_period or 1) * tick_ms
 
@@ -214,7 +214,7 @@ class _TimingAnalysis:
 
             return blockwise(len(table), part)
 
-        return OwnTimeBoardTimes(
+        return RealtimeBoardTimes(
             rate_hz=1e3 / period_ms,
             due_s=column(lambda turns: turns["slot"] * period_ms / 1e3),
             late=column(lambda turns: turns["marks"] & Mark.LATE > 0),

@@ -9,8 +9,8 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby, zip_longest
 from typing import NamedTuple, assert_never
 
-from decmesh.recording.event_text import Wording
-from plant_server.session.command_queue import Agenda, StartUp
+from decmesh.recording.event_text import EventFormatter
+from plant_server.session.command_queue import CommandQueue, StartUp
 from plant_server.session.config import plant_config
 from protocol.robot.clocks import Clock
 from protocol.robot.events import (
@@ -18,7 +18,7 @@ from protocol.robot.events import (
     Command,
     Departure,
     Event,
-    Excuse,
+    FrameWaived,
     MidwayDeparture,
     Plug,
     Plugging,
@@ -59,14 +59,14 @@ def schedule_of(events: Sequence[tuple[int, Event]], scenario: Scenario, end_tic
     if not found:
         return Schedule(commands, None)
     tick, event, why = min(found, key=lambda entry: entry[0])
-    at_s, words = tick * scenario.run.tick_s, Wording.of(scenario).event(event)
+    at_s, words = tick * scenario.run.tick_s, EventFormatter.of(scenario).event(event)
     return Schedule(commands, f"not exact from {at_s:.10g} s ({words}): {why}")
 
 
 def _unschedulable(event: Event, scenario: Scenario) -> str | None:
     if isinstance(event, MidwayDeparture):
         return "the board left in the middle of a tick, and the file unplugs it earlier"
-    if isinstance(event, Excuse):
+    if isinstance(event, FrameWaived):
         return "the frame was lost on the real network, and the file delivers it"
     if isinstance(event, Departure) and event.why != "unplugged":
         detached = "the module stayed attached without its board, and the file detaches it"
@@ -139,7 +139,7 @@ def _played(
     commands: list[Timed], scenario: Scenario, end_tick: int
 ) -> Iterator[tuple[int, Event]]:
     """Yield the effects of a schedule as the plant would apply it."""
-    agenda = Agenda(list(commands))
+    agenda = CommandQueue(list(commands))
     start_up, present = StartUp(plant_config(scenario), agenda), set(scenario.built_in)
     for tick in range(end_tick):
         if (command := agenda.due(tick)) is None:

@@ -1,10 +1,10 @@
 """Labels for the delivery status of a frame, shared by charts and tables."""
 
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 
-LABELS = {FrameFate.HEARD: "on time", FrameFate.NOBODY: "no receiver"}
+LABELS = {DeliveryStatus.HEARD: "on time", DeliveryStatus.NOBODY: "no receiver"}
 
 
-def delivery_label(fate: FrameFate) -> str:
+def delivery_label(fate: DeliveryStatus) -> str:
     """Return the label shown in the report."""
     return LABELS.get(fate, fate.name.lower())

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from msgspec import Struct, to_builtins
 
 from decmesh.recording.arrays import Recording
-from decmesh.recording.event_text import Wording
+from decmesh.recording.event_text import EventFormatter
 from protocol.robot.scenario import Scenario
 
 NONE = "-"
@@ -85,7 +85,7 @@ def _of_scenario(scenario: Scenario) -> Iterator[tuple[str, str]]:
             yield from _leaves(name, getattr(scenario, name))
     for board in scenario.boards:
         yield from _leaves(f"board.{board.joint}", board)
-    wording = Wording.of(scenario)
+    wording = EventFormatter.of(scenario)
     for clause in wording.standing():
         yield clause, HAS
     for event in scenario.events:

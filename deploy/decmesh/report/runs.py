@@ -12,7 +12,7 @@ from decmesh.recording.reading import read_recording
 from decmesh.recording.time_range import EXCERPT, WHOLE_RUN, TimeRange
 from decmesh.report.differences import differences, names_of
 from decmesh.report.page import Remark
-from decmesh.report.sections.event_timeline import Happening, Span, happenings, timeline
+from decmesh.report.sections.event_timeline import EventEntry, Span, happenings, timeline
 from decmesh.tabular.column_statistics import (
     parts,
 )
@@ -33,7 +33,7 @@ class ReportedRun:
     epochs: Epochs | None
     links: Sequence[LinkCounts]
     happened: Sequence[Span]
-    happenings: Sequence[Happening]
+    happenings: Sequence[EventEntry]
 
     @property
     def joints(self) -> list[str]:

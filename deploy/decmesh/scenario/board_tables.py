@@ -13,18 +13,18 @@ from typing import Annotated, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from decmesh.scenario.event_tables import BodyNames
+from decmesh.scenario.event_tables import EventContext
 from decmesh.scenario.ticks import whole_ticks
 from protocol.robot.hardware import (
     LUMPED_DELAY_TICKS_MAX,
-    ClockSheet,
-    EstimatorSheet,
-    FootSheet,
-    MotorSheet,
+    ClockSpec,
+    EstimatorSpec,
+    FootSpec,
+    MotorSpec,
     PassiveElement,
-    StopSheet,
+    StopSpec,
 )
-from protocol.robot.sensors import SensorName, SensorSheet, sensors_of
+from protocol.robot.sensors import SensorName, SensorSpec, sensors_of
 
 NotNegative = Annotated[float, Field(ge=0, allow_inf_nan=False)]
 Positive = Annotated[float, Field(gt=0, allow_inf_nan=False)]
@@ -187,10 +187,10 @@ class BoardHardware(BaseModel):
     estimators: EstimatorTable | None = None
 
 
-def clock_sheet(clock: ClockTable, tick_ms: float) -> ClockSheet:
+def clock_sheet(clock: ClockTable, tick_ms: float) -> ClockSpec:
     """A clock in seconds and ticks."""
     overruns = {whole_ticks(at_s * 1e3, tick_ms) or 0 for at_s in clock.overrun_at_s}
-    return ClockSheet(
+    return ClockSpec(
         skew_ppm=clock.skew_ppm,
         jitter_s=clock.jitter_ms / 1e3,
         start_up_ticks=whole_ticks(clock.start_up_ms, tick_ms) or 0,
@@ -199,9 +199,9 @@ def clock_sheet(clock: ClockTable, tick_ms: float) -> ClockSheet:
     )
 
 
-def sensor_sheet(sensors: SensorTable) -> SensorSheet:
+def sensor_sheet(sensors: SensorTable) -> SensorSpec:
     """Sensors in SI units."""
-    return SensorSheet(
+    return SensorSpec(
         encoder_step_rad=2.0 * pi / 2**sensors.encoder_bits if sensors.encoder_bits else 0.0,
         encoder_offset_rad=radians(sensors.encoder_offset_deg),
         differentiates=sensors.joint_rate == "encoder",
@@ -220,9 +220,9 @@ def sensor_sheet(sensors: SensorTable) -> SensorSheet:
     )
 
 
-def motor_sheet(actuator: ActuatorTable) -> MotorSheet:
+def motor_sheet(actuator: ActuatorTable) -> MotorSpec:
     """A motor in SI units."""
-    return MotorSheet(
+    return MotorSpec(
         torque_rate_nm_s=actuator.torque_rate_nm_s,
         torque_step_nm=actuator.torque_step_nm,
         lag_s=actuator.lag_ms / 1e3,
@@ -239,26 +239,26 @@ def passive_element(passive: PassiveTable) -> PassiveElement:
     )
 
 
-def stop_sheet(stops: StopTable) -> StopSheet | None:
+def stop_sheet(stops: StopTable) -> StopSpec | None:
     """Stops in SI units."""
     if stops.low_deg is None and stops.high_deg is None:
         return None
-    return StopSheet(
+    return StopSpec(
         low_rad=None if stops.low_deg is None else radians(stops.low_deg),
         high_rad=None if stops.high_deg is None else radians(stops.high_deg),
     )
 
 
-def foot_sheet(foot: FootTable | None) -> FootSheet | None:
+def foot_sheet(foot: FootTable | None) -> FootSpec | None:
     """The sole of a board that stands on the ground."""
-    return None if foot is None else FootSheet(foot.ahead_m, foot.behind_m)
+    return None if foot is None else FootSpec(foot.ahead_m, foot.behind_m)
 
 
-def estimator_sheet(table: EstimatorTable | None, tick_ms: float) -> EstimatorSheet | None:
+def estimator_sheet(table: EstimatorTable | None, tick_ms: float) -> EstimatorSpec | None:
     """Estimators in SI units and ticks."""
     if table is None:
         return None
-    return EstimatorSheet(
+    return EstimatorSpec(
         servo_gain=table.servo_gain,
         gravity_gain=table.gravity_gain,
         gravity_threshold_rad=radians(table.gravity_threshold_deg),
@@ -282,7 +282,7 @@ def sensor_names(board: BoardHardware) -> tuple[SensorName, ...]:
     return sensors_of(sensor_sheet(board.sensors), imu=board.imu, force_plate=board.force_plate)
 
 
-def hardware_misfits(i: int, board: BoardHardware, body: BodyNames) -> Iterator[str]:
+def hardware_misfits(i: int, board: BoardHardware, body: EventContext) -> Iterator[str]:
     """What is wrong between the values of board i's hardware, each as `path: reason`."""
     path = f"board.{i}"
     yield from _clock_misfits(f"{path}.clock", board.clock, body)
@@ -315,7 +315,7 @@ def sensor_misfits(path: str, board: BoardHardware) -> Iterator[str]:
         )
 
 
-def _estimator_misfits(path: str, board: BoardHardware, body: BodyNames) -> Iterator[str]:
+def _estimator_misfits(path: str, board: BoardHardware, body: EventContext) -> Iterator[str]:
     if board.estimators is None:
         return
     further_ms, path = board.estimators.further_delay_ms, f"{path}.estimators.further_delay_ms"
@@ -326,7 +326,7 @@ def _estimator_misfits(path: str, board: BoardHardware, body: BodyNames) -> Iter
         yield f"{path}: {ticks:,} ticks exceed the limit of {LUMPED_DELAY_TICKS_MAX:,} ticks"
 
 
-def _clock_misfits(path: str, clock: ClockTable, body: BodyNames) -> Iterator[str]:
+def _clock_misfits(path: str, clock: ClockTable, body: EventContext) -> Iterator[str]:
     overruns = enumerate(clock.overrun_at_s)
     times_ms = {
         "start_up_ms": clock.start_up_ms,

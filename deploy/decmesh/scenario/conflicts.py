@@ -17,7 +17,7 @@ from decmesh.scenario.addresses import address_misfits, exposure_misfits
 from decmesh.scenario.board_tables import hardware_misfits, realtime_clock_misfits, sensor_names
 from decmesh.scenario.event_tables import (
     AnyEvent,
-    BodyNames,
+    EventContext,
     commands,
     standing_links,
 )
@@ -35,11 +35,11 @@ from decmesh.scenario.tables import (
     SocketTable,
     StrictTable,
 )
-from decmesh.scenario.ticks import MeaningError, whole_ticks
+from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from protocol.process.certificates import certificate_name_conflicts
 from protocol.robot.body_changes import BodyCommand, LoadError, refitted
 from protocol.robot.events import Command
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.wire.access import PLANT
 
 AnyTable = TypeVar("AnyTable", bound=StrictTable)
@@ -238,30 +238,30 @@ def _stop_misfits(boards: list[BoardTable]) -> Iterator[str]:
             )
 
 
-def _event_misfits(tree: dict[str, Any], body: BodyNames) -> Iterator[str]:
+def _event_misfits(tree: dict[str, Any], body: EventContext) -> Iterator[str]:
     """Names and times that mean nothing for this body."""
     links, events = tree.get("link", []), tree.get("event", [])
     for i, entry in enumerate(links if _is_list(links) else []):
         with suppress(ValidationError):  # That has been complained about already.
             try:
                 standing_links(StandingLink.model_validate(entry), body)
-            except MeaningError as error:
+            except ResolutionError as error:
                 yield f"link.{i}.{error}"
     found: list[tuple[int, int, Command]] = []
     for i, entry in enumerate(events if _is_list(events) else []):
         with suppress(ValidationError):
             try:
                 due = commands(_EVENT.validate_python(entry), [], body)
-            except MeaningError as error:
+            except ResolutionError as error:
                 yield f"event.{i}.{error}"
             else:
                 found += ((tick, i, command) for tick, command in due)
     yield from _load_misfits(found, body)
 
 
-def _load_misfits(events: list[tuple[int, int, Command]], body: BodyNames) -> Iterator[str]:
+def _load_misfits(events: list[tuple[int, int, Command]], body: EventContext) -> Iterator[str]:
     """Loads that cannot be taken off, as nobody has put them on; each with tick and place."""
-    links: Sequence[Link] = body.links
+    links: Sequence[Segment] = body.links
     for _tick, i, command in sorted(events, key=itemgetter(0)):
         if isinstance(command, BodyCommand) and command.link not in body.sockets:
             try:
@@ -277,9 +277,9 @@ def body_of(
     *,
     reach: int = 1,
     sockets: int = 0,
-) -> BodyNames:
+) -> EventContext:
     """What names and times in events stand for; the last `sockets` boards are sockets."""
-    return BodyNames(
+    return EventContext(
         joints=[board.joint for board in boards],
         near=structure_from(boards).within(reach),
         segments=[board.link.name for board in boards],

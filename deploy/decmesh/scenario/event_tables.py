@@ -19,15 +19,15 @@ from typing import Annotated, Any, Literal, NamedTuple, Self, assert_never
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from decmesh.scenario.link_fault_tables import LinkFaultTable, LinkName, StandingLink
-from decmesh.scenario.segment_tables import LinkSheetTable, link_of
+from decmesh.scenario.segment_tables import SegmentSpecTable, link_of
 from decmesh.scenario.sensor_faults import FaultAmounts, fault_amount
 from decmesh.scenario.stimulus_tables import Amplitude, AnyStimulus, sized
-from decmesh.scenario.ticks import MeaningError, whole
+from decmesh.scenario.ticks import ResolutionError, whole
 from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot import events
 from protocol.robot.body_changes import Load, Swap, said_of
 from protocol.robot.events import DELAY_TICKS_MAX, PERFECT, Command, EventError, Pairs
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.scenario import LinkFaults
 from protocol.robot.sensors import ALL, Faultable, FaultKind
@@ -160,7 +160,7 @@ class PlugTable(EventTable):
     do: Literal["unplug", "plug"]
     joint: str
     """Joint of the affected board."""
-    link: LinkSheetTable | None = None
+    link: SegmentSpecTable | None = None
     """Replacement segment installed with the board. Default: keep the current segment."""
     module: str | dict[str, Any] | None = None
     """Module for an empty socket: a file, a built-in module's name, or the file's keys."""
@@ -219,7 +219,7 @@ AnyEvent = Annotated[
 ]
 
 
-class BodyNames(NamedTuple):
+class EventContext(NamedTuple):
     """What names and times in events stand for."""
 
     joints: Sequence[str]
@@ -228,7 +228,7 @@ class BodyNames(NamedTuple):
     segments: Sequence[str]
     sensors: Sequence[Sequence[str]]
     """Of each board."""
-    links: Sequence[Link]
+    links: Sequence[Segment]
     """Data sheets, as they are at first."""
     tick_ms: float
     ticks: int
@@ -244,30 +244,30 @@ def directed_pairs(link: str, joints: Sequence[str], near: Near, *, one_way: boo
     """Directed links (sender, receiver) that a name stands for; none stand for all.
 
     In `left-knee-hip`, the first dash stands for the underscore of `left_knee`.
-    Raises `MeaningError`.
+    Raises `ResolutionError`.
     """
     if link == "all":
         return ()
     words = link.split("-")
     if len(words) == 1:
-        raise MeaningError(
+        raise ResolutionError(
             f"link: invalid link {link!r}; expected two joints, e.g. {'-'.join(joints[:2])}"
         )
     ends = [("_".join(words[:end]), "_".join(words[end:])) for end in range(1, len(words))]
     names = max(ends, key=lambda pair: len(set(pair) & set(joints)))
     for name in names:
         if name not in joints:
-            raise MeaningError(f"link: unknown joint {name!r}; choose from {', '.join(joints)}")
+            raise ResolutionError(f"link: unknown joint {name!r}; choose from {', '.join(joints)}")
     sender, receiver = (joints.index(name) for name in names)
     if sender not in near[receiver]:
-        raise MeaningError(
+        raise ResolutionError(
             f"link: {names[0]} and {names[1]} are not neighbours; name two connected joints"
         )
     there, back = (sender, receiver), (receiver, sender)
     return (there,) if one_way else (there, back)
 
 
-def changes(table: LinkFaultTable, body: BodyNames) -> dict[str, float]:
+def changes(table: LinkFaultTable, body: EventContext) -> dict[str, float]:
     """Give the parameters of a link as `protocol.robot.events.LinkParameters` has them."""
     found = {}
     for name, value in table.model_dump(include=set(LinkFaultTable.model_fields)).items():
@@ -276,20 +276,22 @@ def changes(table: LinkFaultTable, body: BodyNames) -> dict[str, float]:
         if name.endswith("_ms"):
             ticks = whole(value, body.tick_ms, name)
             if ticks > DELAY_TICKS_MAX:
-                raise MeaningError(f"{name}: {ticks} ticks exceed the limit of {DELAY_TICKS_MAX}")
+                raise ResolutionError(
+                    f"{name}: {ticks} ticks exceed the limit of {DELAY_TICKS_MAX}"
+                )
             found[name.replace("_ms", "_ticks")] = float(ticks)
         else:
             found[name] = float(value)
     return found
 
 
-def standing_links(table: StandingLink, body: BodyNames) -> list[LinkFaults]:
+def standing_links(table: StandingLink, body: EventContext) -> list[LinkFaults]:
     """Resolve a `[[link]]` table, for each directed link."""
     pairs = directed_pairs(table.link, body.joints, body.near, one_way=table.one_way)
     return [LinkFaults(*pair, changes(table, body)) for pair in pairs or all_pairs(body.near)]
 
 
-def merged_links(tables: Sequence[StandingLink], body: BodyNames) -> list[LinkFaults]:
+def merged_links(tables: Sequence[StandingLink], body: EventContext) -> list[LinkFaults]:
     """Resolve all `[[link]]` tables: one entry for each directed link, later tables on top."""
     found: dict[tuple[int, int], dict[str, float]] = {}
     for table in tables:
@@ -299,12 +301,12 @@ def merged_links(tables: Sequence[StandingLink], body: BodyNames) -> list[LinkFa
 
 
 def commands(
-    event: "AnyEvent", standing: Sequence[LinkFaults], body: BodyNames
+    event: "AnyEvent", standing: Sequence[LinkFaults], body: EventContext
 ) -> list[tuple[int, Command]]:
-    """Resolve an `[[event]]` table to commands with their ticks. Raises `MeaningError`."""
+    """Resolve an `[[event]]` table to commands with their ticks. Raises `ResolutionError`."""
     tick = whole(event.at_s * 1e3, body.tick_ms, "at_s")
     if tick >= body.ticks:
-        raise MeaningError(
+        raise ResolutionError(
             f"at_s: {event.at_s:g} s is not before the end of the run; use an earlier time or"
             " increase run.duration_s"
         )
@@ -324,7 +326,7 @@ def commands(
             events.check_event(command, list(body.joints), body.near)
     except EventError as error:
         key = "command" if isinstance(event, ResolvedCommandTable) else "do"
-        raise MeaningError(f"{key}: {error}") from error
+        raise ResolutionError(f"{key}: {error}") from error
     return found
 
 
@@ -343,7 +345,7 @@ Commanding = (
 """What becomes one command."""
 
 
-def _command(event: Commanding, body: BodyNames) -> Command:
+def _command(event: Commanding, body: EventContext) -> Command:
     """The one command that an event becomes."""
     command: Command
     match event:
@@ -375,53 +377,57 @@ def _command(event: Commanding, body: BodyNames) -> Command:
     return command
 
 
-def _resolved_command(text: str, body: BodyNames) -> Command:
+def _resolved_command(text: str, body: EventContext) -> Command:
     try:
         command = events.command_of(json.loads(text))
     except (ValueError, RecursionError) as error:
-        raise MeaningError(f"command: {error}; expected e.g. '[\"push\", 0, 20.0, 100]'") from error
+        raise ResolutionError(
+            f"command: {error}; expected e.g. '[\"push\", 0, 20.0, 100]'"
+        ) from error
     if isinstance(command, Attach) and command.board not in body.sockets:
-        raise MeaningError(f"command: board {command.board} is not a socket; use a [[socket]]")
+        raise ResolutionError(f"command: board {command.board} is not a socket; use a [[socket]]")
     return command
 
 
-def _plugging(event: PlugTable, body: BodyNames) -> events.Plugging | Attach:
+def _plugging(event: PlugTable, body: EventContext) -> events.Plugging | Attach:
     board = _index(event.joint, body.joints, "joint")
     if event.module is None:
         return events.Plug(board) if event.do == "plug" else events.Unplug(board)
     if board not in body.sockets or body.read_module is None:
-        raise MeaningError(f"module: {event.joint} is not a socket; declare one with [[socket]]")
+        raise ResolutionError(f"module: {event.joint} is not a socket; declare one with [[socket]]")
     try:
         return Attach(board, body.read_module(event.module))
     except ModuleError as error:
-        raise MeaningError(f"module: {error}") from error
+        raise ResolutionError(f"module: {error}") from error
 
 
-def _point_m(event: WrenchTable | LoadTable, link: int, body: BodyNames) -> float:
+def _point_m(event: WrenchTable | LoadTable, link: int, body: EventContext) -> float:
     if event.point_m is None and link in body.sockets:
-        raise MeaningError(f"point_m: required for the socket {event.segment}, whose module varies")
+        raise ResolutionError(
+            f"point_m: required for the socket {event.segment}, whose module varies"
+        )
     return body.links[link].com_m if event.point_m is None else event.point_m
 
 
-def _wrench(event: WrenchTable, body: BodyNames) -> events.Wrench:
+def _wrench(event: WrenchTable, body: EventContext) -> events.Wrench:
     link = _index(event.segment, body.segments, "segment")
     at_m = _point_m(event, link, body)
     acting = float(event.forward_n), float(event.up_n), float(event.moment_nm)
     if not any(acting):
-        raise MeaningError("forward_n: a wrench needs a non-zero forward_n, up_n or moment_nm")
+        raise ResolutionError("forward_n: a wrench needs a non-zero forward_n, up_n or moment_nm")
     given = Amplitude(1.0, None, max(map(abs, acting)))
     _, stimulus = sized(event.stimulus, given, unit="", folders=body.folders)
     return events.Wrench(link, float(at_m), *acting, stimulus)
 
 
-def _load(event: LoadTable, body: BodyNames) -> Load:
+def _load(event: LoadTable, body: EventContext) -> Load:
     link = _index(event.segment, body.segments, "segment")
     at_m = _point_m(event, link, body)
     mass_kg = event.mass_kg if event.do == "load" else -event.mass_kg
     return Load(link, float(mass_kg), float(at_m), float(event.inertia_kg_m2))
 
 
-def _motion(event: TiltTable | TranslationTable, body: BodyNames) -> events.SupportCommand:
+def _motion(event: TiltTable | TranslationTable, body: EventContext) -> events.SupportCommand:
     """What moves the support. The complaint of a size has the name that it has here."""
     if isinstance(event, TiltTable):
         unit, ends = "rad", ("_deg", "_deg_s")
@@ -431,10 +437,10 @@ def _motion(event: TiltTable | TranslationTable, body: BodyNames) -> events.Supp
         given = Amplitude(event.peak_to_peak_m, event.velocity_m_s)
     try:
         size, stimulus = sized(event.stimulus, given, unit=unit, folders=body.folders)
-    except MeaningError as error:
+    except ResolutionError as error:
         key, colon, why = str(error).partition(":")
         named = {"peak_to_peak": f"{key}{ends[0]}", "velocity": f"{key}{ends[1]}"}.get(key, key)
-        raise MeaningError(f"{named}{colon}{why}") from error
+        raise ResolutionError(f"{named}{colon}{why}") from error
     if isinstance(event, TiltTable):
         return events.Tilt(size, stimulus)
     return events.Translation(size, stimulus)
@@ -448,7 +454,7 @@ def _for_a_while(
     event: CutTable | LinkFaultEventTable,
     tick: int,
     standing: Sequence[LinkFaults],
-    body: BodyNames,
+    body: EventContext,
 ) -> list[tuple[int, Command]]:
     """Change links, and change them back to how the scenario has them for good."""
     pairs = directed_pairs(event.link, body.joints, body.near, one_way=event.one_way)
@@ -469,10 +475,10 @@ def _for_a_while(
     ]
 
 
-def _sensor_fault(event: SensorFaultTable, body: BodyNames) -> events.SensorFault:
+def _sensor_fault(event: SensorFaultTable, body: EventContext) -> events.SensorFault:
     board = _index(event.joint, body.joints, "joint")
     if event.sensor not in (*body.sensors[board], ALL):
-        raise MeaningError(
+        raise ResolutionError(
             f"sensor: {event.joint} has no {event.sensor}; choose from"
             f" {', '.join(body.sensors[board])}"
         )
@@ -483,16 +489,18 @@ def _sensor_fault(event: SensorFaultTable, body: BodyNames) -> events.SensorFaul
     return events.SensorFault(board, event.sensor, event.fault, amount, ticks)
 
 
-def _duration_ticks(duration_s: float, body: BodyNames) -> int:
-    """Convert a duration that a command contains itself. Raises `MeaningError`."""
+def _duration_ticks(duration_s: float, body: EventContext) -> int:
+    """Convert a duration that a command contains itself. Raises `ResolutionError`."""
     ticks = whole(duration_s * 1e3, body.tick_ms, "duration_s")
     if ticks > events.LAST_TICKS_MAX:
         limit_s = events.LAST_TICKS_MAX * body.tick_ms / 1e3
-        raise MeaningError(f"duration_s: {duration_s:g} s is too long; use at most {limit_s:g} s")
+        raise ResolutionError(
+            f"duration_s: {duration_s:g} s is too long; use at most {limit_s:g} s"
+        )
     return ticks
 
 
 def _index(name: str, names: Sequence[str], key: str) -> int:
     if name not in names:
-        raise MeaningError(f"{key}: unknown {key} {name!r}; choose from {', '.join(names)}")
+        raise ResolutionError(f"{key}: unknown {key} {name!r}; choose from {', '.join(names)}")
     return names.index(name)

@@ -12,7 +12,7 @@ from typing import assert_never
 from msgspec.structs import asdict, replace
 from pydantic import TypeAdapter
 
-from decmesh.scenario.event_tables import AnyEvent, BodyNames, commands
+from decmesh.scenario.event_tables import AnyEvent, EventContext, commands
 from decmesh.scenario.fault_amount import amount_of
 from decmesh.scenario.inverse_tables import (
     Table,
@@ -87,7 +87,7 @@ def _ends(schedule: Sequence[Timed], scenario: Scenario) -> dict[int, int]:
     return ends
 
 
-def _resolves_to(table: Table, wanted: list[Timed], scenario: Scenario, body: BodyNames) -> bool:
+def _resolves_to(table: Table, wanted: list[Timed], scenario: Scenario, body: EventContext) -> bool:
     try:
         found = commands(_EVENT.validate_python(table), scenario.link_faults, body)
     except ValueError:
@@ -99,9 +99,9 @@ def _resolves_to(table: Table, wanted: list[Timed], scenario: Scenario, body: Bo
     return ours == theirs
 
 
-def _body(scenario: Scenario) -> BodyNames:
+def _body(scenario: Scenario) -> EventContext:
     tick_ms = in_ms(scenario.run.tick_s)
-    return BodyNames(
+    return EventContext(
         joints=scenario.joints,
         near=scenario.near,
         segments=scenario.link_names,

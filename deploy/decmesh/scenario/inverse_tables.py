@@ -24,10 +24,10 @@ from decmesh.scenario.tables import (
 )
 from module_agent.firmware.superposition import FULL
 from protocol.robot.bus import BusSettings, bus_settings
-from protocol.robot.hardware import Link, ServoGains
+from protocol.robot.hardware import Segment, ServoGains
 from protocol.robot.modules import Module
 from protocol.robot.scenario import Scenario
-from protocol.robot.sensors import SensorSheet
+from protocol.robot.sensors import SensorSpec
 from protocol.robot.structure import all_pairs
 
 Table = dict[str, Any]
@@ -212,14 +212,14 @@ def _params(params: Table) -> Table:
     return {key: list(one) if isinstance(one, tuple) else one for key, one in params.items()}
 
 
-def _segment(name: str, link: Link) -> Table:
+def _segment(name: str, link: Segment) -> Table:
     table = {"name": name, "mass_kg": link.mass_kg, "length_m": link.length_m, "com_m": link.com_m}
     if link.inertia_kg_m2 != link.mass_kg * (link.length_m * link.length_m) / 12.0:
         table["inertia_kg_m2"] = link.inertia_kg_m2
     return table | ({"com_forward_m": link.com_forward_m} if link.com_forward_m else {})
 
 
-def _sensors(sensors: SensorSheet) -> Table:
+def _sensors(sensors: SensorSpec) -> Table:
     step_rad = sensors.encoder_step_rad
     return table_of(
         board_tables.SensorTable,

@@ -49,7 +49,7 @@ from decmesh.scenario.tables import (
     ScenarioTable,
     servo_gains,
 )
-from decmesh.scenario.ticks import MeaningError, whole_ticks
+from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from decmesh.scenario.validation_errors import complaints_of
 from module_agent.firmware.config import Source
 from module_agent.firmware.superposition import FULL
@@ -63,8 +63,8 @@ from protocol.robot.scenario import (
     AirSettings,
     BoardSettings,
     Controls,
+    CustomClass,
     ElectionSettings,
-    OutsideClass,
     ProtocolName,
     RealtimeSettings,
     RigSettings,
@@ -174,7 +174,7 @@ def _check_size(path: Path, tree: dict[str, Any], folders: Sequence[Path]) -> No
         raise ScenarioError(f"{path}: board: {len(boards)} boards exceed the limit of {BOARDS_MAX}")
     try:
         check_total_rows(_stimulus_files(tree), folders)
-    except MeaningError as error:
+    except ResolutionError as error:
         raise ScenarioError(f"{path}: event: {error}") from error
 
 
@@ -320,11 +320,11 @@ def _files(sources: dict[str, Source]) -> dict[str, str]:
     return {reference.partition(":")[0]: source.path for reference, source in sources.items()}
 
 
-def _outside(reference: str | None, sources: dict[str, Source]) -> OutsideClass | None:
+def _outside(reference: str | None, sources: dict[str, Source]) -> CustomClass | None:
     """A class from outside, and what was in its file."""
     if reference is None:
         return None
-    return OutsideClass(reference=reference, sha256=sources[reference].sha256)
+    return CustomClass(reference=reference, sha256=sources[reference].sha256)
 
 
 def _board(

@@ -14,7 +14,7 @@ from protocol.robot.mcu import (
     CYCLES_MAX,
     CYCLES_MIN,
     CoreName,
-    McuSheet,
+    McuSpec,
 )
 
 if TYPE_CHECKING:
@@ -45,14 +45,14 @@ def settle_elf_paths(tree: dict[str, Any], folder: Path) -> None:
             mcu["elf"] = str((folder / mcu["elf"]).absolute())
 
 
-def mcu_sheet(table: McuTable | None) -> McuSheet | None:
+def mcu_sheet(table: McuTable | None) -> McuSpec | None:
     """Resolve a table that has no conflicts."""
     if table is None:
         return None
     sha256 = None
     if table.elf is not None:
         sha256 = hashlib.sha256(Path(table.elf).read_bytes()).hexdigest()
-    return McuSheet(table.core, table.clock_mhz, table.cycles_per_instruction, sha256)
+    return McuSpec(table.core, table.clock_mhz, table.cycles_per_instruction, sha256)
 
 
 def mcu_conflicts(board: "BoardTable") -> Iterator[str]:

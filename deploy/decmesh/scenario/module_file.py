@@ -22,9 +22,9 @@ from decmesh.scenario.board_tables import (
 )
 from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.reading import SCENARIOS, explained, read_toml
-from decmesh.scenario.segment_tables import LinkSheetTable, link_of
+from decmesh.scenario.segment_tables import SegmentSpecTable, link_of
 from decmesh.scenario.tables import Name, ServoTable, StrictTable, servo_gains
-from decmesh.scenario.ticks import MeaningError, whole
+from decmesh.scenario.ticks import ResolutionError, whole
 from decmesh.scenario.validation_errors import complaints_of
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.modules import Module, ModuleError, decode_module, encode_module
@@ -33,7 +33,7 @@ from protocol.robot.scenario import ScenarioError
 MODULES = SCENARIOS / "modules"
 
 
-class ModuleLinkTable(LinkSheetTable):
+class ModuleLinkTable(SegmentSpecTable):
     """The module's segment."""
 
     name: Name
@@ -98,7 +98,7 @@ def _resolved(tree: dict[str, Any], tick_ms: float) -> str:
         raise ModuleError(misfit)
     try:
         delay_ticks = whole(table.lumped_delay_ms, tick_ms, "lumped_delay_ms")
-    except MeaningError as error:
+    except ResolutionError as error:
         raise ModuleError(str(error)) from error
     module = Module(
         name=table.link.name,

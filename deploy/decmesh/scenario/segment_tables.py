@@ -6,12 +6,12 @@ from msgspec.structs import replace
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from protocol.arithmetic.functions import ARITHMETICS, ArithmeticName
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 
 Positive = Annotated[float, Field(gt=0, allow_inf_nan=False)]
 
 
-class LinkSheetTable(BaseModel):
+class SegmentSpecTable(BaseModel):
     """Dimensions and mass properties of a body segment."""
 
     model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
@@ -32,21 +32,21 @@ class LinkSheetTable(BaseModel):
         return self
 
 
-class BodyLinkTable(LinkSheetTable):
+class BodyLinkTable(SegmentSpecTable):
     """A link that the body has at first."""
 
     com_forward_m: Annotated[float, Field(ge=-1000, le=1000)] = 0.0
     """Forward offset of the centre of mass from the joint-to-joint axis of the upright segment."""
 
-    def sheet(self, arithmetic: ArithmeticName) -> Link:
+    def sheet(self, arithmetic: ArithmeticName) -> Segment:
         """The link by itself."""
         return replace(link_of(self, arithmetic), com_forward_m=self.com_forward_m)
 
 
-def link_of(table: LinkSheetTable, arithmetic: ArithmeticName) -> Link:
+def link_of(table: SegmentSpecTable, arithmetic: ArithmeticName) -> Segment:
     """Where no inertia is given, that of a slender rod."""
     slender = table.mass_kg * ARITHMETICS[arithmetic].square(table.length_m) / 12.0
-    return Link(
+    return Segment(
         mass_kg=table.mass_kg,
         length_m=table.length_m,
         com_m=table.com_m,

@@ -5,7 +5,7 @@ from typing import Annotated
 from pydantic import BaseModel, Field
 
 from decmesh.scenario.fault_amount import amount_of
-from decmesh.scenario.ticks import MeaningError, whole
+from decmesh.scenario.ticks import ResolutionError, whole
 from protocol.robot.sensors import FaultKind, amount_trouble
 
 
@@ -21,11 +21,11 @@ class FaultAmounts(BaseModel):
 
 
 def fault_amount(fault: FaultKind, given: FaultAmounts, *, tick_ms: float) -> float:
-    """How large a fault is, in the unit of its kind: ticks or as it is. Raises `MeaningError`."""
+    """How large a fault is, in the unit of its kind: ticks or as it is. Raises `ResolutionError`."""
     taken = amount_of(fault)
     for key in FaultAmounts.model_fields:
         if getattr(given, key) is not None and (taken is None or key != taken.key):
-            raise MeaningError(f"{key}: does not apply to the fault {fault!r}; remove the key")
+            raise ResolutionError(f"{key}: does not apply to the fault {fault!r}; remove the key")
     if taken is None:
         return 0.0
     said = getattr(given, taken.key)
@@ -34,5 +34,5 @@ def fault_amount(fault: FaultKind, given: FaultAmounts, *, tick_ms: float) -> fl
         amount = float(whole(amount, tick_ms, taken.key))
     trouble = amount_trouble(fault, amount)
     if trouble is not None:
-        raise MeaningError(f"{taken.key}: {trouble}")
+        raise ResolutionError(f"{taken.key}: {trouble}")
     return amount

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from decmesh.scenario.sample_times import interval_s
-from decmesh.scenario.ticks import MeaningError
+from decmesh.scenario.ticks import ResolutionError
 from decmesh.tabular.number_table import NumberTable, is_number, read_named_table
 from decmesh.tabular.table_rows import TableError, column_key
 from protocol.robot.stimuli import VALUES_MAX
@@ -44,28 +44,28 @@ class SampledColumn(NamedTuple):
 
 
 def read_column(name: str, column: str, *, unit: str, folders: Sequence[Path]) -> SampledColumn:
-    """Read a column of the file `name`, by default the one in `unit`. Raises `MeaningError`."""
+    """Read a column of the file `name`, by default the one in `unit`. Raises `ResolutionError`."""
     try:
         return _read(_found(name, folders), name, column, unit)
     except OSError as error:
-        raise MeaningError(f"stimulus.file: {name} cannot be read: {error.strerror}") from error
+        raise ResolutionError(f"stimulus.file: {name} cannot be read: {error.strerror}") from error
     except TableError as error:
-        raise MeaningError(f"stimulus.file: {name}: {error}") from error
+        raise ResolutionError(f"stimulus.file: {name}: {error}") from error
 
 
 def check_total_rows(names: Iterable[str], folders: Sequence[Path]) -> None:
-    """Reject too many rows before reading every event's file. Raises `MeaningError`."""
+    """Reject too many rows before reading every event's file. Raises `ResolutionError`."""
     uses, rows = Counter(names), 0
     if uses.total() * VALUES_MAX <= TOTAL_ROWS_MAX:
         return
     for name, count in uses.items():
         try:
             table = read_named_table(_found(name, folders), TIMES, VALUES_MAX)
-        except (OSError, TableError, MeaningError):
+        except (OSError, TableError, ResolutionError):
             continue  # Reported with its event.
         rows += count * sum(any(map(is_number, row.cells)) for row in table.rows) if table else 0
         if rows > TOTAL_ROWS_MAX:
-            raise MeaningError(
+            raise ResolutionError(
                 f"stimulus.file: with {name}, the events have {rows:,} rows in total, above the"
                 f" limit of {TOTAL_ROWS_MAX:,}; use fewer events, or shorter files"
             )
@@ -83,7 +83,7 @@ def _read(path: Path, name: str, column: str, unit: str) -> SampledColumn:
     place = _named(table, column, name) if column else _default(table, time, unit, name)
     factor = _factor(table.names[place], unit)
     if factor is None:
-        raise MeaningError(
+        raise ResolutionError(
             f"stimulus.column: {name}: {table.names[place]!r} has no valid unit suffix; the name"
             f" must end in {' or '.join(FACTORS[unit])}"
         )
@@ -104,7 +104,7 @@ def _found(name: str, folders: Sequence[Path]) -> Path:
         if (folder / name).is_file():
             return folder / name
     where = ", ".join(map(str, dict.fromkeys(folders)))
-    raise MeaningError(f"stimulus.file: {name} not found in {where} or the working directory")
+    raise ResolutionError(f"stimulus.file: {name} not found in {where} or the working directory")
 
 
 def _factor(column: str, unit: str) -> float | None:
@@ -117,7 +117,7 @@ def _named(table: NumberTable, column: str, name: str) -> int:
         return table.names.index(column)
     alike = [i for i, other in enumerate(table.names) if column_key(other) == column_key(column)]
     if len(alike) != 1:
-        raise MeaningError(
+        raise ResolutionError(
             f"stimulus.column: {name} has no column {column!r}; choose from"
             f" {', '.join(filter(None, table.names))}"
         )
@@ -137,7 +137,7 @@ def _default(table: NumberTable, time: int, unit: str, name: str) -> int:
     ]
     if len(suitable) > 1 and (time, suitable[0]) != (0, 1):
         names = ", ".join(table.names[i] for i in suitable)
-        raise MeaningError(
+        raise ResolutionError(
             f"stimulus.column: {name} has several value columns; choose from {names}"
         )
     return (suitable or others)[0]

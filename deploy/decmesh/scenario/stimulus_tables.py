@@ -14,7 +14,7 @@ from typing import Annotated, Literal, NamedTuple, assert_never
 from pydantic import BaseModel, ConfigDict, Field
 
 from decmesh.scenario.stimulus_file import SampledColumn, read_column
-from decmesh.scenario.ticks import MeaningError
+from decmesh.scenario.ticks import ResolutionError
 from protocol.robot.events import FORCE_N_MAX, TILT_RAD_MAX, TRANSLATION_M_MAX
 from protocol.robot.stimuli import (
     RISE_S,
@@ -138,14 +138,14 @@ def sized(
 ) -> SizedStimulus:
     """Resolve a stimulus. `unit` is that of a file's values: rad, m or none.
 
-    Raises `MeaningError`.
+    Raises `ResolutionError`.
     """
     try:
         return _sized(table, given, unit=unit, folders=folders)
-    except MeaningError:
+    except ResolutionError:
         raise
     except ValueError as error:  # Of what does not go together in it.
-        raise MeaningError(f"stimulus: {error}") from error
+        raise ResolutionError(f"stimulus: {error}") from error
 
 
 def _sized(
@@ -167,12 +167,12 @@ def _sized(
             return _sines(table, given)
         case FileTable():
             if given.velocity is not None:
-                raise MeaningError(
+                raise ResolutionError(
                     "velocity: does not apply to a file stimulus; scale it with the peak-to-peak"
                     " amplitude"
                 )
             if unit and table.normalise:
-                raise MeaningError(
+                raise ResolutionError(
                     "stimulus.normalise: applies only to a wrench; set the peak-to-peak amplitude"
                 )
             column = read_column(table.file, table.column, unit=unit, folders=folders)
@@ -186,7 +186,7 @@ def _sized(
 def _motion(column: SampledColumn, given: Amplitude, size_max: float) -> SizedStimulus:
     extent, values = _normalised(column)
     if given.peak_to_peak is None and extent > size_max:
-        raise MeaningError(
+        raise ResolutionError(
             f"stimulus.file: {column.origin} spans {extent / column.factor:g}, above the limit of"
             f" {size_max / column.factor:.4g}; check its unit, or set the peak-to-peak amplitude"
         )
@@ -200,7 +200,7 @@ def _force(column: SampledColumn, force: float, *, normalise: bool) -> Points:
         return Points(column.interval_s, values)  # Keeps the digests of earlier releases.
     peak = max(map(abs, values))
     if not 0.0 < peak <= min(FORCE_N_MAX / force, VALUE_MAX):
-        raise MeaningError(
+        raise ResolutionError(
             f"stimulus.file: {column.origin} reaches {peak:g}, which is multiplied by {force:g};"
             f" the product must be above 0 and at most {FORCE_N_MAX:g}. For values in N or N m, set"
             " the force or moment to 1; for a waveform, set stimulus.normalise = true"
@@ -212,7 +212,7 @@ def _normalised(column: SampledColumn) -> tuple[float, tuple[float, ...]]:
     """Return the range of a column, and its values divided by it."""
     extent = max(column.values) - min(column.values)
     if max(map(abs, column.values)) >= VALUE_MAX * extent:
-        raise MeaningError(f"stimulus.file: {column.origin} is constant; a stimulus must vary")
+        raise ResolutionError(f"stimulus.file: {column.origin} is constant; a stimulus must vary")
     return extent, tuple(value / extent for value in column.values)
 
 
@@ -233,14 +233,14 @@ def _sines(table: SinesTable, given: Amplitude) -> SizedStimulus:
 
 def _extent(given: Amplitude) -> float:
     if not given.peak_to_peak:
-        raise MeaningError("peak_to_peak: a non-zero amplitude is required")
+        raise ResolutionError("peak_to_peak: a non-zero amplitude is required")
     return given.peak_to_peak
 
 
 def _either(given: Amplitude, extent_per_speed: float) -> float:
     """Peak to peak, or what follows from the velocity."""
     if (given.peak_to_peak is None) == (given.velocity is None):
-        raise MeaningError(
+        raise ResolutionError(
             "peak_to_peak: specify either this amplitude or a velocity, but not both"
         )
     if given.velocity is not None:
@@ -250,14 +250,14 @@ def _either(given: Amplitude, extent_per_speed: float) -> float:
 
 def _time_s(out_s: float | None, given: Amplitude, way: float) -> float:
     if (out_s is None) == (given.velocity is None):
-        raise MeaningError(
+        raise ResolutionError(
             "stimulus.out_s: specify either this duration or a velocity, but not both"
         )
     if out_s is not None:
         return out_s
     assert given.velocity is not None
     if given.velocity <= 0.0:
-        raise MeaningError(
+        raise ResolutionError(
             "velocity: must be above 0; use a negative amplitude to reverse the direction"
         )
     return way / given.velocity

@@ -4,7 +4,7 @@ WHOLE_TOLERANCE = 1e-9
 """A time counts as a whole number of ticks up to what writing it in decimals loses."""
 
 
-class MeaningError(ValueError):
+class ResolutionError(ValueError):
     """A value that means nothing for this body: the key below its table, and why."""
 
 
@@ -15,10 +15,10 @@ def whole_ticks(duration_ms: float, tick_ms: float) -> int | None:
 
 
 def whole(duration_ms: float, tick_ms: float, key: str) -> int:
-    """How many ticks a time is. Raises `MeaningError` if they are not whole."""
+    """How many ticks a time is. Raises `ResolutionError` if they are not whole."""
     ticks = whole_ticks(duration_ms, tick_ms)
     if ticks is None:
-        raise MeaningError(
+        raise ResolutionError(
             f"{key}: {duration_ms:g} ms is not a whole number of ticks of {tick_ms:g} ms"
         )
     return ticks

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Generic, TypeVar
 
 from decmesh.launch.emulation import built_in_firmware_hashes
-from decmesh.launch.workers import Crew, LostWorkError, insist
+from decmesh.launch.workers import LostWorkError, WorkerPool, insist
 from decmesh.studies import user_inputs
 from decmesh.studies.study.journal import Entry, Journal
 from protocol.robot.canonical_json import canonical_json
@@ -97,7 +97,7 @@ class Sweep(Generic[Case, Result]):
         self,
         experiment: Experiment[Case, Result],
         journal: Journal,
-        crew: Crew[tuple[int, Case], Done[Result]],
+        crew: WorkerPool[tuple[int, Case], Done[Result]],
         on_change: Callable[[str], object] = lambda _name: None,
     ) -> None:
         """`on_change` receives, once each, the changed inputs that invalidate stored results."""

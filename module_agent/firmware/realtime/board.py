@@ -4,7 +4,7 @@
     board.hear(link, payload)       whenever a frame of a neighbour does
     actuation = board.play(slot)    once a period, with what there is
 
-Rule 1: inside, a tick is an own period (a slot); `OwnTime` translates.
+Rule 1: inside, a tick is an own period (a slot); `SlotTranslator` translates.
 Rule 2: slots only go on, but may leap. Between two observations the latest one holds.
 Rule 3: commands are obeyed in the next slot, also those in observations that have been overtaken.
 Rule 4: what a slot does follows from what was observed and heard before it, and from its number;
@@ -18,7 +18,7 @@ from module_agent.firmware.board import Board
 from module_agent.firmware.election import NOTHING_MARKED
 from module_agent.firmware.firmware import Actuation, AnsweredError
 from module_agent.firmware.realtime.mailbox import Mailbox
-from module_agent.firmware.realtime.translator import OwnTime
+from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.wire.frames import NO_TICK, Neighbour, Observation, ProtocolError, Reason
 from protocol.wire.trace import HeardFrame, Mark, TakenFrames
 
@@ -31,10 +31,12 @@ class SlotInputs(NamedTuple):
     marks: Mark
 
 
-class OwnTimeBoard:
+class RealtimeBoard:
     """A board, its translator, and what has arrived for its next slot."""
 
-    def __init__(self, board: Board, own_time: OwnTime, mailboxes: Sequence[Mailbox]) -> None:
+    def __init__(
+        self, board: Board, own_time: SlotTranslator, mailboxes: Sequence[Mailbox]
+    ) -> None:
         self.board = board
         self.own_time = own_time
         self.heard_frames: list[HeardFrame] = []

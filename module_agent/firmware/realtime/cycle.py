@@ -13,7 +13,7 @@ Rule: it has no clock. Whoever drives it brings the time, and does the waiting a
 """
 
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.realtime.board import OwnTimeBoard
+from module_agent.firmware.realtime.board import RealtimeBoard
 from module_agent.firmware.realtime.deadline_reporter import DeadlineReporter, TurnAccount
 from module_agent.firmware.realtime.link_watch import LinkWatch
 from module_agent.firmware.realtime.pacing import LoopTurn, PeriodicLoop
@@ -25,7 +25,7 @@ from protocol.wire.trace_differences import TraceWriter
 class Cycle:
     """One board from its admission on, with a clock that is brought to it."""
 
-    def __init__(self, board: OwnTimeBoard, config: BoardConfig) -> None:
+    def __init__(self, board: RealtimeBoard, config: BoardConfig) -> None:
         """`config` is the board's in the plant's ticks."""
         own_time, tick_ns = board.own_time, round(config.tick_s * 1e9)
         self.board = board
@@ -56,7 +56,7 @@ class Cycle:
         return self.loop.next_ns
 
     def observed(self, payload: bytes, arrived_ns: int) -> None:
-        """Take an observation. Raises as `OwnTimeBoard.observe` does."""
+        """Take an observation. Raises as `RealtimeBoard.observe` does."""
         self.board.observe(payload)
         self.loop.observed(self.board.seen_tick, arrived_ns)
         self._observed_ns = arrived_ns

@@ -8,14 +8,14 @@ Rule 3: what is taken suffers the faults of its link, as in lockstep. Delays are
         periods; what a newer frame has overtaken is dropped.
 
 On the wire ticks are the plant's. What comes out of here counts in the board's own periods, by the
-board's `OwnTime`.
+board's `SlotTranslator`.
 """
 
 from typing import NamedTuple
 
 from module_agent.firmware.link_model import LinkModel
 from module_agent.firmware.link_receiver import LinkEnd
-from module_agent.firmware.realtime.translator import OwnTime
+from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.wire.frames import (
     NO_TICK,
     UNHEARD_TICKS_MAX,
@@ -47,7 +47,9 @@ class ArrivedFrame(NamedTuple):
 class Mailbox(LinkEnd):
     """The latest word of one neighbour."""
 
-    def __init__(self, link: LinkModel, own_time: OwnTime, *, run_id: int, boards: int) -> None:
+    def __init__(
+        self, link: LinkModel, own_time: SlotTranslator, *, run_id: int, boards: int
+    ) -> None:
         super().__init__(link, run_id=run_id, boards=boards)
         self.taken = TakenFrames(NO_TICK, 0)
         self._own_time = own_time

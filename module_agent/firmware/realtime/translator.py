@@ -16,7 +16,7 @@ from protocol.robot.hardware import STEADY
 from protocol.wire.frames import NO_TICK, LinkFrame, Observation
 
 
-class OwnTime:
+class SlotTranslator:
     """Slots of one board, and ticks of the plant."""
 
     def __init__(self, config: BoardConfig) -> None:

@@ -27,7 +27,7 @@ from plant_server.spool import spool as spools
 from plant_server.spool.spool import Spool, SpoolWriter
 from protocol.process.exit_codes import ExitCode
 from protocol.process.fingerprint import fingerprint
-from protocol.robot.events import Excuse, MidwayDeparture, tag_of
+from protocol.robot.events import FrameWaived, MidwayDeparture, tag_of
 from protocol.wire.frames import VERSION
 from tests.commands import decmesh
 from tests.decmesh.spools import spool, timed
@@ -81,7 +81,9 @@ def test_a_run_that_cannot_have_been_has_a_summary_and_its_spool(tmp_path: Path)
     of = of_here()
     ticks = [
         *of.ticks[:50],
-        of.ticks[50]._replace(events=(Excuse(0, 1), MidwayDeparture(1, "died"), Excuse(0, 1))),
+        of.ticks[50]._replace(
+            events=(FrameWaived(0, 1), MidwayDeparture(1, "died"), FrameWaived(0, 1))
+        ),
         *of.ticks[51:],
     ]
     spooled(of._replace(ticks=ticks), tmp_path)

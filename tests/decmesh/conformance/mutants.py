@@ -9,7 +9,7 @@ from functools import partial
 from decmesh.conformance.script import Cue, Input, Reaction, Rehearsal, Reply
 from module_agent.firmware.board import Board
 from module_agent.firmware.frame_writer import Statement
-from module_agent.firmware.link_receiver import Hearing
+from module_agent.firmware.link_receiver import LinkReceiver
 from protocol.robot.states import COUNTERS
 from protocol.wire.enrolment import (
     EnrolmentVerdict,
@@ -111,7 +111,7 @@ def forgets_what_comes_early(program: Rehearsal) -> None:
 
 
 def keeps_the_newest_frame_only(board: Board) -> None:
-    def spoil(hearing: Hearing, put: Method) -> Method:
+    def spoil(hearing: LinkReceiver, put: Method) -> Method:
         def spoiled(payload: bytes) -> int:
             tick: int = put(payload)
             for old in sorted(hearing._waiting)[:-1]:
@@ -139,7 +139,7 @@ def rate_is_told_backwards(board: Board) -> None:
 
 
 def uses_what_cannot_be(board: Board) -> None:
-    def spoil(_hearing: Hearing, read: Method) -> Method:
+    def spoil(_hearing: LinkReceiver, read: Method) -> Method:
         def spoiled(payload: bytes) -> LinkFrame | None:
             frame: LinkFrame | None = read(payload)
             if frame is None and len(payload) > 100:
@@ -161,7 +161,7 @@ def receive_any(payload: bytes) -> tuple[LinkFrame | None, bool]:
 
 
 def gives_up_in_a_storm(board: Board) -> None:
-    def spoil(hearing: Hearing, put: Method) -> Method:
+    def spoil(hearing: LinkReceiver, put: Method) -> Method:
         return lambda payload: NO_TICK if sum(hearing.refused.values()) > 100 else put(payload)
 
     on_links(board, "put", spoil)
@@ -183,7 +183,7 @@ def last_is_kept(board: Board) -> None:
 
 
 def forgets_what_the_predecessor_said(board: Board) -> None:
-    def spoil(hearing: Hearing, take: Method) -> Method:
+    def spoil(hearing: LinkReceiver, take: Method) -> Method:
         def spoiled(tick: int, neighbour: Neighbour) -> list[LinkFrame]:
             if neighbour.incarnation > max(hearing.incarnation, 1):
                 hearing.newest_tick = NO_TICK
@@ -218,9 +218,9 @@ def own_link_stays_as_it_was(board: Board) -> None:
     around(board, "obey", spoil)
 
 
-def on_links(board: Board, name: str, spoil: Callable[[Hearing, Method], Method]) -> None:
+def on_links(board: Board, name: str, spoil: Callable[[LinkReceiver, Method], Method]) -> None:
     for hearing in board.hearings:
-        assert isinstance(hearing, Hearing)
+        assert isinstance(hearing, LinkReceiver)
         around(hearing, name, partial(spoil, hearing))
 
 

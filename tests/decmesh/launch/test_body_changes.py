@@ -11,7 +11,7 @@ from decmesh.scenario.load import load
 from module_agent.firmware.servo import load_stiffness_nm_rad
 from protocol.robot.body_changes import Refit, Swap
 from protocol.robot.events import Admission, Plug, Scheduled
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.robot.scenario import Scenario
 
 pytestmark = pytest.mark.slow
@@ -91,7 +91,7 @@ def test_a_board_brings_a_link_of_its_own_and_its_successor_finds_it_there() -> 
     settings = ["run.duration_s=0.5", "unattended.how=braked", f"event=[{', '.join(events)}]"]
     twin = Twin(load("paper", settings))
     records = {record.tick: record for record in twin.run()}
-    brought = Link(40.0, 0.6, 0.3, 40.0 * 0.6**2 / 12.0)
+    brought = Segment(40.0, 0.6, 0.3, 40.0 * 0.6**2 / 12.0)
     (swap, refit), (plug, admitted) = records[200].events, records[201].events[:2]
     assert swap == Swap(HIP, 40.0, 0.6, 0.3, brought.inertia_kg_m2)
     assert isinstance(refit, Refit)

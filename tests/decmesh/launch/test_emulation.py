@@ -13,7 +13,7 @@ from decmesh.recording.replay.custom import RecordedParts
 from decmesh.recording.replay.verification import verify
 from decmesh.recording.source import RecordSource
 from decmesh.scenario.load import load
-from decmesh.studies.study.run import StudyPiece, play
+from decmesh.studies.study.run import StudyTask, play
 from decmesh.studies.sweep import journal_key
 from module_agent.mcu.build import ROOT, build_firmware, source_files
 from protocol.process.exit_codes import ExitCode
@@ -110,7 +110,7 @@ def test_a_custom_elf_faults_alone_and_is_played_back(custom_elf, processes, tmp
 
 def test_a_study_measures_the_load_and_keys_on_the_built_firmware():
     scenario = load("paper", ["run.duration_s=0.05", "board.hip.mcu.clock_mhz=1"])
-    row = play(StudyPiece(0, scenario, further=False))
+    row = play(StudyTask(0, scenario, further=False))
     assert row["overruns"] == 1.0
     assert row["cpu_load_max"] >= row["cpu_load_p50"] > 1
     assert "overrun" in row["verdicts"]

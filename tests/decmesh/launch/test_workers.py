@@ -12,7 +12,7 @@ import pytest
 
 from decmesh.failure import FailedError
 from decmesh.launch.machine import cores
-from decmesh.launch.workers import LocalCrew
+from decmesh.launch.workers import LocalPool
 from protocol.process.stop_signals import StoppedError
 from tests.decmesh.launch.tasks import die, die_once, square
 from tests.system.rig import alive, children_of, eventually
@@ -33,7 +33,7 @@ if __name__ == "__main__":
 
 
 def work_off(work, pieces, on_result):
-    with LocalCrew(work) as crew:
+    with LocalPool(work) as crew:
         return crew.do(pieces, on_result)
 
 
@@ -75,7 +75,7 @@ def test_what_every_worker_dies_of_is_given_up() -> None:
     with pytest.raises(FailedError, match="a worker ended with code -9"):
         work_off(die, range(10), lambda _: None)
     assert active_children() == []
-    with LocalCrew(die) as crew:
+    with LocalPool(die) as crew:
         results, complete = crew.do(range(10), print, lambda piece, _error: -piece)
     assert complete
     assert sorted(results) == [-3, 0, 1, 2, 4, 5, 6, 7, 8, 9]

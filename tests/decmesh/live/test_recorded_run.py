@@ -6,7 +6,7 @@ import msgspec
 import numpy as np
 import pytest
 
-from decmesh.live.page_sources import RecordedExhibit
+from decmesh.live.page_sources import RecordedSource
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.server import Request
 from protocol.robot.states import State
@@ -71,7 +71,7 @@ def test_links_look_as_bad_as_they_are(storm: RecordedRun) -> None:
 
 def test_two_runs_are_in_step_by_their_time(storm: RecordedRun) -> None:
     other = RecordedRun("slower", recording(run("paper", "run.tick_ms=2", "run.duration_s=0.5")))
-    exhibit = RecordedExhibit([storm, other])
+    exhibit = RecordedSource([storm, other])
     for tick in (0, 100, 499):
         shown = exhibit.now({"tick": tick})["robots"]
         assert shown[1].time_s == pytest.approx(shown[0].time_s, abs=other.run.tick_s / 2 + 1e-9)

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from decmesh.live.lifecycle import recorded_exhibit
-from decmesh.live.page_sources import RecordedExhibit
+from decmesh.live.page_sources import RecordedSource
 from tests.commands import decmesh
 from tests.decmesh.browser import Browser
 from tests.decmesh.live.pages import NEEDS_BROWSER, live_run, shown
@@ -110,7 +110,7 @@ def test_zoom_pan_cursor_and_seeking(browser, exhibit):
 
 def test_names_stay_text(browser, exhibit, monkeypatch):
     name = "<i>a</i>"
-    marked_up = RecordedExhibit(exhibit.runs)
+    marked_up = RecordedSource(exhibit.runs)
     figures, about = marked_up.routes["GET figures"], marked_up.about()
 
     def renamed(request):

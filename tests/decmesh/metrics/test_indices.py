@@ -21,7 +21,7 @@ from decmesh.recording.posture import com_m, joint_positions_m
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.load import load
 from decmesh.tabular.columns import Floats
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.robot.scenario import Controls
 from tests.decmesh.recordings import run
 
@@ -246,7 +246,7 @@ def kinetic_j(trajectory_: Trajectory) -> float:
     for i, board in enumerate(boards):
         link = board.link
 
-        def centre(angles: Floats, link: Link = link, i: int = i) -> Floats:
+        def centre(angles: Floats, link: Segment = link, i: int = i) -> Floats:
             direction = np.array([np.sin(angles[0, i]), np.cos(angles[0, i])])
             lower: Floats = joint_positions_m(boards, angles)[0, i] + link.com_m * direction
             return lower

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from decmesh.recording.arrays import NOT_HEARD, Recording
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.trajectory import trajectory
 from protocol.robot.structure import in_line
 from protocol.wire.timing import TickTiming, Timing
@@ -87,10 +87,14 @@ def test_the_twin_has_no_times_but_fates() -> None:
 def test_links_know_fates_sizes_and_refusals() -> None:
     found = read_back(bad_link(corrupt=0.5))
     frames = found.links[1, 2]
-    assert set(frames.fate.tolist()) == {FrameFate.HEARD, FrameFate.CORRUPT, FrameFate.PENDING}
-    heard = frames.fate == FrameFate.HEARD
+    assert set(frames.fate.tolist()) == {
+        DeliveryStatus.HEARD,
+        DeliveryStatus.CORRUPT,
+        DeliveryStatus.PENDING,
+    }
+    heard = frames.fate == DeliveryStatus.HEARD
     assert np.array_equal(frames.heard_tick, np.where(heard, np.arange(300) + 1, NOT_HEARD))
-    assert frames.refused == {"corrupt": int((frames.fate == FrameFate.CORRUPT).sum())}
+    assert frames.refused == {"corrupt": int((frames.fate == DeliveryStatus.CORRUPT).sum())}
     assert frames.sent.all()
     assert 140 * 300 < frames.bytes_sent < 160 * 300
     assert set(found.links) == {(a, b) for a in range(3) for b in in_line(3).near[a]}

@@ -21,7 +21,7 @@ from decmesh.recording.replay.reconstruction import Reconstruction
 from decmesh.scenario.load import load
 from plant_server.spool.spool import Spool
 from protocol.process.exit_codes import ExitCode
-from protocol.robot.scenario import OutsideClass
+from protocol.robot.scenario import CustomClass
 from tests.decmesh.cli.test_recordings import typed
 from tests.decmesh.spools import played, spool
 from tests.module_agent.custom_parts import ELECTION, SERVO
@@ -132,7 +132,7 @@ def test_controllers_of_ours_are_executed_if_they_are_the_very_same() -> None:
     assert RecordedParts(of).standing_in == []
     rule = of.scenario.election.rule
     assert rule is not None
-    other = OutsideClass(reference=rule.reference, sha256="0" * 64)
+    other = CustomClass(reference=rule.reference, sha256="0" * 64)
     election = replace(of.scenario.election, rule=other)
     spoiled = of._replace(scenario=replace(of.scenario, election=election))
     assert [str(one) for one in RecordedParts(spoiled).standing_in] == [

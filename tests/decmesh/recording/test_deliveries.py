@@ -5,7 +5,7 @@ from functools import cache
 
 import pytest
 
-from decmesh.recording.delivery_status import NEVER, FrameFate, FrameOutcome
+from decmesh.recording.delivery_status import NEVER, DeliveryStatus, FrameOutcome
 from decmesh.recording.replay.reconstruction import Reconstruction
 from plant_server.spool.spool import Spool
 from protocol.robot.states import COUNTERS
@@ -37,7 +37,7 @@ def frames(name: str, *settings: str) -> Frames:
     return follow(spool(name, *settings))
 
 
-def counts(found: Frames, link: tuple[int, int], first: int, end: int) -> Counter[FrameFate]:
+def counts(found: Frames, link: tuple[int, int], first: int, end: int) -> Counter[DeliveryStatus]:
     return Counter(found[*link, tick].fate for tick in range(first, end))
 
 
@@ -68,28 +68,28 @@ def test_a_frame_was_heard_when_its_receiver_says_so(name: str) -> None:
     heard = {key: one.heard_tick for key, one in frames(name).items() if one.heard_tick != NEVER}
     assert heard == receipts
     for (_, _, said_tick), frame in frames(name).items():
-        assert (frame.fate is FrameFate.HEARD) == (frame.heard_tick == said_tick + 1)
-        assert (frame.fate is FrameFate.LATE) == (frame.heard_tick > said_tick + 1)
+        assert (frame.fate is DeliveryStatus.HEARD) == (frame.heard_tick == said_tick + 1)
+        assert (frame.fate is DeliveryStatus.LATE) == (frame.heard_tick > said_tick + 1)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("parameters", "fate", "late_ticks"),
     [
-        ({}, FrameFate.HEARD, 0),
-        ({"loss": 1.0}, FrameFate.LOST, None),
-        ({"burst_start": 1.0, "burst_end": 0.0}, FrameFate.LOST, None),
-        ({"cut": 1.0}, FrameFate.CUT, None),
-        ({"cut": 1.0, "loss": 1.0}, FrameFate.CUT, None),
-        ({"corrupt": 1.0}, FrameFate.CORRUPT, None),
-        ({"delay_ticks": 4.0}, FrameFate.LATE, 4),
-        ({"reorder": 1.0}, FrameFate.LATE, 1),
-        ({"duplicate": 1.0}, FrameFate.HEARD, 0),
-        ({"duplicate": 1.0, "delay_ticks": 31.0, "jitter_ticks": 0.0}, FrameFate.LATE, 31),
+        ({}, DeliveryStatus.HEARD, 0),
+        ({"loss": 1.0}, DeliveryStatus.LOST, None),
+        ({"burst_start": 1.0, "burst_end": 0.0}, DeliveryStatus.LOST, None),
+        ({"cut": 1.0}, DeliveryStatus.CUT, None),
+        ({"cut": 1.0, "loss": 1.0}, DeliveryStatus.CUT, None),
+        ({"corrupt": 1.0}, DeliveryStatus.CORRUPT, None),
+        ({"delay_ticks": 4.0}, DeliveryStatus.LATE, 4),
+        ({"reorder": 1.0}, DeliveryStatus.LATE, 1),
+        ({"duplicate": 1.0}, DeliveryStatus.HEARD, 0),
+        ({"duplicate": 1.0, "delay_ticks": 31.0, "jitter_ticks": 0.0}, DeliveryStatus.LATE, 31),
     ],
 )
 def test_the_fate_is_what_the_link_does(
-    parameters: dict[str, float], fate: FrameFate, late_ticks: int | None
+    parameters: dict[str, float], fate: DeliveryStatus, late_ticks: int | None
 ) -> None:
     found = follow(bad_link(**parameters))
     last = 299 - (late_ticks or 0)
@@ -98,39 +98,43 @@ def test_the_fate_is_what_the_link_does(
         for tick in range(last):
             heard_tick = NEVER if late_ticks is None else tick + 1 + late_ticks
             assert found[*link, tick].heard_tick == heard_tick
-    assert counts(found, (0, 1), -10, 299) == Counter({FrameFate.HEARD: 309}), (
+    assert counts(found, (0, 1), -10, 299) == Counter({DeliveryStatus.HEARD: 309}), (
         "the other is perfect"
     )
 
 
 def test_what_was_under_way_when_the_recording_ends_is_pending() -> None:
     found = follow(bad_link(delay_ticks=4.0))
-    assert counts(found, (1, 2), 295, 300) == Counter({FrameFate.PENDING: 5})
-    assert counts(found, (0, 1), 299, 300) == Counter({FrameFate.PENDING: 1})
+    assert counts(found, (1, 2), 295, 300) == Counter({DeliveryStatus.PENDING: 5})
+    assert counts(found, (0, 1), 299, 300) == Counter({DeliveryStatus.PENDING: 1})
 
 
 def test_warm_up_knows_no_faults() -> None:
-    assert counts(follow(bad_link(cut=1.0)), (1, 2), -10, -1) == Counter({FrameFate.HEARD: 9})
+    assert counts(follow(bad_link(cut=1.0)), (1, 2), -10, -1) == Counter({DeliveryStatus.HEARD: 9})
 
 
 def test_of_two_copies_the_first_counts() -> None:
     """One of each pair is up to 5 ticks late, the other as well: the earlier of the two."""
     of = bad_link(duplicate=1.0, jitter_ticks=5.0)
     kinds = counts(follow(of), (1, 2), 0, 290)
-    assert set(kinds) == {FrameFate.HEARD, FrameFate.LATE}
-    assert kinds[FrameFate.HEARD] > 290 / 6, "more often than one copy alone would be"
+    assert set(kinds) == {DeliveryStatus.HEARD, DeliveryStatus.LATE}
+    assert kinds[DeliveryStatus.HEARD] > 290 / 6, "more often than one copy alone would be"
 
 
 def test_a_pulled_board_says_nothing_and_hears_nothing() -> None:
     """Hotplug: the hip is away from tick 100 on, and back in tick 200."""
     found = frames("hotplug")
     up, down = (1, 2), (2, 1)
-    assert found[*down, 99].fate is FrameFate.VOID, "said, but gone when it would have been heard"
-    assert counts(found, down, 100, 200) == Counter({FrameFate.UNSAID: 100})
-    assert counts(found, down, 200, 399) == Counter({FrameFate.HEARD: 199})
-    assert counts(found, up, 98, 99) == Counter({FrameFate.HEARD: 1})
-    assert counts(found, up, 99, 200) == Counter({FrameFate.NOBODY: 101}), "the new one did not ask"
-    assert counts(found, up, 200, 399) == Counter({FrameFate.HEARD: 199})
+    assert found[*down, 99].fate is DeliveryStatus.VOID, (
+        "said, but gone when it would have been heard"
+    )
+    assert counts(found, down, 100, 200) == Counter({DeliveryStatus.UNSAID: 100})
+    assert counts(found, down, 200, 399) == Counter({DeliveryStatus.HEARD: 199})
+    assert counts(found, up, 98, 99) == Counter({DeliveryStatus.HEARD: 1})
+    assert counts(found, up, 99, 200) == Counter({DeliveryStatus.NOBODY: 101}), (
+        "the new one did not ask"
+    )
+    assert counts(found, up, 200, 399) == Counter({DeliveryStatus.HEARD: 199})
 
 
 @pytest.mark.slow
@@ -179,7 +183,7 @@ def test_refusals_by_the_network_are_those_beyond_the_models() -> None:
     for record in ticks:
         told.tick(record)
     assert [told.refused_by_network(board) for board in range(3)] == [{}, {"tick": 3}, {}]
-    damaged = Counter(frame.fate for frame in follow(of).values())[FrameFate.CORRUPT]
+    damaged = Counter(frame.fate for frame in follow(of).values())[DeliveryStatus.CORRUPT]
     refused = [told.refused(link) for link in [(1, 2), (2, 1)]]
     assert [set(reasons) for reasons in refused] == [{"corrupt"}, {"corrupt"}]
     assert sum(reasons["corrupt"] for reasons in refused) == damaged > 100

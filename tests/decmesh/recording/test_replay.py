@@ -11,14 +11,14 @@ import pytest
 from decmesh.launch.twin import Twin
 from decmesh.recording.replay.torque_comparison import NOTHING, REFUSED
 from decmesh.scenario.load import load
-from module_agent.assembly import quickest
+from module_agent.assembly import build_board
 from plant_server.session.record import FELL, Outcome, TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.events import (
     Admission,
     Departure,
     Event,
-    Excuse,
+    FrameWaived,
     LinkChange,
     MidwayDeparture,
     Push,
@@ -65,7 +65,7 @@ def test_a_joint_that_comes_to_its_stop_does_so_again() -> None:
 def test_a_run_that_stops_right_after_a_death_replays(how, midway):
     """The death belongs to a tick that was never recorded."""
     scenario = load("paper", [f"unattended.how={how}"])
-    twin = Twin(scenario, quickest)
+    twin = Twin(scenario, build_board)
     ticks = list(islice(twin.run(), 40))
     if midway:
         dict(twin.lockstep.open())
@@ -177,7 +177,7 @@ def test_a_tick_that_is_missing_is_found() -> None:
     [
         Admission(9, 1),
         MidwayDeparture(9, "died"),
-        Excuse(0, 5),
+        FrameWaived(0, 5),
         Push(3, 5.0, 1),
         Push(2, nan, 1),
         LinkChange(((0, 2),), {"loss": 1.0}),

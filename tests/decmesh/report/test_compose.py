@@ -11,7 +11,7 @@ from decmesh.failure import FailedError
 from decmesh.launch import run as runs
 from decmesh.launch.processes import SPOOL, LaunchWatch
 from decmesh.metrics import results
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
 from decmesh.recording.trajectory import Trajectory
@@ -128,7 +128,7 @@ def test_processes_without_a_shared_clock_say_why_no_way_is_timed(three: Page) -
 def test_heard_late_and_lost_are_counted_also_where_there_are_none() -> None:
     of = recording(run("paper", "run.duration_s=0.3"))
     links = {
-        pair: replace(link, fate=np.full_like(link.fate, FrameFate.CUT))
+        pair: replace(link, fate=np.full_like(link.fate, DeliveryStatus.CUT))
         for pair, link in of.links.items()
     }
     blocks = traffic([look_at(replace(of, links=links), "run")], Pictures(several=False)).blocks

@@ -8,7 +8,7 @@ from decmesh.scenario.load import load
 from module_agent.firmware.config import board_config
 from plant_server.session.config import plant_config
 from protocol.robot.events import SensorFault
-from protocol.robot.hardware import IDEAL, STEADY, FootSheet
+from protocol.robot.hardware import IDEAL, STEADY, FootSpec
 from protocol.robot.scenario import BoardSettings, ScenarioError, ScenarioEvent
 from protocol.robot.sensors import EXACT
 
@@ -95,7 +95,7 @@ def test_an_imu_has_noise_and_bias_if_there_is_one(key: str, resolved: str) -> N
 def test_the_foot_is_the_ankles() -> None:
     sole = ("foot.ahead_m=0.2", "foot.behind_m=0.06")
     found = load("paper", [f"board.0.{key}" for key in sole])
-    assert found.boards[0].foot == FootSheet(ahead_m=0.2, behind_m=0.06)
+    assert found.boards[0].foot == FootSpec(ahead_m=0.2, behind_m=0.06)
     assert plant_config(found).foot == found.boards[0].foot
     (complaint,) = complaints(*(f"board.1.{key}" for key in sole))
     assert complaint.startswith("board.1.foot: ")

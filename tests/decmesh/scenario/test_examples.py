@@ -8,7 +8,7 @@ from decmesh.metrics.indices import all_indices, elections
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenarios.hysteresis import MARGIN, Hysteresis
 from module_agent.firmware.config import ElectionConfig
-from module_agent.firmware.election import Election, Gossip, HeardGossip
+from module_agent.firmware.election import Election, Gossip, ReceivedGossip
 from protocol.robot.structure import in_line
 from tests.decmesh.recordings import run
 from tests.module_agent.robot import config
@@ -70,7 +70,9 @@ def test_who_moves_is_overtaken_from_the_margin_on(mover: int, rival: int) -> No
         for tick in range(3):
             for board, one in enumerate(boards):
                 heard = (
-                    [HeardGossip(0, said[near]) for near in in_line(3).near[board]] if said else []
+                    [ReceivedGossip(0, said[near]) for near in in_line(3).near[board]]
+                    if said
+                    else []
                 )
                 one.tick(tick, urgencies[board], heard, [])
             said = [one.gossip for one in boards]

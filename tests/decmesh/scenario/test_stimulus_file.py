@@ -5,11 +5,11 @@ import gzip
 import pytest
 
 import decmesh
-from decmesh.launch.workers import LocalCrew
+from decmesh.launch.workers import LocalPool
 from decmesh.scenario.load import load
 from decmesh.scenario.stimulus_file import read_column
 from decmesh.scenario.stimulus_notes import stimulus_notes
-from decmesh.scenario.ticks import MeaningError
+from decmesh.scenario.ticks import ResolutionError
 from decmesh.studies.study.journal import Journal, study_folder
 from decmesh.studies.study.run import SCENARIO_RUNS, Study
 from decmesh.studies.sweep import Sweep
@@ -71,7 +71,7 @@ def test_saved_forms_give_the_same_samples(tmp_path, content):
     ],
 )
 def test_errors_name_file_line_and_column(tmp_path, content, fact):
-    with pytest.raises(MeaningError, match=r"f\.csv") as caught:
+    with pytest.raises(ResolutionError, match=r"f\.csv") as caught:
         read(tmp_path, content)
     assert fact in str(caught.value)
 
@@ -83,7 +83,7 @@ def test_rounded_times_are_even_but_a_gap_is_not(tmp_path, rate_hz, form):
     lines = ["time_s,way_m", *(f"{i / rate_hz:{form}},{i}" for i in range(200))]
     assert read(tmp_path, "\n".join(lines)).interval_s == pytest.approx(1 / rate_hz, rel=1e-3)
     del lines[100]
-    with pytest.raises(MeaningError, match="line 101, column 1"):
+    with pytest.raises(ResolutionError, match="line 101, column 1"):
         read(tmp_path, "\n".join(lines))
 
 
@@ -138,7 +138,7 @@ def test_a_study_reports_each_note_once(tmp_path):
     scenario(tmp_path, (0, 2, 0))
     notes = []
     folder = study_folder(tmp_path / "out", "study")
-    with LocalCrew(SCENARIO_RUNS.work) as crew, Journal(folder) as journal:
+    with LocalPool(SCENARIO_RUNS.work) as crew, Journal(folder) as journal:
         sweep, source = Sweep(SCENARIO_RUNS, journal, crew), str(tmp_path / "s.toml")
         study = Study(source, ["run.duration_s=0.01"], sweep, seeds=2, on_note=notes.append)
         study.run([{"event.0.forward_n": "3"}, {"event.0.forward_n": "4"}])

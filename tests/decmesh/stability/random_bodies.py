@@ -16,7 +16,7 @@ from decmesh.launch.twin import Twin
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.gains import with_upright_gains
 from decmesh.stability.switched import switched_stability
-from module_agent.assembly import quickest
+from module_agent.assembly import build_board
 
 START_DEG = 0.1
 WINDOW_S = 5.0
@@ -83,7 +83,7 @@ def _tables(draw, duration_s):
 def long_run(scenario):
     """Return "converges", "grows" or "remains", and the largest angle of the last window in °."""
     window_ticks, peak_deg, last_deg = round(WINDOW_S / scenario.run.tick_s), 0.0, 0.0
-    for record in Twin(scenario, quickest).run():
+    for record in Twin(scenario, build_board).run():
         peak_deg = max(peak_deg, degrees(max(map(abs, record.angles_rad))))
         if peak_deg > GROWN_DEG:
             return "grows", peak_deg

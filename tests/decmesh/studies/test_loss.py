@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from rich.console import Console
 
-from decmesh.launch.workers import LocalCrew
+from decmesh.launch.workers import LocalPool
 from decmesh.studies.consensus.theory import several_enabled
 from decmesh.studies.loss import LOSS, points, summed_up
 from decmesh.studies.loss_figure import loss_figure
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(scope="module")
 def rows(tmp_path_factory: pytest.TempPathFactory) -> list[Row]:
     folder = study_folder(tmp_path_factory.mktemp("loss"), "loss")
-    with LocalCrew(SCENARIO_RUNS.work) as crew, Journal(folder) as journal:
+    with LocalPool(SCENARIO_RUNS.work) as crew, Journal(folder) as journal:
         study = Study(
             "paper",
             ["run.duration_s=0.3"],

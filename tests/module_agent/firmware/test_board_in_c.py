@@ -9,13 +9,13 @@ from msgspec.structs import replace
 
 from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
-from module_agent.assembly import assemble, quickest
+from module_agent.assembly import assemble, build_board
 from module_agent.backend import BOARDS
 from module_agent.firmware.board import Board
 from module_agent.firmware.board_in_c import THERE, BoardInC
 from module_agent.firmware.config import board_config
 from module_agent.firmware.firmware import AnsweredError, Firmware, ReplacedError
-from protocol.robot.hardware import ClockSheet, EstimatorSheet
+from protocol.robot.hardware import ClockSpec, EstimatorSpec
 from protocol.robot.scenario import BoardSettings, Scenario
 from protocol.robot.states import State
 from protocol.wire.frames import (
@@ -49,7 +49,7 @@ GRANTED = 2**31, 3
 
 def _equal_in_every_tick(scenario: Scenario) -> int:
     """Play both twins, and tell how many of the boards were in C."""
-    quick = Twin(scenario, quickest)
+    quick = Twin(scenario, build_board)
     for expected, found in zip_longest(Twin(scenario).run(), quick.run()):
         assert found == expected
     return sum(isinstance(board, BoardInC) for board in quick.boards)
@@ -88,9 +88,9 @@ def _featured_board(board: BoardSettings, chance: Random) -> BoardSettings:
     def maybe(most: float) -> float:
         return chance.choice((0.0, chance.uniform(0.0, most)))
 
-    names = set(EstimatorSheet.__struct_fields__) - {"feedback_s", "further_delay_ticks"}
+    names = set(EstimatorSpec.__struct_fields__) - {"feedback_s", "further_delay_ticks"}
     values: dict[str, Any] = {name: maybe(0.05) for name in sorted(names)}
-    estimators = EstimatorSheet(**values, further_delay_ticks=int(maybe(9)))
+    estimators = EstimatorSpec(**values, further_delay_ticks=int(maybe(9)))
     return replace(
         board,
         estimators=chance.choice((None, estimators)),
@@ -102,7 +102,7 @@ def _featured_board(board: BoardSettings, chance: Random) -> BoardSettings:
         ),
         actuator=replace(board.actuator, torque_rate_nm_s=maybe(5000.0) or None),
         link=replace(board.link, com_forward_m=maybe(0.05)),
-        clock=ClockSheet(
+        clock=ClockSpec(
             skew_ppm=-maybe(1e4), overrun_ticks=tuple(sorted(chance.sample(range(60), 6)))
         ),
     )
@@ -118,7 +118,7 @@ def test_so_it_is_whatever_happens(first: int) -> None:
 
 def _equal_under(drawn: Plan) -> int:
     """Play both twins for a while, with the same done to each; count boards in C."""
-    twins: list[Twin[Any]] = [Twin(drawn.scenario), Twin(drawn.scenario, quickest)]
+    twins: list[Twin[Any]] = [Twin(drawn.scenario), Twin(drawn.scenario, build_board)]
     adversaries = [Adversary(drawn) for _ in twins]
     for _ in range(drawn.faulty_ticks):
         records = []
@@ -131,9 +131,9 @@ def _equal_under(drawn: Plan) -> int:
 
 def test_a_debugger_gets_boards_in_python(monkeypatch: pytest.MonkeyPatch) -> None:
     config = board_config(load("paper"), "knee")
-    assert isinstance(quickest(config, *GRANTED), BoardInC)
+    assert isinstance(build_board(config, *GRANTED), BoardInC)
     monkeypatch.setenv(BOARDS, "python")
-    assert isinstance(quickest(config, *GRANTED), Board)
+    assert isinstance(build_board(config, *GRANTED), Board)
 
 
 def test_it_refuses_and_counts_as_the_other() -> None:
@@ -168,7 +168,7 @@ def test_it_refuses_and_counts_as_the_other() -> None:
 
 def test_it_takes_the_observations_that_the_other_takes() -> None:
     """Each byte in turn begins a value of any kind, under a checksum that is right."""
-    twins: list[Twin[Any]] = [Twin(load("paper")), Twin(load("paper"), quickest)]
+    twins: list[Twin[Any]] = [Twin(load("paper")), Twin(load("paper"), build_board)]
     for twin in twins:
         twin.tick()
     body = opened(dict(twins[0].lockstep.open())[1])

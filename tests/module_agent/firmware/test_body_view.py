@@ -11,16 +11,16 @@ from module_agent.firmware.body_view import (
     AngleAndRate,
     BodySample,
     BodyView,
-    OwnAngles,
+    MeasuredAngles,
 )
 from module_agent.firmware.dynamics import UNLOADED, JointDynamics
 from module_agent.firmware.kinematics import NOTHING, CarriedMass, add_link
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.robot.states import State
 from protocol.wire.frames import NO_EPOCH, NO_TICK, LinkFrame
 
-THIGH = Link(10.0, 0.5, 0.25, 0.2)
-TRUNK = Link(30.0, 0.5, 0.25, 0.6)
+THIGH = Segment(10.0, 0.5, 0.25, 0.2)
+TRUNK = Segment(30.0, 0.5, 0.25, 0.6)
 TICK_S = 0.001
 DELAY_TICKS = 10
 NO_IMU = AngleAndRate(0.0, 0.0)
@@ -76,7 +76,7 @@ def live(view: BodyView, ticks: range) -> None:
     """Sense and hear both neighbours, in every tick about the tick before."""
     for tick in ticks:
         view.advance(tick)
-        view.sense(tick, OwnAngles(knee(tick), NO_IMU))
+        view.sense(tick, MeasuredAngles(knee(tick), NO_IMU))
         view.hear_from_above(from_above(tick - 1))
         view.hear_from_below(from_below(tick - 1))
 
@@ -84,7 +84,7 @@ def live(view: BodyView, ticks: range) -> None:
 def go_on_alone(view: BodyView, ticks: range) -> None:
     for tick in ticks:
         view.advance(tick)
-        view.sense(tick, OwnAngles(knee(tick), NO_IMU))
+        view.sense(tick, MeasuredAngles(knee(tick), NO_IMU))
 
 
 def test_a_complete_sample_is_the_truth() -> None:
@@ -138,7 +138,7 @@ def test_reckoning_takes_what_is_above_for_rigid_and_the_orientation_from_the_fo
     lower = shank(29)
     for tick in range(31, 70):
         view.advance(tick)
-        view.sense(tick, OwnAngles(knee(29), NO_IMU))
+        view.sense(tick, MeasuredAngles(knee(29), NO_IMU))
         turned = AngleAndRate(lower.rad + 0.01 * (tick - 30), 10.0)
         view.hear_from_below(said(tick - 1, turned, NOTHING))
     sample, state = view.at(60)
@@ -213,7 +213,7 @@ def test_the_top_board_needs_nobody() -> None:
         branches=0,
     )
     for tick in range(50):
-        hip.sense(tick, OwnAngles(knee(tick), thigh(tick)))
+        hip.sense(tick, MeasuredAngles(knee(tick), thigh(tick)))
         sample, state = hip.at(tick)
         assert state is State.RUNNING
         assert sample == BodySample(knee(tick), thigh(tick), add_link(TRUNK, *thigh(tick), NOTHING))
@@ -223,7 +223,7 @@ def test_the_bottom_board_reckons_from_a_level_foot() -> None:
     ankle = BodyView(
         THIGH, tick_s=TICK_S, lumped_delay_ticks=DELAY_TICKS, has_imu=False, bottom=True
     )
-    ankle.sense(0, OwnAngles(knee(0), NO_IMU))
+    ankle.sense(0, MeasuredAngles(knee(0), NO_IMU))
     sample, state = ankle.at(0)
     assert state is State.RECKONING
     assert sample.link == knee(0)
@@ -234,7 +234,7 @@ def test_an_own_imu_is_believed_before_what_is_heard() -> None:
     view = BodyView(
         THIGH, tick_s=TICK_S, lumped_delay_ticks=DELAY_TICKS, has_imu=True, bottom=False
     )
-    view.sense(0, OwnAngles(knee(0), thigh(0)))
+    view.sense(0, MeasuredAngles(knee(0), thigh(0)))
     view.hear_from_above(said(0, AngleAndRate(0.9, 9.0), trunk(0)))
     assert view.at(0) == (truth(0), State.RUNNING)
 

@@ -5,7 +5,7 @@ import pytest
 
 from decmesh.launch.twin import Twin, run_twin
 from decmesh.scenario.load import load
-from module_agent.assembly import assemble, quickest
+from module_agent.assembly import assemble, build_board
 from module_agent.firmware.board import Board
 from protocol.robot.scenario import ScenarioError
 from protocol.wire.frames import Reason, TorqueFrame, decode
@@ -34,7 +34,7 @@ def test_the_controller_computes_with_the_rounded_values():
     assert sample.link.rad == float(np.float16(sample.link.rad)) != 0.0
 
 
-@pytest.mark.parametrize("build", [assemble, quickest])
+@pytest.mark.parametrize("build", [assemble, build_board])
 def test_urgencies_that_differ_only_below_the_resolution_have_one_winner(build):
     settings = ["board.*.controls=joint-angle", "board.*.initial_deg=0.0", "run.duration_s=0.01"]
     references = {"ankle": 3.000000002, "knee": 3.000000001, "hip": 3.0}
@@ -43,7 +43,7 @@ def test_urgencies_that_differ_only_below_the_resolution_have_one_winner(build):
     assert [decode(TorqueFrame, answer).enabled for answer in last.answers] == [0, 0, 1]
 
 
-@pytest.mark.parametrize("build", [assemble, quickest])
+@pytest.mark.parametrize("build", [assemble, build_board])
 def test_corruption_is_detected(build):
     twin = Twin(load("paper", [COMPACT, "link=[{link='all', corrupt=1.0}]"]), build)
     records = [twin.tick() for _ in range(60)]

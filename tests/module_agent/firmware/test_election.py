@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.consensus import MaxConsensus
 from module_agent.firmware.controller import Candidate
-from module_agent.firmware.election import Election, Gossip, HeardGossip
+from module_agent.firmware.election import Election, Gossip, ReceivedGossip
 from module_agent.firmware.link_model import LinkModel
-from module_agent.firmware.link_receiver import Hearing
+from module_agent.firmware.link_receiver import LinkReceiver
 from protocol.robot.events import (
     ANY,
     PERFECT,
@@ -48,8 +48,8 @@ def election(*, keeps_last: bool, rounds: int = 3, board: int = 1) -> Election:
     return Election(config, MaxConsensus(board_config(board)), board=board)
 
 
-def heard(link: int, urgency: float, epoch: int = 0, round_: int = 0) -> HeardGossip:
-    return HeardGossip(link, Gossip(epoch, round_, Candidate(urgency, 2 * link)))
+def heard(link: int, urgency: float, epoch: int = 0, round_: int = 0) -> ReceivedGossip:
+    return ReceivedGossip(link, Gossip(epoch, round_, Candidate(urgency, 2 * link)))
 
 
 # --- S11 and S12, one board ----------------------------------------------------------------------
@@ -177,7 +177,7 @@ class Chain:
         ]
         self.ears = [
             [
-                Hearing(
+                LinkReceiver(
                     LinkModel(seed=seed, sender=sender, receiver=receiver, standing=standing),
                     run_id=RUN,
                     boards=3,
@@ -193,7 +193,9 @@ class Chain:
             roster = Neighbour(1, tick - 1, 1)
             for one, ears, urgency in zip(self.elections, self.ears, urgencies, strict=True):
                 arrived = [
-                    HeardGossip(link, Gossip(f.epoch, f.round, Candidate(f.urgency, f.candidate)))
+                    ReceivedGossip(
+                        link, Gossip(f.epoch, f.round, Candidate(f.urgency, f.candidate))
+                    )
                     for link, ear in enumerate(ears)
                     for f in ear.take(tick, roster)
                 ]
@@ -377,7 +379,7 @@ def test_who_left_is_forgotten_when_the_next_epoch_latches(last_tick: int) -> No
         for board, urgency in enumerate(urgencies):
             near = [other for other in (board - 1, board + 1) if 0 <= other < len(said)]
             there = [other for other in near if other > 0 or tick - 1 <= last_tick]
-            heard = [HeardGossip(other, said[other]) for other in there]
+            heard = [ReceivedGossip(other, said[other]) for other in there]
             boards[board].tick(tick, urgency, heard, near)
         said = [each.gossip for each in boards]
         enabled.append([each.enabled for each in boards[1:]])

@@ -14,7 +14,7 @@ from module_agent.firmware.kinematics import (
     carried_rigidly,
     shape_of,
 )
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 
 LAW = settings(max_examples=200, deadline=None, derandomize=True)
 DIFFERENCE_S = 1e-5
@@ -22,15 +22,15 @@ DIFFERENCE_S = 1e-5
 
 
 @st.composite
-def links(draw: st.DrawFn) -> Link:
+def links(draw: st.DrawFn) -> Segment:
     length = draw(st.floats(0.1, 1.0))
     mass, com = draw(st.floats(0.5, 60.0)), draw(st.floats(0.05, 1.0)) * length
-    return Link(mass, length, com, 0.1, draw(st.just(0.0) | st.floats(-0.3, 0.3)))
+    return Segment(mass, length, com, 0.1, draw(st.just(0.0) | st.floats(-0.3, 0.3)))
 
 
 ANGLES = st.floats(-pi, pi)
 RATES = st.floats(-3.0, 3.0)
-Limb = tuple[Link, float, float]
+Limb = tuple[Segment, float, float]
 LIMBS = st.lists(st.tuples(links(), ANGLES, RATES), min_size=1, max_size=5)
 """A chain from the ground up: link, orientation in space, rate."""
 
@@ -97,7 +97,7 @@ def test_sway_rate_is_the_derivative_of_sway(limbs: list[Limb]) -> None:
 @LAW
 @given(links(), ANGLES, RATES, LIMBS, ANGLES, RATES)
 def test_rigid_carry_is_exact_for_a_rigid_body(
-    carrier: Link, angle: float, rate: float, above: list[Limb], turned: float, new_rate: float
+    carrier: Segment, angle: float, rate: float, above: list[Limb], turned: float, new_rate: float
 ) -> None:
     """S9: what is bolted to a link is where it would be after the link has turned."""
     heard = lumped([(link, at, rate) for link, at, _ in above])
@@ -151,7 +151,7 @@ def test_turning_everything_turns_the_centre_of_mass(limbs: list[Limb], turn: fl
 
 @LAW
 @given(links(), ANGLES, RATES)
-def test_a_link_that_carries_nothing_is_itself(link: Link, angle: float, rate: float) -> None:
+def test_a_link_that_carries_nothing_is_itself(link: Segment, angle: float, rate: float) -> None:
     """Its inertia is of no concern to its centre of mass."""
     whole = add_link(link, angle, rate, NOTHING)
     expected = summed([(link, angle, rate)])
@@ -159,7 +159,7 @@ def test_a_link_that_carries_nothing_is_itself(link: Link, angle: float, rate: f
 
 
 def test_upright_is_zero_and_forward_is_positive() -> None:
-    link = Link(10.0, 0.5, 0.25, 0.2)
+    link = Segment(10.0, 0.5, 0.25, 0.2)
     assert add_link(link, 0.0, 0.0, NOTHING).sway_rad() == 0.0
     assert add_link(link, 0.1, 0.0, NOTHING).sway_rad() == pytest.approx(0.1)
     assert add_link(link, 0.1, 0.3, NOTHING).sway_rad_s() == pytest.approx(0.3)

@@ -7,8 +7,8 @@ from statistics import fmean
 
 import pytest
 
-from module_agent.firmware.link_model import LOST, ON_TIME, Fate, LinkModel
-from module_agent.firmware.link_receiver import Hearing
+from module_agent.firmware.link_model import LOST, ON_TIME, FrameDelivery, LinkModel
+from module_agent.firmware.link_receiver import LinkReceiver
 from protocol.robot.events import PERFECT, LinkParameters
 from protocol.robot.random_hash import draw
 from protocol.wire.frames import LinkFrame, Neighbour, encode
@@ -36,7 +36,7 @@ def model(seed: int = 7, sender: int = 0, receiver: int = 1, **standing: float) 
     )
 
 
-def fates(link: LinkModel, frames: int = FRAMES) -> Iterator[Fate]:
+def fates(link: LinkModel, frames: int = FRAMES) -> Iterator[FrameDelivery]:
     return map(link.fate, range(frames))
 
 
@@ -202,7 +202,7 @@ def test_losses_of_following_ticks_are_independent() -> None:
 @pytest.mark.parametrize("parameters", [EVERYTHING, PERFECT._replace(reorder=0.5, duplicate=0.5)])
 def test_what_comes_through_is_what_was_said(parameters: LinkParameters) -> None:
     """No fault invents or alters a frame; the ear hears some of what was said, maybe twice."""
-    ear = Hearing(
+    ear = LinkReceiver(
         LinkModel(seed=5, sender=1, receiver=0, standing=parameters), run_id=2**31, boards=3
     )
     said, heard = [], []

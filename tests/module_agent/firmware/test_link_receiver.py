@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from module_agent.firmware.dynamics import UNLOADED
 from module_agent.firmware.link_model import LinkModel
-from module_agent.firmware.link_receiver import Hearing
+from module_agent.firmware.link_receiver import LinkReceiver
 from protocol.robot.events import PERFECT, LinkParameters
 from protocol.wire.frames import (
     NO_TICK,
@@ -35,8 +35,8 @@ def link(standing: LinkParameters = PERFECT) -> LinkModel:
     return LinkModel(seed=3, sender=1, receiver=0, standing=standing)
 
 
-def hearing(standing: LinkParameters = PERFECT) -> Hearing:
-    return Hearing(link(standing), run_id=RUN, boards=BOARDS)
+def hearing(standing: LinkParameters = PERFECT) -> LinkReceiver:
+    return LinkReceiver(link(standing), run_id=RUN, boards=BOARDS)
 
 
 def frame(tick: int, **changes: Any) -> LinkFrame:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from protocol.robot.hardware import ClockSheet
+from protocol.robot.hardware import ClockSpec
 from protocol.robot.states import State
 from tests.module_agent.robot import (
     DELAY_TICKS,
@@ -22,13 +22,13 @@ TICKS = 3 * PERIOD_TICKS
 def robot(*late: int) -> Robot:
     """Three boards, the knee of which is late in these ticks."""
     made = Robot(gains=PROPORTIONAL)
-    made.boards[1] = board(1, PROPORTIONAL, clock=ClockSheet(overrun_ticks=late))
+    made.boards[1] = board(1, PROPORTIONAL, clock=ClockSpec(overrun_ticks=late))
     return made
 
 
 def test_a_board_that_is_never_late_is_not_slowed_down_by_it() -> None:
     assert board(1).lateness is None
-    assert board(1, clock=ClockSheet(overrun_ticks=(3,))).lateness is not None
+    assert board(1, clock=ClockSpec(overrun_ticks=(3,))).lateness is not None
 
 
 def test_a_late_board_says_what_it_said_before_with_the_number_of_the_tick() -> None:
@@ -86,7 +86,7 @@ def test_late_in_the_tick_in_which_it_would_begin_it_begins_a_tick_later() -> No
 
 def test_a_slow_clock_makes_a_board_late_now_and_then() -> None:
     made = Robot(gains=PROPORTIONAL)
-    made.boards[1] = board(1, PROPORTIONAL, clock=ClockSheet(skew_ppm=-10_000.0))
+    made.boards[1] = board(1, PROPORTIONAL, clock=ClockSpec(skew_ppm=-10_000.0))
     acts = made.run(1000)
     ticks = range(1, 1000)
     repeated = [t for t in ticks if link(acts[t][1])[10:] == link(acts[t - 1][1])[10:]]

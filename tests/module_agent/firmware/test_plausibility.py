@@ -15,14 +15,14 @@ from module_agent.firmware.plausibility import (
     STUCK_TICKS,
     WINDOW_TICKS,
     Angle,
-    AngleSheet,
+    AngleSpec,
     ReadingVerdict,
 )
-from protocol.robot.random_hash import Chance
+from protocol.robot.random_hash import RandomStream
 
 TICK_S = 1e-3
 LAW = settings(max_examples=60, deadline=None, derandomize=True)
-EXACT = AngleSheet()
+EXACT = AngleSpec()
 LEAP = 10.0
 STEP_14_BITS_RAD = 2.0 * 3.14159265 / 2**14
 Motion = Callable[[int], tuple[float, float]]
@@ -45,7 +45,7 @@ def still(_tick: int) -> tuple[float, float]:
 def verdicts(
     motion: Motion,
     ticks: int,
-    sheet: AngleSheet = EXACT,
+    sheet: AngleSpec = EXACT,
     witness: Callable[[int], float] = float,
 ) -> list[ReadingVerdict]:
     angle = Angle(sheet, tick_s=TICK_S)
@@ -87,7 +87,7 @@ def test_an_encoder_with_steps_is_not_accused(step_rad: float, rad_s: float) -> 
         rad, rate = motion(tick)
         return step_rad * round(rad / step_rad), rate
 
-    assert set(verdicts(seen, 4000, AngleSheet(step_rad=step_rad))) == {FINE}
+    assert set(verdicts(seen, 4000, AngleSpec(step_rad=step_rad))) == {FINE}
 
 
 @pytest.mark.parametrize("step_rad", [STEP_14_BITS_RAD, 0.01])
@@ -102,17 +102,17 @@ def test_nor_is_one_whose_rate_is_its_own_difference(step_rad: float, filter_tic
         rate_rad_s += ((rad - last_rad) / TICK_S - rate_rad_s) / filter_ticks
         last_rad = rad
         seen.append((rad, rate_rad_s))
-    sheet = AngleSheet(step_rad=step_rad, own_rate=False)
+    sheet = AngleSpec(step_rad=step_rad, own_rate=False)
     assert set(verdicts(seen.__getitem__, 3000, sheet)) == {FINE}
 
 
 @pytest.mark.parametrize("motion", [swing(), still], ids=["moving", "standing"])
 @pytest.mark.parametrize("seed", range(4))
 def test_noise_and_bias_of_the_data_sheet_are_not_accused(seed: int, motion: Motion) -> None:
-    sheet = AngleSheet(
+    sheet = AngleSpec(
         noise_rad_per_sqrt_hz=1e-4, rate_noise_rad_s_per_sqrt_hz=2e-4, rate_bias_rad_s=0.01
     )
-    chance, per_tick = Chance(seed=seed, board=0), TICK_S**-0.5
+    chance, per_tick = RandomStream(seed=seed, board=0), TICK_S**-0.5
 
     def seen(tick: int) -> tuple[float, float]:
         rad, rate = motion(tick)
@@ -124,14 +124,14 @@ def test_noise_and_bias_of_the_data_sheet_are_not_accused(seed: int, motion: Mot
 
 
 def test_readings_at_uneven_times_are_not_accused() -> None:
-    chance = Chance(seed=3, board=0)
+    chance = RandomStream(seed=3, board=0)
     motion = swing(1.0, 8.0)
 
     def seen(tick: int) -> tuple[float, float]:
         rad, rate = motion(tick)
         return rad - rate * TICK_S * 1.9 * chance.uniform(tick, 0), rate
 
-    assert set(verdicts(seen, 3000, AngleSheet(uneven=True))) == {FINE}
+    assert set(verdicts(seen, 3000, AngleSpec(uneven=True))) == {FINE}
 
 
 @pytest.mark.parametrize("lie", [nan, inf, -inf, 1e9, -1e300, 1.001 * RAD_MAX])
@@ -183,7 +183,7 @@ def test_an_encoder_that_has_slipped_is_in_doubt_until_it_is_judged_anew() -> No
 
 @pytest.mark.parametrize("seed", range(10))
 def test_a_rate_that_says_anything_is_noticed_within_some_ticks(seed: int) -> None:
-    chance = Chance(seed=seed, board=0)
+    chance = RandomStream(seed=seed, board=0)
 
     def lie(tick: int) -> tuple[float, float]:
         return swing()(tick)[0], 70.0 * (chance.uniform(tick, 0) - 0.5)
@@ -236,7 +236,7 @@ def test_a_witness_that_changes_accuses_an_angle_that_does_not() -> None:
     first = found.index(ReadingVerdict.STUCK)
     assert STUCK_TICKS <= first <= 40
     assert set(found[first:]) == {ReadingVerdict.STUCK}
-    coarse = verdicts(still, 500, AngleSheet(step_rad=1e-3), torque)
+    coarse = verdicts(still, 500, AngleSpec(step_rad=1e-3), torque)
     assert set(coarse) == {FINE}, "a sensor with steps may say the same of a joint that moves"
 
 
@@ -254,7 +254,7 @@ def test_a_witness_that_lies_accuses_no_angle_that_stands(lie: list[float], sinc
             before_nm = told[tick] = torque_nm
         else:
             before_nm = truth_nm
-    sheet = AngleSheet(witness_leap_per_s=LEAP / TICK_S)
+    sheet = AngleSpec(witness_leap_per_s=LEAP / TICK_S)
     found = verdicts(still, 2 * WINDOW_TICKS, sheet, lambda tick: told.get(tick, truth_nm))
     assert set(found) == {FINE}
 
@@ -269,12 +269,12 @@ def test_nor_does_one_that_glitches_or_slips_by_less_than_a_leap(
     lie: list[float], since: int, after_nm: float
 ) -> None:
     told = [0.0] * since + lie + [after_nm] * WINDOW_TICKS
-    sheet = AngleSheet(witness_leap_per_s=LEAP / TICK_S)
+    sheet = AngleSpec(witness_leap_per_s=LEAP / TICK_S)
     assert set(verdicts(still, len(told), sheet, told.__getitem__)) == {FINE}
 
 
 def test_a_witness_that_is_steady_again_is_heard_as_one_that_always_was() -> None:
-    sheet = AngleSheet(witness_leap_per_s=LEAP / TICK_S)
+    sheet = AngleSpec(witness_leap_per_s=LEAP / TICK_S)
     torque = {tick: 900.0 * (-1) ** tick for tick in range(50, 70)}
     found = verdicts(still, 200, sheet, lambda tick: torque.get(tick, 0.1 * max(0, tick - 70)))
     first = found.index(ReadingVerdict.STUCK)

@@ -4,7 +4,7 @@ import pytest
 
 from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.controller import Candidate
-from module_agent.firmware.election import Gossip, HeardGossip
+from module_agent.firmware.election import Gossip, ReceivedGossip
 from module_agent.firmware.lease import LeasedElection
 from module_agent.firmware.protocols import NodeConfig
 from module_agent.firmware.quorum import Quorum, decode_votes, encode_votes
@@ -23,7 +23,7 @@ def enabled_after(election, rounds, votes=None):
     found = []
     for now in rounds:
         gossip = Gossip(now // PERIOD, 2, Candidate(1.0, 0), (votes,))
-        election.tick(now, 1.0, [] if votes is None else [HeardGossip(0, gossip)], [0])
+        election.tick(now, 1.0, [] if votes is None else [ReceivedGossip(0, gossip)], [0])
         found += [now] * election.enabled
     return found
 

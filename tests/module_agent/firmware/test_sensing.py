@@ -5,7 +5,7 @@ from math import inf, nan
 
 import pytest
 
-from module_agent.firmware.body_view import AngleAndRate, OwnAngles
+from module_agent.firmware.body_view import AngleAndRate, MeasuredAngles
 from module_agent.firmware.plausibility import RAD_MAX, RAD_S_MAX
 from module_agent.firmware.sensing import BACK_TICKS, HOLD_TICKS_MAX, Sensing
 from protocol.robot.sensors import Readings
@@ -45,9 +45,9 @@ def hip() -> Sensing:
     return Sensing(tick_s=1e-3, has_imu=True)
 
 
-def good(tick: int) -> OwnAngles:
+def good(tick: int) -> MeasuredAngles:
     true = moving(2, tick)
-    return OwnAngles(
+    return MeasuredAngles(
         AngleAndRate(true.joint_rad, true.joint_rad_s), AngleAndRate(true.imu_rad, true.imu_rad_s)
     )
 

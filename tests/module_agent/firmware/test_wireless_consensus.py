@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.controller import Candidate, Round, Vote
-from module_agent.firmware.election import Election, Gossip, HeardGossip
+from module_agent.firmware.election import Election, Gossip, ReceivedGossip
 from module_agent.firmware.superposition import Air, Antenna, level
 from module_agent.firmware.wireless_consensus import AirElection
 
@@ -35,7 +35,7 @@ def told_of(*said: Gossip) -> list[Round]:
     antenna = Antenna(Air(), seed=1, receiver=0, senders=(1, 2))
     election = Election(CONFIG, listener, board=0, antenna=antenna)
     election.tick(0, 0.7, [], (0, 1))
-    election.tick(1, 0.7, [HeardGossip(link, one) for link, one in enumerate(said)], (0, 1))
+    election.tick(1, 0.7, [ReceivedGossip(link, one) for link, one in enumerate(said)], (0, 1))
     return listener.told
 
 
@@ -75,7 +75,7 @@ def test_three_boards_that_all_hear_each_other_elect_one_in_three_rounds(
         said = [board.said for board in boards]
         for i, board in enumerate(boards):
             others = [one for j, one in enumerate(said) if j != i]
-            heard = [HeardGossip(link, one) for link, one in enumerate(others)]
+            heard = [ReceivedGossip(link, one) for link, one in enumerate(others)]
             board.tick(tick, urgencies[i], heard if tick else [], (0, 1))
     winner = max(range(3), key=lambda board: level(urgencies[board], board))
     assert [board.enabled for board in boards] == [board == winner for board in range(3)]

@@ -10,10 +10,10 @@ import numpy as np
 from plant_server.body.articulated import chain_of
 from plant_server.body.body import Body
 from plant_server.body.chain import Chain
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 
-SHANK = Link(10.0, 0.5, 0.25, 10.0 * 0.5**2 / 12.0)
-TRUNK = Link(30.0, 0.5, 0.25, 30.0 * 0.5**2 / 12.0)
+SHANK = Segment(10.0, 0.5, 0.25, 10.0 * 0.5**2 / 12.0)
+TRUNK = Segment(30.0, 0.5, 0.25, 30.0 * 0.5**2 / 12.0)
 PAPER = chain_of([SHANK, SHANK, TRUNK])
 STILL = [0.0, 0.0, 0.0]
 WEIGHT_N = 50.0 * 9.81
@@ -26,7 +26,7 @@ def some_chain(dice: random.Random, size: int) -> Chain:
     for _ in range(size):
         mass_kg, length_m = dice.uniform(0.5, 40.0), dice.uniform(0.1, 0.8)
         inertia = mass_kg * length_m**2 / dice.uniform(6.0, 20.0)
-        links.append(Link(mass_kg, length_m, length_m * dice.uniform(0.1, 1.0), inertia))
+        links.append(Segment(mass_kg, length_m, length_m * dice.uniform(0.1, 1.0), inertia))
     return chain_of(links)
 
 

@@ -11,14 +11,14 @@ from plant_server.body.chain import Chain
 from plant_server.body.disturbances import Contact
 from plant_server.body.support import Support
 from protocol.robot.body_changes import Load
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.robot.structure import GROUND, Structure, in_line
 
 Floats = NDArray[np.float64]
 State = tuple[list[float], list[float], list[float]]
 
 
-def random_links(size: int, *, seed: int, beside: float = 0.0) -> tuple[Link, ...]:
+def random_links(size: int, *, seed: int, beside: float = 0.0) -> tuple[Segment, ...]:
     """Links from finger to torso, their mass anywhere along them.
 
     And up to that share of their length beside them.
@@ -30,7 +30,7 @@ def random_links(size: int, *, seed: int, beside: float = 0.0) -> tuple[Link, ..
         com_m = length_m * float(rng.uniform(0.1, 1.0))
         inertia_kg_m2 = mass_kg * length_m**2 * float(rng.uniform(0.02, 0.2))
         forward_m = length_m * float(rng.uniform(-beside, beside)) if beside else 0.0
-        links.append(Link(mass_kg, length_m, com_m, inertia_kg_m2, forward_m))
+        links.append(Segment(mass_kg, length_m, com_m, inertia_kg_m2, forward_m))
     return tuple(links)
 
 
@@ -71,7 +71,7 @@ class Oracle:
 
     def __init__(
         self,
-        links: Sequence[Link],
+        links: Sequence[Segment],
         structure: Structure | None = None,
         loads: Sequence[Load] = (),
     ) -> None:

@@ -11,10 +11,10 @@ from scipy.integrate import solve_ivp
 from plant_server.body.articulated import ShortChain
 from plant_server.body.body import Body
 from plant_server.body.chain import Chain
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 
-SHANK = Link(10.0, 0.5, 0.25, 10.0 * 0.5**2 / 12.0)
-TRUNK = Link(30.0, 0.5, 0.25, 30.0 * 0.5**2 / 12.0)
+SHANK = Segment(10.0, 0.5, 0.25, 10.0 * 0.5**2 / 12.0)
+TRUNK = Segment(30.0, 0.5, 0.25, 30.0 * 0.5**2 / 12.0)
 PAPER = ShortChain([SHANK, SHANK, TRUNK])
 STILL = [0.0, 0.0, 0.0]
 WEIGHT_N = 50.0 * 9.81
@@ -215,16 +215,16 @@ def test_a_state_that_is_no_number_has_diverged(number: float) -> None:
     [
         # Far too light for its torque: the state overflows between two evaluations of a step.
         (
-            (Link(7.0, 0.01, 0.005, 7e-5), Link(5e-5, 0.07, 0.035, 2e-8)),
+            (Segment(7.0, 0.01, 0.005, 7e-5), Segment(5e-5, 0.07, 0.035, 2e-8)),
             [-2.0, -185.0],
         ),
         # A point mass on a link without mass: nothing resists the lower joint.
-        ((Link(1e-30, 0.5, 0.25, 1e-30), Link(30.0, 0.5, 0.25, 1e-30)), [1.0, 1.0]),
+        ((Segment(1e-30, 0.5, 0.25, 1e-30), Segment(30.0, 0.5, 0.25, 1e-30)), [1.0, 1.0]),
     ],
     ids=["overflow", "singular"],
 )
 def test_a_step_that_cannot_be_computed_has_diverged(
-    links: tuple[Link, ...], torques: list[float]
+    links: tuple[Segment, ...], torques: list[float]
 ) -> None:
     """S21: whatever body the scenario describes, it ends the run instead of raising in it."""
     flung = body([0.1, 0.0], chain=ShortChain(links), tick_s=1e-2, substeps=10)

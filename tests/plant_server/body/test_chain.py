@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from plant_server.body.chain import Chain
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from tests.plant_server.body.oracle import (
     Oracle,
     State,
@@ -18,8 +18,8 @@ from tests.plant_server.body.oracle import (
     relative_error,
 )
 
-SHANK = Link(10.0, 0.5, 0.25, 10.0 * 0.5**2 / 12.0)
-TRUNK = Link(30.0, 0.5, 0.25, 30.0 * 0.5**2 / 12.0)
+SHANK = Segment(10.0, 0.5, 0.25, 10.0 * 0.5**2 / 12.0)
+TRUNK = Segment(30.0, 0.5, 0.25, 30.0 * 0.5**2 / 12.0)
 PAPER = (SHANK, SHANK, TRUNK)
 
 
@@ -32,7 +32,7 @@ each_chain = pytest.mark.parametrize("links", CHAINS, ids=lambda links: f"{len(l
 
 
 @each_chain
-def test_dynamics_agree_with_mujoco(links: tuple[Link, ...]) -> None:
+def test_dynamics_agree_with_mujoco(links: tuple[Segment, ...]) -> None:
     """Both engines are exact but for rounding, so any term that differs is a wrong term.
 
     Mass matrix and bias are short sums of products of O(1) conditioning: a few 1e-15. For
@@ -51,7 +51,7 @@ def test_dynamics_agree_with_mujoco(links: tuple[Link, ...]) -> None:
 
 
 @each_chain
-def test_centre_of_mass_agrees_with_mujoco(links: tuple[Link, ...]) -> None:
+def test_centre_of_mass_agrees_with_mujoco(links: tuple[Segment, ...]) -> None:
     """Metres and metres per second of a body of some metres: 1e-12 is a few hundred roundings."""
     chain, oracle = Chain(links), Oracle(links)
     for state in random_states(chain.size, count=20):
@@ -62,7 +62,7 @@ def test_centre_of_mass_agrees_with_mujoco(links: tuple[Link, ...]) -> None:
 
 
 links_st = st.builds(
-    lambda mass, length, com, inertia, forward: Link(
+    lambda mass, length, com, inertia, forward: Segment(
         mass, length, com * length, inertia * mass * length**2, forward * length
     ),
     st.floats(0.1, 50.0),
@@ -237,7 +237,7 @@ def test_a_load_on_a_locked_joint_only_matters_as_one_body() -> None:
         + upper.inertia_kg_m2
         + upper.mass_kg * (lower.length_m + upper.com_m - com) ** 2
     )
-    one = Chain([Link(mass, lower.length_m + upper.length_m, com, inertia)])
+    one = Chain([Segment(mass, lower.length_m + upper.length_m, com, inertia)])
     two = Chain([lower, upper])
     (alpha,) = one.accelerations_rad_s2([0.4], [1.3], [25.0])
     matrix, bias = two.mass_matrix([0.4, 0.0]), two.bias_nm([0.4, 0.0], [1.3, 0.0])

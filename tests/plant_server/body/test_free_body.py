@@ -12,20 +12,20 @@ from plant_server.body.free_body import FreeBody
 from plant_server.body.mujoco_model import LIFT, SLIP, TIP
 from plant_server.body.stops import Stops
 from plant_server.body.support import Support
-from protocol.robot.hardware import GRAVITY_M_S2, FootSheet, Link
+from protocol.robot.hardware import GRAVITY_M_S2, FootSpec, Segment
 from protocol.robot.structure import Structure
 
-SOLE = FootSheet(0.2, 0.06)
+SOLE = FootSpec(0.2, 0.06)
 TICK_S = 1e-3
 LINKS = [
-    Link(10.0, 0.5, 0.25, 0.2),
-    Link(10.0, 0.5, 0.25, 0.0, 0.02),
-    Link(4.0, 0.4, 0.2, 0.1),
-    Link(30.0, 0.5, 0.25, 0.6, -0.03),
+    Segment(10.0, 0.5, 0.25, 0.2),
+    Segment(10.0, 0.5, 0.25, 0.0, 0.02),
+    Segment(4.0, 0.4, 0.2, 0.1),
+    Segment(30.0, 0.5, 0.25, 0.6, -0.03),
 ]
 BRANCHED = Structure((-1, 0, 0, 1))
 """Not in depth-first order, so MuJoCo numbers the joints differently."""
-POST = Link(50.0, 1.0, 0.8, 4.0)
+POST = Segment(50.0, 1.0, 0.8, 4.0)
 WEIGHT_N = POST.mass_kg * GRAVITY_M_S2
 
 
@@ -78,7 +78,7 @@ def hot_plug(body, tick):
 def refit(body, tick):
     if tick != 100:
         return None
-    return body.refit(chain_of([*LINKS[:3], Link(35.0, 0.5, 0.3, 0.7)], structure=BRANCHED))
+    return body.refit(chain_of([*LINKS[:3], Segment(35.0, 0.5, 0.3, 0.7)], structure=BRANCHED))
 
 
 @pytest.mark.parametrize(

@@ -14,14 +14,14 @@ from plant_server.body.mujoco_model import LIFT, SLIP, TIP
 from plant_server.body.spring import Spring
 from plant_server.body.stops import StoppedBody, Stops
 from plant_server.body.support import LEVEL, Support
-from protocol.robot.hardware import FootSheet, Link
+from protocol.robot.hardware import FootSpec, Segment
 from protocol.robot.structure import Structure
 from tests.plant_server.body.bodies import numbers
 from tests.plant_server.body.oracle import random_links, random_structure
 
 TICK_S = 1e-3
-HEAVY, LIGHT = Link(10.0, 0.5, 0.25, 0.2), Link(0.01, 0.02, 0.01, 1e-6)
-SOLE = FootSheet(0.3, 0.3)
+HEAVY, LIGHT = Segment(10.0, 0.5, 0.25, 0.2), Segment(0.01, 0.02, 0.01, 1e-6)
+SOLE = FootSpec(0.3, 0.3)
 
 
 def built_in(chain, friction_nm, angles_rad, **more):

@@ -14,7 +14,7 @@ from scipy.integrate import solve_ivp
 from plant_server.body.articulated import ShortChain
 from plant_server.body.chain import Chain
 from plant_server.body.disturbances import ExternalLoads
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from tests.plant_server.body.bodies import (
     PAPER,
     SHANK,
@@ -135,7 +135,7 @@ def test_a_braked_swing_keeps_its_energy(braked: tuple[int, ...]) -> None:
     assert np.ptp(totals) < 1e-9 * np.ptp(potentials)
 
 
-def joined(lower: Link, upper: Link, bend_rad: float) -> tuple[Link, float]:
+def joined(lower: Segment, upper: Segment, bend_rad: float) -> tuple[Segment, float]:
     """The one link that two make up, and its lean against the lower one (parallel axes)."""
     mass = lower.mass_kg + upper.mass_kg
     x_m = upper.mass_kg * upper.com_m * sin(bend_rad) / mass
@@ -151,7 +151,7 @@ def joined(lower: Link, upper: Link, bend_rad: float) -> tuple[Link, float]:
         + upper.mass_kg * ((upper_x_m - x_m) ** 2 + (upper_up_m - up_m) ** 2)
     )
     length_m = lower.length_m + upper.length_m
-    return Link(mass, length_m, hypot(x_m, up_m), inertia), atan2(x_m, up_m)
+    return Segment(mass, length_m, hypot(x_m, up_m), inertia), atan2(x_m, up_m)
 
 
 @pytest.mark.parametrize("size", [2, 3, 5, 7])
@@ -166,7 +166,7 @@ def test_a_braked_joint_makes_two_links_one(size: int, where: str) -> None:
     dice = random.Random(300 + size)
     for _ in range(30):
         alike = [
-            Link(m, 0.4, 0.2 * dice.uniform(0.8, 1.2), m * 0.4**2 / 12.0)
+            Segment(m, 0.4, 0.2 * dice.uniform(0.8, 1.2), m * 0.4**2 / 12.0)
             for m in (dice.uniform(5.0, 15.0) for _ in range(size))
         ]
         straight = where == "straight"
@@ -493,7 +493,7 @@ def test_what_cannot_be_computed_has_diverged(number: float) -> None:
 
 def test_a_link_without_inertia_cannot_be_braked() -> None:
     """Nothing resists the lower joint, so its impact cannot be computed."""
-    links = (Link(1e-170, 0.5, 0.25, 0.0), Link(1e-170, 0.5, 0.25, 0.0))
+    links = (Segment(1e-170, 0.5, 0.25, 0.0), Segment(1e-170, 0.5, 0.25, 0.0))
     nothing = body([0.1, 0.2], chain=ShortChain(links), rates_rad_s=[1e-200, 1e-200])
     nothing.brake(1)
     nothing.step([1.0, 1.0])

@@ -7,15 +7,15 @@ import pytest
 
 from plant_server.body.articulated import ShortChain
 from plant_server.body.body import Body, Spring
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 
-POLE = Link(10.0, 1.0, 0.5, 10.0 / 12.0)
-TRUNK = Link(20.0, 0.5, 0.25, 20.0 * 0.25 / 12.0)
+POLE = Segment(10.0, 1.0, 0.5, 10.0 / 12.0)
+TRUNK = Segment(20.0, 0.5, 0.25, 20.0 * 0.25 / 12.0)
 MGH = 10.0 * 9.81 * 0.5
 
 
 def standing(
-    springs: list[Spring | None], angles_rad: list[float], links: tuple[Link, ...] = (POLE,)
+    springs: list[Spring | None], angles_rad: list[float], links: tuple[Segment, ...] = (POLE,)
 ) -> Body:
     return Body(
         ShortChain(links), initial_angles_rad=angles_rad, tick_s=1e-3, substeps=1, passive=springs

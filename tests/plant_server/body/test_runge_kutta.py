@@ -11,7 +11,7 @@ from plant_server.body.articulated import ShortChain
 from plant_server.body.body import Body
 from plant_server.body.chain import LINKS_MAX, Chain
 from protocol.arithmetic.functions import LIBM
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 
 
 def some_chain(dice: random.Random, size: int) -> Chain:
@@ -20,7 +20,7 @@ def some_chain(dice: random.Random, size: int) -> Chain:
         mass_kg, length_m = dice.uniform(0.1, 40.0), dice.uniform(0.05, 1.0)
         inertia = mass_kg * length_m**2 / dice.uniform(6.0, 20.0)
         com_m, forward_m = length_m * dice.uniform(0.1, 1.0), dice.choice((0.0, 0.2 * length_m))
-        links.append(Link(mass_kg, length_m, com_m, inertia, forward_m))
+        links.append(Segment(mass_kg, length_m, com_m, inertia, forward_m))
     return Chain(links)
 
 
@@ -54,7 +54,7 @@ def test_what_flies_apart_does_so_alike(kind: type[Chain]) -> None:
     with pytest.raises(ValueError, match=r"domain|finite|endless"):
         chain.accelerations_rad_s2([inf, 0.0], [0.0, 0.0], [0.0, 0.0])
     assert all(map(isnan, chain.accelerations_rad_s2([nan, 0.0], [0.0, 0.0], [0.0, 0.0])))
-    weightless = kind([Link(0.0, 1.0, 0.5, 0.0)] * 2)
+    weightless = kind([Segment(0.0, 1.0, 0.5, 0.0)] * 2)
     with pytest.raises(ZeroDivisionError):
         weightless.accelerations_rad_s2([0.0, 0.0], [0.0, 0.0], [0.0, 0.0])
 

@@ -9,7 +9,7 @@ import pytest
 from module_agent.firmware.dynamics import (
     UNLOADED,
     JointDynamics,
-    OwnAccelerations,
+    MeasuredAccelerations,
     add_forces,
     felt_at_upper_end,
 )
@@ -81,7 +81,7 @@ def test_from_it_boards_reckon_what_comes_from_outside(seed: int) -> None:
     angles, rates = zip(*map(body.orientation, range(body.chain.size)), strict=True)
     turning, top = list(body.chain.in_space(body.motion_in_space()[2])), len(links) - 1
     height_m = 0.3 * links[top].length_m
-    own = OwnAccelerations(0.0, turning[top], *specific_force_m_s2(body, top, height_m))
+    own = MeasuredAccelerations(0.0, turning[top], *specific_force_m_s2(body, top, height_m))
     end = felt_at_upper_end(own, links[top].length_m - height_m, angles[top], rates[top])
     heard: JointDynamics | None = UNLOADED._replace(
         lower_link_rad_s2=turning[top], x_m_s2=end[0], y_m_s2=end[1]

@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from plant_server.hardware.actuators import Motor
-from protocol.robot.hardware import MotorSheet
+from protocol.robot.hardware import MotorSpec
 from tests.plant_server.plant import ANKLE, HIP, KNEE, LIMIT_NM, plant, play
 
 TICK_S = 1e-3
@@ -17,7 +17,7 @@ TORQUES = st.lists(st.floats(-200.0, 200.0), min_size=1, max_size=50)
 
 
 def motor(**sheet: Any) -> Motor:
-    return Motor(MotorSheet(**sheet), tick_s=TICK_S)
+    return Motor(MotorSpec(**sheet), tick_s=TICK_S)
 
 
 def integral_of_lag_nms(commands_nm: list[float], lag_s: float, tick_s: float) -> list[float]:
@@ -40,7 +40,7 @@ def test_a_tick_has_the_impulse_of_the_first_order_response(
     asked: list[float], lag_s: float, tick_s: float
 ) -> None:
     """So the body gets the momentum that it should, whatever was asked for and whatever the lag."""
-    one = Motor(MotorSheet(lag_s=lag_s), tick_s=tick_s)
+    one = Motor(MotorSpec(lag_s=lag_s), tick_s=tick_s)
     for command_nm, impulse_nms in zip(
         asked, integral_of_lag_nms(asked, lag_s, tick_s), strict=True
     ):
@@ -95,8 +95,8 @@ def test_a_motor_that_was_stopped_begins_at_nothing() -> None:
 
 def test_the_plant_applies_and_records_what_the_motor_gives() -> None:
     """The limit first, then the motor; ideal ones at the other joints change nothing."""
-    slow = MotorSheet(torque_rate_nm_s=5000.0)
-    ideal = MotorSheet()
+    slow = MotorSpec(torque_rate_nm_s=5000.0)
+    ideal = MotorSpec()
     lockstep = plant(motor_sheets=(slow, ideal, ideal))
     applied = [play(lockstep, 40.0, 40.0, 1e6).torques_nm for _ in range(12)]
     assert [torques[ANKLE] for torques in applied] == [
@@ -109,7 +109,7 @@ def test_the_plant_applies_and_records_what_the_motor_gives() -> None:
 
 @pytest.mark.parametrize("broken", [nan, inf, -inf])
 def test_what_is_no_number_never_reaches_a_motor(broken: float) -> None:
-    lagging = MotorSheet(lag_s=0.01)
+    lagging = MotorSpec(lag_s=0.01)
     lockstep = plant(motor_sheets=(lagging,) * 3)
     play(lockstep, 10.0, 10.0, 10.0)
     torques = [play(lockstep, broken, 10.0, 10.0).torques_nm[ANKLE] for _ in range(50)]
@@ -119,7 +119,7 @@ def test_what_is_no_number_never_reaches_a_motor(broken: float) -> None:
 
 
 def test_a_motor_in_the_warm_up_is_off() -> None:
-    lockstep = plant(warm_up_ticks=5, motor_sheets=(MotorSheet(torque_rate_nm_s=1000.0),) * 3)
+    lockstep = plant(warm_up_ticks=5, motor_sheets=(MotorSpec(torque_rate_nm_s=1000.0),) * 3)
     warm_up = [play(lockstep, 10.0, 10.0, 10.0).torques_nm for _ in range(5)]
     assert set(warm_up) == {(0.0, 0.0, 0.0)}
     assert play(lockstep, 10.0, 10.0, 10.0).torques_nm == (1.0, 1.0, 1.0)
@@ -127,7 +127,7 @@ def test_a_motor_in_the_warm_up_is_off() -> None:
 
 def test_a_board_that_goes_takes_its_torque_along() -> None:
     """Its successor begins at nothing, as its motor does."""
-    lockstep = plant(motor_sheets=(MotorSheet(torque_rate_nm_s=1000.0),) * 3)
+    lockstep = plant(motor_sheets=(MotorSpec(torque_rate_nm_s=1000.0),) * 3)
     for _ in range(8):
         play(lockstep, 10.0, 10.0, 10.0)
     lockstep.remove(KNEE, "died")

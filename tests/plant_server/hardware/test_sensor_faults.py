@@ -6,7 +6,7 @@ import pytest
 
 from plant_server.hardware.sensor_faults import SensorFaults
 from protocol.robot.events import SensorFault
-from protocol.robot.random_hash import Chance
+from protocol.robot.random_hash import RandomStream
 from protocol.robot.sensors import (
     ALL,
     FAULTS,
@@ -27,7 +27,7 @@ def truth(tick: int) -> Readings:
 
 
 def faults(seed: int = 1, board: int = 1, has: tuple[SensorName, ...] = SENSORS) -> SensorFaults:
-    return SensorFaults(has, Chance(seed=seed, board=board))
+    return SensorFaults(has, RandomStream(seed=seed, board=board))
 
 
 def shown(broken: SensorFaults, ticks: range) -> list[Readings]:
@@ -134,7 +134,7 @@ def test_a_sensor_that_is_read_seldom_is_slow_and_late_by_the_same_time(
     ticks = range(100, 300, every)
     kinds: tuple[FaultKind, ...] = "slow", "delayed"
     for kind in kinds:
-        broken = SensorFaults(SENSORS, Chance(seed=1, board=1), every_ticks=every)
+        broken = SensorFaults(SENSORS, RandomStream(seed=1, board=1), every_ticks=every)
         broken.obey(start, SensorFault(1, "encoder", kind, 20, 0))
         ages = [
             round((truth(tick)[0] - broken.apply(tick, truth(tick))[0]) / 0.001)

@@ -10,15 +10,15 @@ from msgspec.structs import replace
 from plant_server.hardware.sensors import Differentiator, Instruments
 from protocol.robot.clocks import Clock
 from protocol.robot.events import SensorFault
-from protocol.robot.hardware import STEADY, ClockSheet
-from protocol.robot.random_hash import Chance
+from protocol.robot.hardware import STEADY, ClockSpec
+from protocol.robot.random_hash import RandomStream
 from protocol.robot.sensors import (
     EXACT,
     READINGS,
     SENSORS,
     Readings,
     SensorName,
-    SensorSheet,
+    SensorSpec,
 )
 from protocol.wire.frames import Observation, decode
 from tests.plant_server.plant import ANKLE, HIP, KNEE, finish, opened, plant, play
@@ -29,18 +29,18 @@ BITS_14 = 2.0 * 3.141592653589793 / 2**14
 
 
 def instruments(
-    sheet: SensorSheet,
-    clock_sheet: ClockSheet = STEADY,
+    sheet: SensorSpec,
+    clock_sheet: ClockSpec = STEADY,
     *,
     has: Collection[SensorName] = SENSORS,
     every_ticks: int = 1,
 ) -> Instruments:
     clock = Clock(clock_sheet, seed=1, board=HIP, tick_s=TICK_S)
-    chance = Chance(seed=1, board=HIP)
+    chance = RandomStream(seed=1, board=HIP)
     return Instruments(sheet, clock, chance, has=has, tick_s=TICK_S, every_ticks=every_ticks)
 
 
-def measured(sheet: SensorSheet, ticks: int, truth: Readings = TRUTH) -> list[Readings]:
+def measured(sheet: SensorSpec, ticks: int, truth: Readings = TRUTH) -> list[Readings]:
     one = instruments(sheet)
     return [one.measure(tick, truth) for tick in range(ticks)]
 
@@ -64,7 +64,7 @@ def test_exact_sensors_say_the_bodys_own_numbers() -> None:
 
 @pytest.mark.parametrize("step_rad", [BITS_14, 0.01, 0.39])
 def test_an_encoder_is_off_by_half_a_step_at_most(step_rad: float) -> None:
-    one = instruments(SensorSheet(encoder_step_rad=step_rad))
+    one = instruments(SensorSpec(encoder_step_rad=step_rad))
     errors = []
     for i in range(-2000, 2000):
         true_rad = i * 0.00177
@@ -75,7 +75,7 @@ def test_an_encoder_is_off_by_half_a_step_at_most(step_rad: float) -> None:
 
 
 def test_offset_and_bias_are_added() -> None:
-    sheet = SensorSheet(
+    sheet = SensorSpec(
         encoder_offset_rad=0.01,
         imu_bias_rad=-0.02,
         imu_rate_bias_rad_s=0.03,
@@ -122,7 +122,7 @@ def test_noise_is_added_as_it_is_drawn(field: str) -> None:
     """Sign and all, which no statistics can see; the draw is that of `protocol/README.md`."""
     noise, density = READINGS[field].noise, 2e-4
     assert noise is not None
-    chance = Chance(seed=1, board=HIP)
+    chance = RandomStream(seed=1, board=HIP)
     for tick, said in enumerate(measured(replace(EXACT, **{noise.density: density}), 20)):
         drawn = density / sqrt(TICK_S) * chance.normal(tick, noise.purpose)
         added = getattr(said, field) - getattr(TRUTH, field)
@@ -131,7 +131,7 @@ def test_noise_is_added_as_it_is_drawn(field: str) -> None:
 
 def test_noise_is_that_of_the_time_between_two_readings() -> None:
     """A board that reads at a quarter of the rate averages over four ticks."""
-    sheet, n = SensorSheet(imu_noise_rad_per_sqrt_hz=2e-4), 20_000
+    sheet, n = SensorSpec(imu_noise_rad_per_sqrt_hz=2e-4), 20_000
     one = instruments(sheet, every_ticks=4)
     noise = [one.measure(4 * k, TRUTH).imu_rad - TRUTH.imu_rad for k in range(n)]
     variance = sum(x * x for x in noise) / n
@@ -139,14 +139,14 @@ def test_noise_is_that_of_the_time_between_two_readings() -> None:
 
 
 def test_a_board_without_an_imu_gets_no_noise_in_its_place() -> None:
-    sheet = SensorSheet(imu_noise_rad_per_sqrt_hz=1.0, imu_bias_rad=1.0, imu_force_bias_m_s2=1.0)
+    sheet = SensorSpec(imu_noise_rad_per_sqrt_hz=1.0, imu_bias_rad=1.0, imu_force_bias_m_s2=1.0)
     nothing = Readings(*(0.0,) * len(Readings._fields))
     assert instruments(sheet, has=("encoder", "torque")).measure(0, nothing) == nothing
 
 
 def test_readings_are_as_old_as_the_boards_clock_makes_them() -> None:
-    clock = Clock(ClockSheet(jitter_s=4e-4), seed=1, board=HIP, tick_s=TICK_S)
-    one = instruments(SensorSheet(), ClockSheet(jitter_s=4e-4))
+    clock = Clock(ClockSpec(jitter_s=4e-4), seed=1, board=HIP, tick_s=TICK_S)
+    one = instruments(SensorSpec(), ClockSpec(jitter_s=4e-4))
     for tick in range(200):
         age_s = clock.age_ticks(tick) * TICK_S
         said = one.measure(tick, TRUTH)
@@ -180,7 +180,7 @@ def test_a_gap_in_the_angle_is_bridged_and_nothing_that_is_no_number_stays() -> 
 
 def test_the_difference_of_steps_is_whole_steps_a_tick() -> None:
     """And a broken encoder breaks the rate that is made from it."""
-    sheet = SensorSheet(encoder_step_rad=0.01, differentiates=True)
+    sheet = SensorSpec(encoder_step_rad=0.01, differentiates=True)
     lockstep = plant(
         sensor_sheets=(sheet,) * 3,
         clock_sheets=(STEADY,) * 3,
@@ -202,7 +202,7 @@ def test_the_difference_of_steps_is_whole_steps_a_tick() -> None:
 
 
 def test_noise_is_the_same_for_the_same_seed_and_another_for_another() -> None:
-    sheet = SensorSheet(imu_noise_rad_per_sqrt_hz=1e-3)
+    sheet = SensorSpec(imu_noise_rad_per_sqrt_hz=1e-3)
 
     def run(seed: int) -> list[float]:
         lockstep = plant(sensor_sheets=(sheet,) * 3, clock_sheets=(STEADY,) * 3, seed=seed)
@@ -218,7 +218,7 @@ def test_noise_is_the_same_for_the_same_seed_and_another_for_another() -> None:
 
 def test_an_observation_that_is_said_again_says_the_same() -> None:
     """Noise is drawn once in a tick, however often a board has to be told."""
-    sheet = SensorSheet(imu_noise_rad_per_sqrt_hz=1e-3, encoder_step_rad=0.01, differentiates=True)
+    sheet = SensorSpec(imu_noise_rad_per_sqrt_hz=1e-3, encoder_step_rad=0.01, differentiates=True)
     lockstep = plant(sensor_sheets=(sheet,) * 3, clock_sheets=(STEADY,) * 3)
     play(lockstep)
     told = opened(lockstep)
@@ -230,7 +230,7 @@ def test_an_observation_that_is_said_again_says_the_same() -> None:
 
 
 def test_another_board_begins_without_a_rate() -> None:
-    sheet = SensorSheet(encoder_step_rad=1e-4, differentiates=True)
+    sheet = SensorSpec(encoder_step_rad=1e-4, differentiates=True)
     lockstep = plant(sensor_sheets=(sheet,) * 3, clock_sheets=(STEADY,) * 3)
     for _ in range(50):
         play(lockstep)

@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from plant_server.session.command_queue import Agenda
+from plant_server.session.command_queue import CommandQueue
 from protocol.robot import events
 from protocol.robot.events import Plug, Push, Unplug
 
@@ -19,7 +19,7 @@ def _number(command: events.Scheduled) -> int:
     return int(command.force_n)
 
 
-def played(agenda: Agenda, ticks: range) -> dict[int, events.Scheduled]:
+def played(agenda: CommandQueue, ticks: range) -> dict[int, events.Scheduled]:
     """What comes when."""
     due = {tick: agenda.due(tick) for tick in ticks}
     return {tick: command for tick, command in due.items() if command is not None}
@@ -27,13 +27,13 @@ def played(agenda: Agenda, ticks: range) -> dict[int, events.Scheduled]:
 
 def test_a_command_comes_in_its_tick() -> None:
     scheduled: Entries = [(7, push(7)), (2, push(2))]
-    assert played(Agenda(scheduled), range(-5, 20)) == {2: push(2), 7: push(7)}
+    assert played(CommandQueue(scheduled), range(-5, 20)) == {2: push(2), 7: push(7)}
 
 
 def test_commands_of_one_tick_come_one_after_the_other_as_they_were_given() -> None:
     """Those of later ticks wait for them."""
     scheduled: Entries = [(3, push(0)), (3, push(1)), (4, push(2)), (3, push(3)), (9, push(4))]
-    commands = played(Agenda(scheduled), range(20))
+    commands = played(CommandQueue(scheduled), range(20))
     assert commands == {3: push(0), 4: push(1), 5: push(3), 6: push(2), 9: push(4)}
 
 
@@ -41,7 +41,7 @@ def test_commands_of_one_tick_come_one_after_the_other_as_they_were_given() -> N
 def test_nothing_is_lost_nothing_comes_early_and_nothing_waits_for_an_empty_tick(
     ticks: list[int],
 ) -> None:
-    agenda = Agenda([(tick, push(number)) for number, tick in enumerate(ticks)])
+    agenda = CommandQueue([(tick, push(number)) for number, tick in enumerate(ticks)])
     came = {_number(command): tick for tick, command in played(agenda, range(100)).items()}
     assert sorted(came) == list(range(len(ticks)))
     busy = set(came.values())
@@ -57,7 +57,7 @@ def test_the_turn_that_is_promised_is_the_turn_that_comes(
     scheduled: list[int], given: list[int]
 ) -> None:
     """Whatever is on the agenda already, and whatever is given later."""
-    agenda = Agenda([(tick, push(-1)) for tick in scheduled])
+    agenda = CommandQueue([(tick, push(-1)) for tick in scheduled])
     promised: dict[int, int] = {}
     came: dict[int, int] = {}
     for tick in range(60):
@@ -72,7 +72,7 @@ def test_the_turn_that_is_promised_is_the_turn_that_comes(
 
 
 def test_whether_a_board_is_to_be_put_in_is_known() -> None:
-    agenda = Agenda([(5, Plug(2)), (3, Unplug(1))])
+    agenda = CommandQueue([(5, Plug(2)), (3, Unplug(1))])
     assert [agenda.expects_plug(board) for board in range(3)] == [False, False, True]
     assert agenda.due(3) == Unplug(1)
     assert agenda.due(5) == Plug(2)

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from plant_server.body.support import LEVEL
 from plant_server.session.record import COMPLETE, FELL, UndrivenJoint, last_line
 from protocol.robot.events import Command, Push, Tilt, Translation
-from protocol.robot.hardware import IDEAL, MotorSheet
+from protocol.robot.hardware import IDEAL, MotorSpec
 from protocol.robot.states import State
 from protocol.robot.stimuli import RaisedCosine
 from protocol.wire.frames import (
@@ -182,7 +182,7 @@ def test_a_torque_that_is_no_number_is_bridged_for_ten_ticks(number: float) -> N
 
 @pytest.mark.parametrize("hold_ticks", [0, 3])
 def test_how_long_it_is_bridged_is_in_the_motors_data_sheet(hold_ticks: int) -> None:
-    lockstep = plant(motor_sheets=(MotorSheet(hold_ticks=hold_ticks), IDEAL, IDEAL))
+    lockstep = plant(motor_sheets=(MotorSpec(hold_ticks=hold_ticks), IDEAL, IDEAL))
     play(lockstep, 12.0, 12.0, 0.0)
     applied = [play(lockstep, nan, nan, 0.0).torques_nm for _ in range(12)]
     assert [torques[0] for torques in applied] == [12.0] * hold_ticks + [0.0] * (12 - hold_ticks)

@@ -18,7 +18,7 @@ from protocol.robot.events import (
     Sides,
     StaleTorque,
 )
-from protocol.robot.hardware import ClockSheet
+from protocol.robot.hardware import ClockSpec
 from protocol.robot.states import State
 from protocol.wire.frames import NO_EPOCH, LinkUse, Observation, Reason, TorqueFrame, decode, encode
 from protocol.wire.trace import Mark, TakenFrames, TickTrace
@@ -211,7 +211,7 @@ def test_the_plant_makes_up_no_clock_for_boards_that_have_one() -> None:
     """Start-up takes its ticks as in lockstep; readings are as old as they are."""
     settings = ("board.1.clock.skew_ppm=-500", "board.1.clock.start_up_ms=30")
     clocks = made(*settings).plant.config.clock_sheets
-    assert clocks[1] == ClockSheet(start_up_ticks=30)
+    assert clocks[1] == ClockSpec(start_up_ticks=30)
 
 
 def test_motors_sensors_and_passive_joints_are_as_in_lockstep() -> None:

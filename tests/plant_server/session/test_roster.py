@@ -16,13 +16,13 @@ from protocol.robot.events import (
     ReferenceOrder,
     decode_board_command,
 )
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.robot.structure import in_line
 from protocol.wire.frames import NO_TICK, Neighbour
 
 ANKLE, KNEE, HIP = range(3)
 LOSSY = LinkParameters(loss=0.2)
-LINK = Link(10.0, 0.5, 0.25, 0.2)
+LINK = Segment(10.0, 0.5, 0.25, 0.2)
 CUT = LinkParameters(cut=1.0)
 
 

@@ -11,7 +11,7 @@ from decmesh.launch.twin import Twin
 from decmesh.scenario.board_tables import SensorTable
 from decmesh.scenario.load import load
 from decmesh.scenario.module_file import read_module
-from module_agent.assembly import quickest
+from module_agent.assembly import build_board
 from plant_server.session.module_offers import ModuleOffers
 from protocol.robot.body_changes import Refit
 from protocol.robot.events import EventError, values_of
@@ -168,7 +168,7 @@ def test_a_scheduled_module_that_finds_its_socket_occupied_is_reported():
 
 
 def test_a_board_must_bring_the_module_that_is_attached():
-    plant = Twin(load("add-module", ["event=[]"]), quickest).lockstep.plant
+    plant = Twin(load("add-module", ["event=[]"]), build_board).lockstep.plant
     offers = ModuleOffers(plant)
     head, mast = (read_module(one, 1.0).encode() for one in ("head", MAST))
     assert "--module" in offers.objection(NECK, b"")

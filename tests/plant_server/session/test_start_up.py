@@ -2,14 +2,14 @@
 
 from plant_server.session.lockstep import Lockstep
 from protocol.robot.events import Command, Plug, Unplug
-from protocol.robot.hardware import STEADY, ClockSheet
+from protocol.robot.hardware import STEADY, ClockSpec
 from protocol.robot.sensors import EXACT
 from tests.plant_server.plant import KNEE, happened, plant, play
 
-SLOW = ClockSheet(start_up_ticks=20, start_up_jitter_ticks=5)
+SLOW = ClockSpec(start_up_ticks=20, start_up_jitter_ticks=5)
 
 
-def pulled(sheet: ClockSheet, *more: tuple[int, Command], seed: int = 0) -> Lockstep:
+def pulled(sheet: ClockSpec, *more: tuple[int, Command], seed: int = 0) -> Lockstep:
     """A plant whose knee has been pulled out, and is plugged in again at tick 10."""
     events = [(10, Plug(KNEE)), *more]
     lockstep = plant(

@@ -10,7 +10,7 @@ import json
 
 from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
-from module_agent.assembly import quickest
+from module_agent.assembly import build_board
 
 DISTURBED = """event=[
 {do="push", at_s=0.01, duration_s=0.25, segment="shank", force_n=10.1},
@@ -57,7 +57,7 @@ def digest(records):
 
 
 def hashes():
-    return {name: digest(Twin(scenario(name), quickest).run()) for name in RUNS}
+    return {name: digest(Twin(scenario(name), build_board).run()) for name in RUNS}
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from decmesh.launch.twin import Twin
-from module_agent.assembly import assemble, quickest
+from module_agent.assembly import assemble, build_board
 from tests.protocol.arithmetic.runs import digest, scenario
 from tests.test_extensions import EXTENSIONS, ROOT
 
@@ -41,7 +41,7 @@ def test_hashes(setup, environment):
     assert json.loads(output) == HASHES
 
 
-@pytest.mark.parametrize("factory", [assemble, quickest])
+@pytest.mark.parametrize("factory", [assemble, build_board])
 def test_robots_with_different_arithmetic_share_a_process(factory):
     alone = digest(Twin(scenario("paper", "libm"), factory).run())
     robots = [

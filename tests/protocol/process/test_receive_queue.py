@@ -8,7 +8,13 @@ from typing import Any
 
 import pytest
 
-from protocol.process.receive_queue import BACKLOG_MAX, EVENTS_MAX, LOOK_S, SAMPLES_MAX, Intake
+from protocol.process.receive_queue import (
+    BACKLOG_MAX,
+    EVENTS_MAX,
+    LOOK_S,
+    SAMPLES_MAX,
+    ReceiveQueue,
+)
 
 Sample = str
 FLOOD = 50_000
@@ -20,11 +26,11 @@ def could_use(sample: Any) -> Hashable | None:
     return None if board == "rubbish" else board
 
 
-def intake() -> Intake:
-    return Intake(could_use)
+def intake() -> ReceiveQueue:
+    return ReceiveQueue(could_use)
 
 
-def rest(of: Intake) -> list[Any]:
+def rest(of: ReceiveQueue) -> list[Any]:
     found = []
     while not of.empty():
         found.append(of.get(timeout=0.0))

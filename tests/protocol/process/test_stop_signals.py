@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from protocol.process.stop_signals import STOPS, StoppedError, stop_on_signals, undisturbed
+from protocol.process.stop_signals import STOPS, StoppedError, signals_deferred, stop_on_signals
 
 STUCK_ONCE = """
 import sys, threading
@@ -71,23 +71,23 @@ def test_what_was_started_to_outlive_its_terminal_does() -> None:
 
 def test_a_stop_waits_for_what_must_not_be_left_half_done() -> None:
     done = []
-    with pytest.raises(StoppedError), undisturbed:  # noqa: PT012 - what comes after is the point
+    with pytest.raises(StoppedError), signals_deferred:  # noqa: PT012 - what comes after is the point
         os.kill(os.getpid(), signal.SIGINT)
         done.append("whole")
     assert done == ["whole"]
-    with undisturbed:
+    with signals_deferred:
         done.append("and once is enough")
 
 
 def test_without_a_stop_nothing_happens_and_the_next_one_is_at_once() -> None:
-    with undisturbed:
+    with signals_deferred:
         pass
     with pytest.raises(StoppedError):
         signal.raise_signal(signal.SIGTERM)
 
 
 def test_what_fails_within_is_told_rather_than_the_stop() -> None:
-    with pytest.raises(ZeroDivisionError), undisturbed:  # noqa: PT012 - as above
+    with pytest.raises(ZeroDivisionError), signals_deferred:  # noqa: PT012 - as above
         signal.raise_signal(signal.SIGINT)
         _ = 1 / 0
 

@@ -5,14 +5,14 @@ from itertools import pairwise
 import pytest
 
 from protocol.robot.clocks import Clock
-from protocol.robot.hardware import STEADY, ClockSheet
+from protocol.robot.hardware import STEADY, ClockSpec
 
 TICK_S = 1e-3
 SEEDS = range(20)
 
 
 def clock(seed: int = 1, board: int = 0, **sheet: object) -> Clock:
-    return Clock(ClockSheet(**sheet), seed=seed, board=board, tick_s=TICK_S)  # type: ignore[arg-type]
+    return Clock(ClockSpec(**sheet), seed=seed, board=board, tick_s=TICK_S)  # type: ignore[arg-type]
 
 
 def late(one: Clock, ticks: int) -> list[int]:
@@ -21,7 +21,7 @@ def late(one: Clock, ticks: int) -> list[int]:
 
 def test_a_steady_clock_is_the_plants() -> None:
     steady = clock()
-    assert ClockSheet() == STEADY
+    assert ClockSpec() == STEADY
     assert late(steady, 5000) == []
     assert {steady.age_ticks(tick) for tick in range(-10, 1000)} == {0.0}
     assert steady.start_up_ticks(7) == 0

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from protocol.robot.random_hash import GARBAGE, JITTER, Chance, draw, mix
+from protocol.robot.random_hash import GARBAGE, JITTER, RandomStream, draw, mix
 
 N = 20_000
 
@@ -31,13 +31,13 @@ def test_mix_loses_nothing(one: int, other: int) -> None:
 )
 @settings(derandomize=True, deadline=None)
 def test_a_board_draws_as_a_link_from_itself_to_itself(seed: int, board: int, tick: int) -> None:
-    chance = Chance(seed=seed, board=board)
+    chance = RandomStream(seed=seed, board=board)
     assert chance.draw(tick, JITTER) == draw(seed, board, board, tick, JITTER)
     assert 0.0 <= chance.uniform(tick, JITTER) < 1.0
 
 
 def normals(seed: int = 1, purpose: int = JITTER) -> list[float]:
-    chance = Chance(seed=seed, board=2)
+    chance = RandomStream(seed=seed, board=2)
     return [chance.normal(tick, purpose) for tick in range(N)]
 
 

@@ -18,7 +18,7 @@ from protocol.robot.sensors import (
     SENSORS,
     FaultKind,
     Readings,
-    SensorSheet,
+    SensorSpec,
     amount_trouble,
     noises,
     sensors_of,
@@ -58,7 +58,7 @@ def test_noise_is_as_dense_as_the_data_sheet_says() -> None:
 
 
 def test_a_board_has_the_sensors_of_its_equipment() -> None:
-    bare = sensors_of(SensorSheet(differentiates=True), imu=False, force_plate=False)
+    bare = sensors_of(SensorSpec(differentiates=True), imu=False, force_plate=False)
     assert bare == ("encoder", "torque")
     whole = sensors_of(EXACT, imu=True, force_plate=True)
     assert whole == SENSORS

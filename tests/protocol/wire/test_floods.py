@@ -1,14 +1,14 @@
 """Storms: what is one, what is none, and how often it is told."""
 
-from protocol.wire.floods import LOOK_EVERY_S, PER_S_MAX, PER_TICK_MAX, TELL_EVERY_S, Storms
+from protocol.wire.floods import LOOK_EVERY_S, PER_S_MAX, PER_TICK_MAX, TELL_EVERY_S, FloodDetector
 from protocol.wire.frames import Reason
 
 KNEE = "frames of knee"
 
 
-def after(seconds: float, ticks: int, **refused: int) -> Storms:
+def after(seconds: float, ticks: int, **refused: int) -> FloodDetector:
     """Two looks, so much later; what was refused in between, by reason."""
-    storms = Storms()
+    storms = FloodDetector()
     assert storms.look(100.0, 5000, {KNEE: {}}) == []
     counts = {Reason(name): count for name, count in refused.items()}
     storms.look(100.0 + seconds, 5000 + ticks, {KNEE: counts})
@@ -37,13 +37,13 @@ def test_a_clock_that_stands_still_makes_no_storm_of_a_few() -> None:
 
 
 def test_what_was_refused_before_the_first_look_is_not_judged() -> None:
-    storms = Storms()
+    storms = FloodDetector()
     assert storms.look(7.0, 0, {KNEE: {Reason.SIZE: 10**9}}) == []
     assert storms.raging == []
 
 
 def test_a_storm_is_told_once_in_a_while_but_rages_on() -> None:
-    storms, told = Storms(), []
+    storms, told = FloodDetector(), []
     for second in range(25):
         now_s = 10.0 + second
         assert now_s >= storms.due_s
@@ -56,13 +56,13 @@ def test_a_storm_is_told_once_in_a_while_but_rages_on() -> None:
 
 
 def test_origins_are_told_apart() -> None:
-    storms = Storms()
+    storms = FloodDetector()
     storms.look(0.0, 0, {KNEE: {}, "observations": {}})
     refused = {KNEE: {Reason.SIZE: 10}, "observations": {Reason.RUN: 5000}}
     assert [storm.origin for storm in storms.look(1.0, 0, refused)] == ["observations"]
 
 
 def test_a_board_that_begins_anew_counts_from_nothing() -> None:
-    storms = Storms()
+    storms = FloodDetector()
     storms.look(0.0, 0, {KNEE: {Reason.SIZE: 10**6}})
     assert storms.look(1.0, 0, {KNEE: {Reason.SIZE: 3}}) == []

@@ -6,15 +6,15 @@ from typing import Any
 
 from module_agent.firmware.board import Board
 from module_agent.firmware.frame_writer import Statement
-from module_agent.firmware.link_model import Fate
-from module_agent.firmware.link_receiver import Hearing
+from module_agent.firmware.link_model import FrameDelivery
+from module_agent.firmware.link_receiver import LinkReceiver
 from protocol.robot.states import COUNTERS
 from protocol.wire.frames import LinkFrame, Neighbour
 from tests.sim.mutants.mutant import Method, around, say
 
 
 def any_incarnation_is_heard(board: Board) -> None:
-    def spoil(hearing: Hearing, take: Method) -> Method:
+    def spoil(hearing: LinkReceiver, take: Method) -> Method:
         def spoiled(tick: int, neighbour: Neighbour) -> Any:
             for said_tick, incarnation in hearing._waiting:
                 if said_tick == tick - 1:
@@ -41,7 +41,7 @@ def ticks_need_not_be_completed(board: Board) -> None:
 
 
 def late_frames_outlive_their_sender(board: Board) -> None:
-    def spoil(hearing: Hearing, take: Method) -> Method:
+    def spoil(hearing: LinkReceiver, take: Method) -> Method:
         def spoiled(tick: int, neighbour: Neighbour) -> Any:
             late = {due: list(frames) for due, frames in hearing._late.items() if due > tick}
             known = hearing.incarnation
@@ -58,8 +58,8 @@ def late_frames_outlive_their_sender(board: Board) -> None:
 
 def late_frames_are_a_tick_later(board: Board) -> None:
     def spoil(fate: Method) -> Method:
-        def spoiled(said_tick: int) -> Fate:
-            drawn: Fate = fate(said_tick)
+        def spoiled(said_tick: int) -> FrameDelivery:
+            drawn: FrameDelivery = fate(said_tick)
             return drawn._replace(late_ticks=tuple(late + (late > 0) for late in drawn.late_ticks))
 
         return spoiled
@@ -70,9 +70,9 @@ def late_frames_are_a_tick_later(board: Board) -> None:
 
 def damaged_frames_are_used(board: Board) -> None:
     def spoil(fate: Method) -> Method:
-        def spoiled(said_tick: int) -> Fate:
-            drawn: Fate = fate(said_tick)
-            return drawn if drawn.flipped_bit is None else Fate((0,))
+        def spoiled(said_tick: int) -> FrameDelivery:
+            drawn: FrameDelivery = fate(said_tick)
+            return drawn if drawn.flipped_bit is None else FrameDelivery((0,))
 
         return spoiled
 
@@ -127,7 +127,7 @@ def counters_are_told_under_another_name(board: Board) -> None:
 
 
 def newest_frame_is_not_noted(board: Board) -> None:
-    def spoil(hearing: Hearing, take: Method) -> Method:
+    def spoil(hearing: LinkReceiver, take: Method) -> Method:
         def spoiled(tick: int, neighbour: Neighbour) -> list[LinkFrame]:
             before = hearing.newest_tick
             arrived: list[LinkFrame] = take(tick, neighbour)
@@ -141,8 +141,8 @@ def newest_frame_is_not_noted(board: Board) -> None:
         around(hearing, "take", partial(spoil, hearing))
 
 
-def _hearings(board: Board) -> list[Hearing]:
-    return [hearing for hearing in board.hearings if isinstance(hearing, Hearing)]
+def _hearings(board: Board) -> list[LinkReceiver]:
+    return [hearing for hearing in board.hearings if isinstance(hearing, LinkReceiver)]
 
 
 ALL = (

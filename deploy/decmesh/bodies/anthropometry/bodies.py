@@ -7,9 +7,9 @@ from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from typing import Literal, NamedTuple, get_args
 
-from decmesh.bodies.anthropometry.segments import TABLES, Segment, Source, lumped
+from decmesh.bodies.anthropometry.segments import TABLES, SegmentProportions, Source, lumped
 from decmesh.scenario.writing import toml
-from protocol.robot.hardware import GRAVITY_M_S2, FootSheet
+from protocol.robot.hardware import GRAVITY_M_S2, FootSpec
 from protocol.robot.sole import sole_for_height
 
 Joint = Literal["ankle", "knee", "hip", "neck"]
@@ -90,7 +90,7 @@ def _joints(names: Sequence[str]) -> list[Joint]:
     return chosen
 
 
-def _joined(segments: Sequence[Segment]) -> Segment:
+def _joined(segments: Sequence[SegmentProportions]) -> SegmentProportions:
     """Segments that stand on one another."""
     parts, height = [], 0.0
     for segment in segments:
@@ -157,7 +157,7 @@ rounds = {max(1, len(links) - 1)}
 
 
 def _board(
-    link: BodyLink, keys: Mapping[str, float | bool], servo: Mapping[str, float], sole: FootSheet
+    link: BodyLink, keys: Mapping[str, float | bool], servo: Mapping[str, float], sole: FootSpec
 ) -> str:
     foot = ""
     if link.joint == "ankle":

@@ -16,7 +16,7 @@ from typing import Literal, NamedTuple
 Source = Literal["winter", "de-leva"]
 
 
-class Segment(NamedTuple):
+class SegmentProportions(NamedTuple):
     """One segment, or several that move as one; of a body of 1 kg and 1 m, in these units."""
 
     mass: float
@@ -33,26 +33,26 @@ class BodyTable(NamedTuple):
 
     foot: float
     """Mass of the feet, which stand on the ground and move with nothing."""
-    shank: Segment
-    thigh: Segment
-    trunk: Segment
+    shank: SegmentProportions
+    thigh: SegmentProportions
+    trunk: SegmentProportions
     """With the arms, which hang down, and without the head."""
-    head: Segment | None
+    head: SegmentProportions | None
     """None: the table has it with the trunk."""
 
 
-def _segment(mass: float, length: float, com: float, gyration: float) -> Segment:
+def _segment(mass: float, length: float, com: float, gyration: float) -> SegmentProportions:
     """A segment from shares of its own length."""
-    return Segment(mass, length, com * length, mass * (gyration * length) ** 2)
+    return SegmentProportions(mass, length, com * length, mass * (gyration * length) ** 2)
 
 
-def lumped(parts: Iterable[tuple[Segment, float]], length: float) -> Segment:
+def lumped(parts: Iterable[tuple[SegmentProportions, float]], length: float) -> SegmentProportions:
     """Segments that move as one, each with the height of its lower end; parallel axes."""
     placed = [(part, height + part.com) for part, height in parts]
     mass = sum(part.mass for part, _ in placed)
     com = sum(part.mass * height for part, height in placed) / mass
     inertia = sum(part.inertia + part.mass * (height - com) ** 2 for part, height in placed)
-    return Segment(mass, length, com, inertia)
+    return SegmentProportions(mass, length, com, inertia)
 
 
 def _winter() -> BodyTable:
@@ -71,7 +71,7 @@ STATURE_MM = 1741.0
 
 
 def _de_leva() -> BodyTable:
-    def of(mass: float, length_mm: float, from_above: float, gyration: float) -> Segment:
+    def of(mass: float, length_mm: float, from_above: float, gyration: float) -> SegmentProportions:
         """Both arms, or legs, come with twice the mass; the table counts from the upper end."""
         return _segment(mass, length_mm / STATURE_MM, 1.0 - from_above, gyration)
 

@@ -31,7 +31,7 @@ SAME_PLACE_M = 0.01
 """Joints of two legs may be so far apart, seen from the side; and no link is as short."""
 
 
-class MisfitError(RobotError):
+class IncompatibleJointError(RobotError):
     """A joint that cannot be one of the chain, though the others could."""
 
     def __init__(self, joint: ModelJoint, why: str) -> None:
@@ -139,7 +139,7 @@ def chain_of(model: RobotModel, joints: Sequence[ModelJoint]) -> SagittalChain:
         for one in leg:
             if orders.setdefault(one.body, order) != order:
                 first = joints[orders[one.body]].name
-                raise MisfitError(joints[order], f"moves the same body as {first}")
+                raise IncompatibleJointError(joints[order], f"moves the same body as {first}")
     levels = _levels(model, joints, orders)
     parts = [
         tuple(sorted(model.bodies[body] for body, own in levels.items() if body and own == level))
@@ -188,20 +188,20 @@ def line_between(start: Place, end: Place) -> SideLine:
 def _lines(
     joints: Sequence[ModelJoint], parts: Sequence[Sequence[ModelBody]]
 ) -> Iterator[SideLine]:
-    """From each joint to the next. Raises `MisfitError` where no link can be between them."""
+    """From each joint to the next. Raises `IncompatibleJointError` where no link can be between them."""
     below: SideLine | None = None
     for joint, above, part in zip(joints, [*joints[1:], None], parts, strict=True):
         if not any(body.mass_kg for body in part):
-            raise MisfitError(above or joint, "adjoins a segment that has no mass")
+            raise IncompatibleJointError(above or joint, "adjoins a segment that has no mass")
         towards = line_between(joint.place, lump_of(part).com)
         if above is None:
             line = towards._replace(length_m=2.0 * towards.length_m)
             if line.length_m < SAME_PLACE_M:
-                raise MisfitError(
+                raise IncompatibleJointError(
                     joint, "carries a segment whose centre of mass lies on the joint axis"
                 )
             if cos(line.leans_rad - (below.leans_rad if below else 0.0)) <= 0.0:
-                raise MisfitError(joint, "carries a segment that hangs below it")
+                raise IncompatibleJointError(joint, "carries a segment that hangs below it")
         else:
             line = line_between(joint.place, above.place)
             along_m = towards.length_m * cos(towards.leans_rad - line.leans_rad)
@@ -211,7 +211,7 @@ def _lines(
             ):
                 names = ", ".join(body.name for body in part if body.mass_kg)
                 why = f"and {joint.name} do not have the centre of mass of {names} between them"
-                raise MisfitError(above, why)
+                raise IncompatibleJointError(above, why)
         yield line
         below = line
 
@@ -240,7 +240,9 @@ def _levels(
                     known.append(other)
     for order, joint in enumerate(joints):
         if {levels[part] for part in ends[joint.body]} != {order, order + 1}:
-            raise MisfitError(joint, "is not next in the chain; list --joints from the ground up")
+            raise IncompatibleJointError(
+                joint, "is not next in the chain; list --joints from the ground up"
+            )
     return {body: levels[part] for body, part in parts.items()}
 
 

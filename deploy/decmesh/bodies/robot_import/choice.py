@@ -6,7 +6,7 @@ from math import inf, radians
 from decmesh.bodies.robot_import.chain import (
     ROUNDING_M,
     SAME_PLACE_M,
-    MisfitError,
+    IncompatibleJointError,
     SagittalChain,
     beside,
     chain_of,
@@ -48,7 +48,7 @@ def guessed(model: RobotModel) -> tuple[SagittalChain, list[str]]:
     while True:
         try:
             return chain_of(model, joints), misfits
-        except MisfitError as error:
+        except IncompatibleJointError as error:
             joints.remove(error.joint)
             if not joints:
                 raise

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from decmesh.bodies.robot_import.chain import SagittalChain
 from decmesh.bodies.robot_import.model import Place
-from protocol.robot.hardware import FootSheet
+from protocol.robot.hardware import FootSpec
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole
 
@@ -24,7 +24,7 @@ KNEE_AND_HIP = 2
 class Sole(NamedTuple):
     """A sole and its origin."""
 
-    extent: FootSheet
+    extent: FootSpec
     remark: str
     """An import note that gives the extent and its origin."""
 
@@ -103,7 +103,7 @@ def _underside(points: Iterable[Place]) -> list[Place]:
     return hull
 
 
-def _measured(chain: SagittalChain, pitch_rad: float) -> FootSheet | None:
+def _measured(chain: SagittalChain, pitch_rad: float) -> FootSpec | None:
     """Return the extent of the lowest points after the toes are raised by `pitch_rad`."""
     c, s = cos(pitch_rad), sin(pitch_rad)
     points = [Place(x * c - y * s, x * s + y * c) for x, y in _points(chain)]
@@ -112,12 +112,12 @@ def _measured(chain: SagittalChain, pitch_rad: float) -> FootSheet | None:
     ground_m = min(point.up_m for point in points)
     along_m = [point.forward_m for point in points if point.up_m <= ground_m + FLAT_M]
     # Adding 0.0 turns a negative zero into zero.
-    return FootSheet(round(max(along_m), 4) + 0.0, round(-min(along_m), 4) + 0.0)
+    return FootSpec(round(max(along_m), 4) + 0.0, round(-min(along_m), 4) + 0.0)
 
 
-def _supports(sole: FootSheet | None) -> bool:
+def _supports(sole: FootSpec | None) -> bool:
     return sole is not None and min(sole.ahead_m, sole.behind_m) >= EXTENT_MIN_M
 
 
-def _extent(sole: FootSheet) -> str:
+def _extent(sole: FootSpec) -> str:
     return f"{sole.ahead_m:g} m ahead, {sole.behind_m:g} m behind"

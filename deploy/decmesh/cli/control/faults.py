@@ -13,7 +13,7 @@ from decmesh.cli.control.module_option import ModuleOption, attachment
 from decmesh.cli.terminal import JsonOption, answer, fraction, out, print_json
 from decmesh.launch.status import status_shown
 from decmesh.scenario.fault_amount import amount_of
-from decmesh.scenario.ticks import MeaningError, whole_ticks
+from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from protocol.robot import events
 from protocol.robot.events import DELAY_TICKS_MAX, LAST_TICKS_MAX, Command
 from protocol.robot.sensors import FAULTS, Faultable, FaultKind
@@ -218,7 +218,7 @@ def sensor(
         tick_ms = status["tick_s"] * 1e3
         try:
             size = fault_amount(fault, given, tick_ms=tick_ms)
-        except MeaningError as error:
+        except ResolutionError as error:
             raise typer.BadParameter(str(error)) from error
         ticks = 0 if for_ms is None else max(1, round(for_ms / tick_ms))
         joints = [board["joint"] for board in status["boards"]]
@@ -280,7 +280,7 @@ def status(
     if zenoh_config:
         print_json(live.tools_config(live.find_rig(rig)))
         return
-    with live.Terminal(live.find_rig(rig)) as terminal:
+    with live.ControlClient(live.find_rig(rig)) as terminal:
         now = terminal.status()
     if as_json:
         print_json(now)

@@ -8,7 +8,7 @@ import typer
 from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, do, quantity
 from decmesh.cli.terminal import JsonOption
 from decmesh.scenario.settings import value_of
-from decmesh.scenario.ticks import MeaningError
+from decmesh.scenario.ticks import ResolutionError
 from protocol.robot import events
 from protocol.robot.events import Command
 
@@ -132,6 +132,6 @@ def stimulus_typed(
         issue = error.errors()[0]
         path = ".".join(map(str, issue["loc"][1:])) or "kind"
         raise typer.BadParameter(f"{path}: {issue['msg']}") from error
-    except MeaningError as error:
+    except ResolutionError as error:
         line = str(error).replace("peak_to_peak:", "--by:").replace("velocity:", "--velocity:")
         raise typer.BadParameter(line.removeprefix("stimulus.")) from error

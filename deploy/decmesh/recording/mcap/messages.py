@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 
 from decmesh.recording.chunk import NO_FRAME, RecordChunk
-from decmesh.recording.delivery_status import FrameFate, FrameOutcome
+from decmesh.recording.delivery_status import DeliveryStatus, FrameOutcome
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.mcap import channels, topics
 from decmesh.recording.mcap.channel import encode_all, mirror
@@ -37,7 +37,7 @@ from protocol.wire.trace_differences import encode_trace
 
 Series = tuple[str, list[int], list[bytes]]
 """Messages of one topic: the topic, their ticks and their JSON. Plain types cross a pipe fast."""
-_FATES = [fate.name.lower() for fate in FrameFate]
+_FATES = [fate.name.lower() for fate in DeliveryStatus]
 _Neighbour, _Receipt = mirror(Neighbour), mirror(LinkUse)
 _unpack = msgspec.msgpack.Decoder().decode
 

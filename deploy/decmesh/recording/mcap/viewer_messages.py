@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from decmesh.recording.event_text import Trouble, Wording, election_in_words
+from decmesh.recording.event_text import EventFormatter, Trouble, election_in_words
 from decmesh.recording.mcap import topics, viewers
 from decmesh.recording.mcap.channels import EpochMessage, SupportMessage
 from decmesh.recording.mcap.log_time import log_time_ns
@@ -28,7 +28,7 @@ class Showing:
             scenario.joints, scenario.link_names, scenario.structure.parents
         )
         self._lengths_m = [board.link.length_m for board in scenario.boards]
-        self._wording = Wording.of(scenario)
+        self._wording = EventFormatter.of(scenario)
         self._shown: object = None
         """What the last scene was made of."""
 

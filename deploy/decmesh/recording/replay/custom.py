@@ -32,7 +32,7 @@ from module_agent.firmware.controller import (
 from plant_server.session.record import TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.events import Admission, BoardFault
-from protocol.robot.scenario import OutsideClass, Scenario
+from protocol.robot.scenario import CustomClass, Scenario
 from protocol.robot.states import FaultCode, State
 from protocol.wire.frames import ProtocolError, TorqueFrame, decode
 
@@ -81,7 +81,7 @@ Files = Mapping[str, Path]
 
 def named_controllers(scenario: Scenario) -> list[NamedController]:
     """Every class from outside that a scenario names, and what it is for."""
-    named: list[tuple[str, OutsideClass | None]] = [
+    named: list[tuple[str, CustomClass | None]] = [
         *((board.joint, board.controller) for board in scenario.boards),
         (ELECTION, scenario.election.rule),
     ]

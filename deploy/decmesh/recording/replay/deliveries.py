@@ -9,18 +9,18 @@ from collections.abc import Iterator, Sequence
 
 from msgspec import Struct
 
-from decmesh.recording.delivery_status import NEVER, FrameFate, FrameOutcome
+from decmesh.recording.delivery_status import NEVER, DeliveryStatus, FrameOutcome
 from decmesh.recording.replay.engine import Link, LinkDraw, ReplayedTick
 from plant_server.bus.robot_bus import BusStatus
 from protocol.robot.structure import Near
 from protocol.wire.frames import TorqueFrame
 
 MASK = 2**64 - 1
-HEARD = FrameFate.HEARD
+HEARD = DeliveryStatus.HEARD
 UNDELIVERED = {
-    BusStatus.DROPPED: FrameFate.DROPPED,
-    BusStatus.SKIPPED: FrameFate.SKIPPED,
-    BusStatus.ABANDONED: FrameFate.VOID,
+    BusStatus.DROPPED: DeliveryStatus.DROPPED,
+    BusStatus.SKIPPED: DeliveryStatus.SKIPPED,
+    BusStatus.ABANDONED: DeliveryStatus.VOID,
 }
 
 
@@ -36,7 +36,7 @@ class PendingFrame(Struct, gc=False):
     drawn: LinkDraw | None = None
 
 
-class FateTracker:
+class DeliveryTracker:
     """Follows every frame of a run, tick by tick; of boards with these neighbours."""
 
     def __init__(self, near: Near) -> None:
@@ -60,7 +60,7 @@ class FateTracker:
             answer = answers[receiver]
             if under_way:
                 if answer is None or receiver in played.newcomers:
-                    yield from self._all(FrameFate.NOBODY, link, under_way)
+                    yield from self._all(DeliveryStatus.NOBODY, link, under_way)
                 else:
                     heard_mask = answer.links[index].heard_mask
                     if heard_mask == 1 and tick - 1 in under_way:  # As nearly always.
@@ -72,16 +72,18 @@ class FateTracker:
                 under_way[tick] = PendingFrame(played.incarnations[sender], tick + 1)
             else:
                 there = played.incarnations[sender] != 0
-                yield FrameOutcome(link, tick, FrameFate.VOID if there else FrameFate.UNSAID, NEVER)
+                yield FrameOutcome(
+                    link, tick, DeliveryStatus.VOID if there else DeliveryStatus.UNSAID, NEVER
+                )
 
     def end(self) -> Iterator[FrameOutcome]:
         """Give the frames that nobody could hear before the end of the recording."""
         for link, _, under_way in self._links:
-            yield from self._all(FrameFate.PENDING, link, under_way)
+            yield from self._all(DeliveryStatus.PENDING, link, under_way)
 
     @staticmethod
     def _all(
-        fate: FrameFate, link: Link, under_way: dict[int, PendingFrame]
+        fate: DeliveryStatus, link: Link, under_way: dict[int, PendingFrame]
     ) -> Iterator[FrameOutcome]:
         for said_tick in under_way:
             yield FrameOutcome(link, said_tick, fate, NEVER)
@@ -99,16 +101,16 @@ def _arrive(
         heard_mask ^= 1 << ago
         said_tick = tick - 1 - ago
         if under_way.pop(said_tick, None) is not None:  # Else it is the second of two copies.
-            yield FrameOutcome(link, said_tick, FrameFate.LATE if ago else HEARD, tick)
+            yield FrameOutcome(link, said_tick, DeliveryStatus.LATE if ago else HEARD, tick)
     sender = played.incarnations[link[0]]
     for said_tick, frame in list(under_way.items()):
-        fate: FrameFate | None = None
+        fate: DeliveryStatus | None = None
         if said_tick == tick - 1:
             frame.drawn = played.drawn(link)
         if frame.on_bus:
             fate = _leave_bus(link, said_tick, frame, played)
         elif tick >= frame.due_tick or sender not in (0, frame.incarnation):
-            fate = FrameFate.VOID
+            fate = DeliveryStatus.VOID
         if fate is not None:
             del under_way[said_tick]
             yield FrameOutcome(link, said_tick, fate, NEVER)
@@ -116,7 +118,7 @@ def _arrive(
 
 def _leave_bus(
     link: Link, said_tick: int, frame: PendingFrame, played: ReplayedTick
-) -> FrameFate | None:
+) -> DeliveryStatus | None:
     """Return the status of an unconsumed frame on the bus; None while it can still arrive."""
     status = (
         BusStatus.DELIVERED if played.bus is None else played.bus.settled.get((link, said_tick))
@@ -129,12 +131,12 @@ def _leave_bus(
     return _unheard(frame.drawn)
 
 
-def _unheard(drawn: LinkDraw | None) -> FrameFate | None:
+def _unheard(drawn: LinkDraw | None) -> DeliveryStatus | None:
     """Why a frame was not heard in the tick after it was said; None: it is late."""
     if drawn is None:
-        return FrameFate.VOID
+        return DeliveryStatus.VOID
     if drawn.late_ticks:
         return None
     if drawn.cut:
-        return FrameFate.CUT
-    return FrameFate.CORRUPT if drawn.corrupt else FrameFate.LOST
+        return DeliveryStatus.CUT
+    return DeliveryStatus.CORRUPT if drawn.corrupt else DeliveryStatus.LOST

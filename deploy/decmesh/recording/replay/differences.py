@@ -9,7 +9,7 @@ from struct import pack
 from typing import Any, NamedTuple
 
 from decmesh.recording.replay.deviation import Deviation
-from decmesh.recording.replay.engine import Replay, ReplayedTick, UnplayableError
+from decmesh.recording.replay.engine import ImpossibleRunError, Replay, ReplayedTick
 from decmesh.recording.replay.torque_comparison import NOTHING, Pair, answer_values, first_pair
 from plant_server.body.foot_state import FootState
 from plant_server.session.record import BY_ITSELF, Outcome, TickRecord
@@ -59,7 +59,7 @@ class TickComparison:
             raise MismatchError
         try:
             played = replay.play(recorded)
-        except UnplayableError as error:
+        except ImpossibleRunError as error:
             impossible = Difference(recorded.tick, f"event ({error})", recorded.events, NOTHING)
             self.first = self.first or impossible
             raise MismatchError from error

@@ -15,13 +15,13 @@ from typing import Any, NamedTuple, assert_never
 from msgspec import Struct
 
 from decmesh.launch.twin import Twin
-from decmesh.recording.replay.external_boards import ForeignBoards
+from decmesh.recording.replay.external_boards import ExternalBoards
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import CustomParts, assemble, native
 from module_agent.firmware.board import Board
 from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.firmware import Firmware
-from module_agent.firmware.link_model import Fate, LinkModel
+from module_agent.firmware.link_model import FrameDelivery, LinkModel
 from module_agent.firmware.overrun import OverrunRule
 from plant_server.bus.robot_bus import BusTick
 from plant_server.session.record import TickRecord
@@ -32,7 +32,7 @@ from protocol.robot.events import (
     Departure,
     Event,
     EventError,
-    Excuse,
+    FrameWaived,
     Midway,
     MidwayDeparture,
     Scheduled,
@@ -57,7 +57,7 @@ class DiscardedOutput(TextIOBase):
 NOWHERE = DiscardedOutput()
 
 
-class UnplayableError(ValueError):
+class ImpossibleRunError(ValueError):
     """The recording describes an impossible run."""
 
 
@@ -77,7 +77,7 @@ class RecordingLinkModel(LinkModel):
 
     drawn: LinkDraw | None = None
 
-    def fate(self, said_tick: int) -> Fate:
+    def fate(self, said_tick: int) -> FrameDelivery:
         """Draw, and remember it."""
         fate = super().fate(said_tick)
         cut = bool(self.parameters.cut)
@@ -111,7 +111,7 @@ class Replay:
         self,
         scenario: Scenario,
         custom: CustomParts,
-        foreign: ForeignBoards | None = None,
+        foreign: ExternalBoards | None = None,
         *,
         quick: bool = False,
         origin: Origin | None = None,
@@ -131,7 +131,7 @@ class Replay:
         """All boards there have been, also those that are gone."""
 
     def play(self, recorded: TickRecord) -> ReplayedTick:
-        """Play the next tick. Raises `UnplayableError`."""
+        """Play the next tick. Raises `ImpossibleRunError`."""
         lockstep = self.twin.lockstep
         roster = lockstep.plant.roster
         if not self.everybody:
@@ -176,7 +176,7 @@ class Replay:
         try:
             firmware.observe(payload)
         except ProtocolError as error:
-            raise UnplayableError(f"board {board} rejects its observation: {error}") from error
+            raise ImpossibleRunError(f"board {board} rejects its observation: {error}") from error
         actuation = self.origin.actuation(firmware.play())
         if board in self._overruns:
             actuation = self._overruns[board].as_recorded(actuation, recorded.answers[board])
@@ -197,7 +197,7 @@ class Replay:
         try:
             check_event(event, self.twin.scenario.joints, self.twin.scenario.near)
         except EventError as error:
-            raise UnplayableError(f"invalid event {event!r}: {error}") from error
+            raise ImpossibleRunError(f"invalid event {event!r}: {error}") from error
 
     def _before(self, event: BetweenTicks) -> None:
         """Carry out what happened between two ticks."""
@@ -217,18 +217,18 @@ class Replay:
         match event:
             case MidwayDeparture(board, why):
                 if observations.pop(board, None) is None:
-                    raise UnplayableError(f"invalid event {event!r}")
+                    raise ImpossibleRunError(f"invalid event {event!r}")
                 self._lose(board, why)
-            case Excuse(sender, receiver):
+            case FrameWaived(sender, receiver):
                 if receiver not in observations:
-                    raise UnplayableError(f"invalid event {event!r}")
+                    raise ImpossibleRunError(f"invalid event {event!r}")
                 observations[receiver] = self.twin.lockstep.excuse(sender, receiver)
             case _:
                 assert_never(event)
 
     def _admit(self, board: int, incarnation: int) -> None:
         if self.twin.lockstep.plant.sockets.is_empty(board):
-            raise UnplayableError(f"board {board} is admitted to an empty socket")
+            raise ImpossibleRunError(f"board {board} is admitted to an empty socket")
         firmware = self.twin.assembled(board, incarnation)
         if isinstance(firmware, Board):
             self._watch_links(board, firmware)

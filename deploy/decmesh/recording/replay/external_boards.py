@@ -23,7 +23,7 @@ SHOWN_MAX = 120
 """Characters of a command."""
 
 
-class SaidOn(NamedTuple):
+class FrameOrigin(NamedTuple):
     """When, by whom and to whom a link frame was said."""
 
     tick: int
@@ -44,7 +44,7 @@ class Unlike(NamedTuple):
         return f"tick {self.tick}: {what}: recorded {recorded!r}, built-in {ours!r}"
 
 
-class ForeignAccount(NamedTuple):
+class ExternalBoardReport(NamedTuple):
     """What a replay can say of a foreign board."""
 
     joint: str
@@ -63,17 +63,17 @@ class ForeignAccount(NamedTuple):
         return f"played back: the output of {board} is taken from the recording{because}"
 
 
-def played_back(spool: Spool) -> list[ForeignAccount]:
+def played_back(spool: Spool) -> list[ExternalBoardReport]:
     """The foreign boards of a run in which nothing of theirs is compared."""
     rig = spool.scenario.rig
     programs = {joint: " ".join(command) for joint, command in rig.commands.items()} | rig.firmware
     return [
-        ForeignAccount(joint, one_line(program)[:SHOWN_MAX], proved=False, why="")
+        ExternalBoardReport(joint, one_line(program)[:SHOWN_MAX], proved=False, why="")
         for joint, program in programs.items()
     ]
 
 
-class ForeignBoards:
+class ExternalBoards:
     """What the foreign boards of a recording have said."""
 
     def __init__(self, spool: Spool) -> None:
@@ -81,14 +81,14 @@ class ForeignBoards:
         self.joints = spool.scenario.joints
         self.unlike: dict[int, Unlike] = {}
         """Boards that have said something that ours would not have."""
-        self._heard: dict[SaidOn, bytes] = {}
+        self._heard: dict[FrameOrigin, bytes] = {}
         self._accounts = played_back(spool)
 
     def preview(self, chunk: RecordChunk) -> None:
         """Take the forwarded link frames of a chunk, some time before it is replayed."""
         self._heard.update(forwarded_frames(chunk))
 
-    def accounts(self) -> list[ForeignAccount]:
+    def accounts(self) -> list[ExternalBoardReport]:
         """Which of them are proved, once all has been played."""
         accounts = []
         for account in self._accounts:
@@ -110,15 +110,15 @@ class ForeignBoards:
         for receiver, own, receipt in zip(
             firmware.config.neighbours, ours.links, receipts, strict=True
         ):
-            key = SaidOn(recorded.tick, board, firmware.incarnation, receiver)
+            key = FrameOrigin(recorded.tick, board, firmware.incarnation, receiver)
             forwarded = self._heard.pop(key, b"")
             links.append(own if receipt.sent_crc == crc_of(own) else forwarded)
         return Actuation(torque, tuple(links))
 
 
-def forwarded_frames(chunk: RecordChunk) -> Iterator[tuple[SaidOn, bytes]]:
+def forwarded_frames(chunk: RecordChunk) -> Iterator[tuple[FrameOrigin, bytes]]:
     """Yield the link frames that their receivers forwarded to the plant."""
     for receiver, report in chunk.traces:
         if isinstance(report, HeardFrame):
             frame = decode(LinkFrame, report.frame)
-            yield SaidOn(frame.tick, report.sender, frame.incarnation, receiver), report.frame
+            yield FrameOrigin(frame.tick, report.sender, frame.incarnation, receiver), report.frame

@@ -20,7 +20,7 @@ from typing import NamedTuple, assert_never
 from decmesh.recording.chunk import NO_FRAME, RecordChunk
 from decmesh.recording.replay.custom import NotRecordedError, RecordedParts
 from decmesh.recording.replay.deviation import Deviation, on_track
-from decmesh.recording.replay.external_boards import SaidOn, forwarded_frames
+from decmesh.recording.replay.external_boards import FrameOrigin, forwarded_frames
 from decmesh.recording.replay.window import history_ticks
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import CustomParts, assemble_on_own_time
@@ -60,7 +60,7 @@ class Life(NamedTuple):
     incarnation: int
 
 
-Frames = dict[SaidOn, bytes]
+Frames = dict[FrameOrigin, bytes]
 """Recent link frames: those that the replay produced, and those that were forwarded."""
 
 
@@ -264,7 +264,7 @@ class _BoardReplay:
         if self.board.seen_tick != lived.seen_tick:
             return False
         inputs = [
-            (link, SaidOn(tick, *sender, self.life.board))
+            (link, FrameOrigin(tick, *sender, self.life.board))
             for link, (sender, tick) in self._heard(lived)
         ]
         if any(key not in self._frames for _, key in inputs):
@@ -279,7 +279,7 @@ class _BoardReplay:
         tick = self.board.own_time.plant_tick(lived.slot)
         self._sent[tick] = output.torque
         for receiver, frame in zip(self.neighbours, output.links, strict=True):
-            self._frames[SaidOn(tick, *self.life, receiver)] = frame
+            self._frames[FrameOrigin(tick, *self.life, receiver)] = frame
         self._taken = [taken.newest_tick for taken in lived.taken]
         return True
 

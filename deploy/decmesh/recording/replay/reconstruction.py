@@ -15,11 +15,11 @@ from msgspec import Struct
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.delivery_status import FrameOutcome
 from decmesh.recording.replay.custom import RecordedParts
-from decmesh.recording.replay.deliveries import FateTracker
+from decmesh.recording.replay.deliveries import DeliveryTracker
 from decmesh.recording.replay.deviation import on_track
 from decmesh.recording.replay.differences import TickComparison
 from decmesh.recording.replay.engine import Link, Replay
-from decmesh.recording.replay.external_boards import ForeignBoards
+from decmesh.recording.replay.external_boards import ExternalBoards
 from decmesh.recording.replay.realtime import BoardReplays, PlantReplay
 from decmesh.recording.replay.torque_comparison import REFUSED, crc_of
 from decmesh.upgrade.origin import Origin
@@ -63,7 +63,7 @@ class Reconstruction:
         quick: bool = True,
     ) -> None:
         self._near, self._comparison = head.scenario.near, comparison
-        self._custom, self.foreign = custom or RecordedParts(head), ForeignBoards(head)
+        self._custom, self.foreign = custom or RecordedParts(head), ExternalBoards(head)
         self.needs_preview = bool(self._custom.standing_in or head.scenario.foreign)
         self.replay = Replay(
             head.scenario, self._custom, self.foreign, quick=quick, origin=Origin(head.facts)
@@ -72,7 +72,7 @@ class Reconstruction:
         self._ends = [(link, link[0], self._near[link[0]].index(link[1])) for link in self.links]
         """Each link, its sender, and its place among the links of that."""
         self._all_ours = not head.scenario.foreign
-        self._fates = FateTracker(self._near)
+        self._fates = DeliveryTracker(self._near)
         self._refused: dict[tuple[int, int, int], int] = {}
         """Of each board, incarnation and reason: the last count beyond the replay's own."""
 
@@ -89,7 +89,7 @@ class Reconstruction:
         return ticks
 
     def tick(self, recorded: TickRecord) -> ReconstructedTick:
-        """Reconstruct one tick. Raises `UnplayableError`, `MismatchError` or `ProtocolError`."""
+        """Reconstruct one tick. Raises `ImpossibleRunError`, `MismatchError` or `ProtocolError`."""
         if self._comparison is None:
             played = self.replay.play(recorded)
         else:

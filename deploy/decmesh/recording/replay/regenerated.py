@@ -8,7 +8,7 @@ from collections import defaultdict, deque
 from collections.abc import Iterator
 
 from decmesh.recording.chunk import RecordChunk
-from decmesh.recording.delivery_status import FrameFate, FrameOutcome
+from decmesh.recording.delivery_status import DeliveryStatus, FrameOutcome
 from decmesh.recording.mcap import messages, topics
 from decmesh.recording.mcap.messages import Series
 from decmesh.recording.replay.reconstruction import (
@@ -60,7 +60,7 @@ def regenerate(
 def _frames(head: Spool, ticks: list[ReconstructedTick], fates: Fates) -> list[Series]:
     joints, near, origin = head.scenario.joints, head.scenario.near, Origin(head.facts)
     observations, links = defaultdict(list), defaultdict(list)
-    unsent = FrameFate.UNSAID
+    unsent = DeliveryStatus.UNSAID
     for tick in ticks:
         for board, observation in tick.observations.items():
             observations[board].append(messages.of_observation(observation))
@@ -71,7 +71,7 @@ def _frames(head: Spool, ticks: list[ReconstructedTick], fates: Fates) -> list[S
             answer, payload = tick.answers[sender], tick.links.get(link)
             sent_crc = answer and answer.links[near[sender].index(receiver)].sent_crc
             size = len(origin.link_frame(payload)) if payload else 0
-            size = 0 if frame.fate is FrameFate.SKIPPED else size
+            size = 0 if frame.fate is DeliveryStatus.SKIPPED else size
             links[link].append(messages.of_link(frame, sent_crc, payload, size))
     return [
         *(messages.series(topics.observation(joints[i]), m) for i, m in observations.items()),

@@ -10,7 +10,7 @@ from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.replay.custom import NamedController, RecordedParts
 from decmesh.recording.replay.deviation import Deviation
 from decmesh.recording.replay.differences import Difference, MismatchError, TickComparison
-from decmesh.recording.replay.external_boards import ForeignAccount, played_back
+from decmesh.recording.replay.external_boards import ExternalBoardReport, played_back
 from decmesh.recording.replay.realtime import RealtimeReplay
 from decmesh.recording.replay.reconstruction import RealtimeReconstruction, Reconstruction
 from decmesh.recording.replay.regenerated import AnyReconstruction, regenerate
@@ -34,7 +34,7 @@ class Verification:
     other_arithmetic: list[str]
     """The processes whose arithmetic fingerprint differs from this machine's."""
     not_executed: list[NamedController]
-    foreign: list[ForeignAccount]
+    foreign: list[ExternalBoardReport]
     difference: Difference | None = None
     realtime: RealtimeReplay | None = None
     deviation: Deviation = field(default_factory=Deviation)

@@ -14,7 +14,7 @@ from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.recording.arrays import Recording
 from decmesh.recording.bus_history import BACKGROUND, END_NS, LINK, SENT_TICK, START_NS, BusHistory
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Integers, blocks
 
@@ -70,9 +70,9 @@ def bus_timeline(recording: Recording, bus: BusHistory, votes: range) -> Figure:
         for tick in ticks:
             ready_ms = tick * tick_ms + 1e3 * bus.layout.settings.ready_s - zero_ms
             fate = history.fate[tick - run.start_tick]
-            if fate == FrameFate.DROPPED:
+            if fate == DeliveryStatus.DROPPED:
                 axes.plot(ready_ms, row, "x", color=FAULTY, markersize=4)
-            elif fate not in (FrameFate.SKIPPED, FrameFate.UNSAID, FrameFate.NOBODY):
+            elif fate not in (DeliveryStatus.SKIPPED, DeliveryStatus.UNSAID, DeliveryStatus.NOBODY):
                 axes.plot(ready_ms, row, ".", color=INK, markersize=3)
     if len(other := sent[sent[:, LINK] == BACKGROUND]):
         _bars(axes, other, len(names), [FOREIGN] * len(other), zero_ms)

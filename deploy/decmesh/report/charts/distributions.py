@@ -23,7 +23,7 @@ from decmesh.plots.drawing import INK, PALE, board_colour
 from decmesh.plots.figures import DOTS_PER_INCH
 from decmesh.plots.legends import add_legend, legend_entries
 from decmesh.plots.text_size import legend_columns, names_in, rows_of, width_in
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
 from decmesh.report.charts.strips import MISSED
 from decmesh.report.delivery import delivery_label
@@ -56,17 +56,17 @@ FEW_SHOW = 0.4
 DARK = 0.5
 """Of the largest share, from which numbers are white."""
 SHARES = LinearSegmentedColormap.from_list("shares", ["#ffffff", "#dbe3e8", "#7f97a6", "#2b4352"])
-FATE_LOOKS: dict[FrameFate, dict[str, Any]] = {
-    FrameFate.HEARD: {"color": "#d9dfe3"},
-    FrameFate.LATE: {"color": "#ddcc77"},
-    FrameFate.LOST: {"color": "#882255"},
-    FrameFate.CORRUPT: {"color": "#999933"},
-    FrameFate.CUT: {"color": "#222222"},
-    FrameFate.DROPPED: {"color": "#cc6677"},
-    FrameFate.SKIPPED: {"color": "#88ccee"},
-    FrameFate.NOBODY: {"facecolor": "white", "edgecolor": "0.55", "hatch": "/////"},
-    FrameFate.VOID: {"facecolor": "white", "edgecolor": "0.55", "hatch": "....."},
-    FrameFate.PENDING: {"color": "0.7"},
+FATE_LOOKS: dict[DeliveryStatus, dict[str, Any]] = {
+    DeliveryStatus.HEARD: {"color": "#d9dfe3"},
+    DeliveryStatus.LATE: {"color": "#ddcc77"},
+    DeliveryStatus.LOST: {"color": "#882255"},
+    DeliveryStatus.CORRUPT: {"color": "#999933"},
+    DeliveryStatus.CUT: {"color": "#222222"},
+    DeliveryStatus.DROPPED: {"color": "#cc6677"},
+    DeliveryStatus.SKIPPED: {"color": "#88ccee"},
+    DeliveryStatus.NOBODY: {"facecolor": "white", "edgecolor": "0.55", "hatch": "/////"},
+    DeliveryStatus.VOID: {"facecolor": "white", "edgecolor": "0.55", "hatch": "....."},
+    DeliveryStatus.PENDING: {"color": "0.7"},
 }
 
 

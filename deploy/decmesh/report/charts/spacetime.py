@@ -21,7 +21,7 @@ from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.plots.text_size import legend_columns, names_in, rows_of, width_in, wrapped
 from decmesh.recording.arrays import LinkHistory, Recording
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
 from decmesh.report.delivery import delivery_label
 from decmesh.tabular.columns import (
@@ -38,13 +38,13 @@ BROKEN_AT = 0.4
 BEYOND_MAX = 0.55
 """How far past the last round the picture goes, in ticks; less where there are few rounds."""
 MARKS = {
-    FrameFate.LOST: "x",
-    FrameFate.CORRUPT: "s",
-    FrameFate.CUT: "|",
-    FrameFate.DROPPED: "v",
-    FrameFate.NOBODY: "o",
-    FrameFate.VOID: "D",
-    FrameFate.PENDING: ">",
+    DeliveryStatus.LOST: "x",
+    DeliveryStatus.CORRUPT: "s",
+    DeliveryStatus.CUT: "|",
+    DeliveryStatus.DROPPED: "v",
+    DeliveryStatus.NOBODY: "o",
+    DeliveryStatus.VOID: "D",
+    DeliveryStatus.PENDING: ">",
 }
 BLOCK_EPOCHS = 256
 GREY = "0.6"
@@ -197,9 +197,9 @@ def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, recei
     """Draw what one board said to another in these rounds."""
     for round_ in range(scene.rounds):
         row = scene.first_row + round_
-        fate = FrameFate(int(link.fate[row]))
+        fate = DeliveryStatus(int(link.fate[row]))
         silent = scene.recording.trajectory.silent
-        unsent = fate in (FrameFate.UNSAID, FrameFate.SKIPPED)
+        unsent = fate in (DeliveryStatus.UNSAID, DeliveryStatus.SKIPPED)
         if unsent or (silent is not None and silent[row, sender]):
             continue
         colour = _said_colour(scene, row, sender)
@@ -221,7 +221,7 @@ def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, recei
                 "arrowstyle": "-|>" if end[0] == heard else "-",
                 "color": colour,
                 "linewidth": 1.7 if learned else 0.8,
-                "linestyle": "-" if fate is FrameFate.HEARD else (0, (4, 2)),
+                "linestyle": "-" if fate is DeliveryStatus.HEARD else (0, (4, 2)),
                 "mutation_scale": 7.0,
                 "shrinkA": 3.5,
                 "shrinkB": 4.0 if end[0] == heard else 0.0,
@@ -303,7 +303,7 @@ def _legend(scene: Scene) -> list[Line2D]:
     used = {int(fate) for link in scene.recording.links.values() for fate in link.fate[rounds]}
     lines = [Line2D([], [], color=INK, linewidth=1.7, label="received, new maximum")]
     lines.append(Line2D([], [], color=INK, linewidth=0.8, label="received, no change"))
-    if FrameFate.LATE in used:
+    if DeliveryStatus.LATE in used:
         lines.append(Line2D([], [], color=INK, linewidth=0.8, linestyle=(0, (4, 2)), label="late"))
     for fate, marker in MARKS.items():
         if fate in used:

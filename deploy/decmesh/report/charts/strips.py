@@ -28,7 +28,7 @@ from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
 from decmesh.recording.trajectory import Trajectory
 from decmesh.report.charts.timeline import LOOKS, draw_timeline, lanes_of
-from decmesh.report.sections.event_timeline import HappeningKind, Span, absence
+from decmesh.report.sections.event_timeline import Span, SpanKind, absence
 from decmesh.tabular.columns import (
     Floats,
     blockwise,
@@ -163,7 +163,7 @@ def _draw_enabled(axes: Axes, run: Strips) -> None:
     for board in range(len(joints)):
         band, colour = (board - 0.38, 0.76), board_colour(board, len(joints))
         draw_bars(axes, trajectory, active[:, board], band, facecolors=colour)
-        hatched = draw_bars(axes, trajectory, absent[:, board], band, **LOOKS[HappeningKind.AWAY])
+        hatched = draw_bars(axes, trajectory, absent[:, board], band, **LOOKS[SpanKind.AWAY])
         if board == 0 and absent.any():
             hatched.set_label(absence(trajectory.scenario))
     top, names = len(joints), [*joints]

@@ -17,7 +17,7 @@ from decmesh.plots.decimation import (
 )
 from decmesh.plots.drawing import INK
 from decmesh.plots.text_size import shortened, width_in
-from decmesh.report.sections.event_timeline import HappeningKind, Span
+from decmesh.report.sections.event_timeline import Span, SpanKind
 
 SIZE = 5.5
 """Of the letters of a label, in points."""
@@ -26,18 +26,18 @@ GAP_IN = 0.05
 SHORTENED_LETTERS_MIN = 12
 HALO = {"facecolor": "white", "edgecolor": "none", "pad": 0.8}
 """Behind a label on hatching."""
-LOOKS: dict[HappeningKind, dict[str, Any]] = {
-    HappeningKind.CUT: {"facecolor": "#222222", "edgecolor": "none"},
-    HappeningKind.FAULTS: {"facecolor": "#ddcc77", "edgecolor": "none"},
-    HappeningKind.AWAY: {"facecolor": "white", "edgecolor": "0.55", "hatch": "/////"},
-    HappeningKind.SYNCING: {"facecolor": "0.8", "edgecolor": "0.55"},
-    HappeningKind.SAFE: {"facecolor": "#ddaa99", "edgecolor": "none"},
-    HappeningKind.FAULT: {"facecolor": "#993322", "edgecolor": "none"},
-    HappeningKind.PUSH: {"facecolor": "#882255", "edgecolor": "none"},
-    HappeningKind.SUPPORT: {"facecolor": "#bbccdd", "edgecolor": "none"},
-    HappeningKind.APART: {"facecolor": "#bbbbbb", "edgecolor": "none"},
+LOOKS: dict[SpanKind, dict[str, Any]] = {
+    SpanKind.CUT: {"facecolor": "#222222", "edgecolor": "none"},
+    SpanKind.FAULTS: {"facecolor": "#ddcc77", "edgecolor": "none"},
+    SpanKind.AWAY: {"facecolor": "white", "edgecolor": "0.55", "hatch": "/////"},
+    SpanKind.SYNCING: {"facecolor": "0.8", "edgecolor": "0.55"},
+    SpanKind.SAFE: {"facecolor": "#ddaa99", "edgecolor": "none"},
+    SpanKind.FAULT: {"facecolor": "#993322", "edgecolor": "none"},
+    SpanKind.PUSH: {"facecolor": "#882255", "edgecolor": "none"},
+    SpanKind.SUPPORT: {"facecolor": "#bbccdd", "edgecolor": "none"},
+    SpanKind.APART: {"facecolor": "#bbbbbb", "edgecolor": "none"},
 }
-ON_DARK = {HappeningKind.CUT, HappeningKind.PUSH, HappeningKind.FAULT}
+ON_DARK = {SpanKind.CUT, SpanKind.PUSH, SpanKind.FAULT}
 
 
 def lanes_of(happened: Sequence[Span]) -> list[str]:
@@ -61,7 +61,7 @@ def draw_timeline(
             spans = _merged(spans, shown_s / tick_s / MARKER_BINS)
         for span in spans:
             start_s, length_s = span.first_tick * tick_s, _ticks(span) * tick_s
-            if span.kind is HappeningKind.MOMENT:
+            if span.kind is SpanKind.MOMENT:
                 axes.plot([start_s], [row], "D", color=INK, markersize=2.6, clip_on=False)
             else:
                 drawn_s = max(length_s, 0.2 * GAP_IN * s_per_in)
@@ -69,7 +69,7 @@ def draw_timeline(
         labelled = [
             span
             for span in spans
-            if span.kind is not HappeningKind.SYNCING or _ticks(span) * tick_s > GAP_IN * s_per_in
+            if span.kind is not SpanKind.SYNCING or _ticks(span) * tick_s > GAP_IN * s_per_in
         ]
         afters = [*labelled[1:], None][: len(labelled)]
         for span, after in zip(labelled, afters, strict=True):
@@ -90,7 +90,7 @@ def draw_timeline(
                 size=SIZE,
                 va="center",
                 color="white" if inside and span.kind in ON_DARK else INK,
-                bbox=HALO if inside and span.kind is HappeningKind.AWAY else None,
+                bbox=HALO if inside and span.kind is SpanKind.AWAY else None,
                 zorder=3,
             )
 
@@ -102,7 +102,7 @@ def _merged(spans: Sequence[Span], gap_ticks: float) -> list[Span]:
         last = merged[-1] if merged else None
         if last is None or last.kind != span.kind or span.first_tick > last.end_tick + gap_ticks:
             merged.append(span._replace(label=""))
-        elif span.kind is not HappeningKind.MOMENT:
+        elif span.kind is not SpanKind.MOMENT:
             merged[-1] = last._replace(end_tick=max(last.end_tick, span.end_tick))
     return merged
 

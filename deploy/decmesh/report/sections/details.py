@@ -7,7 +7,7 @@ import numpy as np
 from decmesh.metrics.chatter import chatter_line
 from decmesh.metrics.latency import Distribution, decisions_ns, spread, ticks_ns
 from decmesh.metrics.link_counts import MISSED, total
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import NOT_KNOWN
 from decmesh.report.differences import differences
 from decmesh.report.page import Block, PageTable, Remark, Section
@@ -171,7 +171,7 @@ def _ms(found: Distribution | None) -> str:
     return f"{found.p50 / 1e6:.2f} ms (p50), {found.p99 / 1e6:.2f} ms (p99)"
 
 
-def _frames(run: ReportedRun, *counted: FrameFate) -> str:
+def _frames(run: ReportedRun, *counted: DeliveryStatus) -> str:
     sent, fates = total(run.links)
     if not sent:
         return NONE
@@ -201,8 +201,8 @@ FACTS: dict[str, Callable[[ReportedRun], str]] = {
     "time to leader (simulated)": _time_to_leader,
     "time to decision per board (wall time)": _decision,
     "frames sent": lambda run: NONE if run.in_realtime else f"{total(run.links)[0]:,}",
-    "frames on time": lambda run: _frames(run, FrameFate.HEARD),
-    "frames late": lambda run: _frames(run, FrameFate.LATE),
+    "frames on time": lambda run: _frames(run, DeliveryStatus.HEARD),
+    "frames late": lambda run: _frames(run, DeliveryStatus.LATE),
     "frames lost": lambda run: _frames(run, *MISSED),
     "wall time per tick": _tick,
     "deadlines missed": _missed,

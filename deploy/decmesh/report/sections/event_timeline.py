@@ -13,9 +13,9 @@ from typing import NamedTuple
 from decmesh.recording.event_text import (
     ALL_LINKS,
     APART,
+    EventFormatter,
     Pair,
     Trouble,
-    Wording,
     faults_in_words,
     lanes_in_words,
     sides_in_words,
@@ -51,7 +51,7 @@ from protocol.robot.structure import all_pairs
 PUSHED, SUPPORT, REFERENCE, MASS = "pushed", "support", "reference", "mass"
 
 
-class HappeningKind(StrEnum):
+class SpanKind(StrEnum):
     """What a span of the timeline shows."""
 
     CUT = "cut"
@@ -68,17 +68,17 @@ class HappeningKind(StrEnum):
 
 
 STATES = {
-    HappeningKind.AWAY: 0,
-    HappeningKind.SYNCING: State.SYNCING,
-    HappeningKind.SAFE: State.SAFE,
-    HappeningKind.FAULT: State.FAULT,
+    SpanKind.AWAY: 0,
+    SpanKind.SYNCING: State.SYNCING,
+    SpanKind.SAFE: State.SAFE,
+    SpanKind.FAULT: State.FAULT,
 }
 """In which a board does not drive."""
 
 
 def absence(scenario: Scenario) -> str:
     """Name what a board is that says nothing: in realtime it may be there, and too late."""
-    return HappeningKind.AWAY if scenario.realtime is None else "silent"
+    return SpanKind.AWAY if scenario.realtime is None else "silent"
 
 
 class Span(NamedTuple):
@@ -87,11 +87,11 @@ class Span(NamedTuple):
     lane: str
     first_tick: int
     end_tick: int
-    kind: HappeningKind
+    kind: SpanKind
     label: str
 
 
-class Happening(NamedTuple):
+class EventEntry(NamedTuple):
     """One event, in words."""
 
     tick: int
@@ -124,21 +124,21 @@ def _in_range(trajectory: Trajectory, tick: int) -> bool:
     return trajectory.start_tick <= max(tick, 0) <= trajectory.end_tick
 
 
-def happenings(trajectory: Trajectory) -> list[Happening]:
+def happenings(trajectory: Trajectory) -> list[EventEntry]:
     """Every event in words, but for the boards that were there from the start.
 
     Before them what was bad from the start, after them how it ended if it did not complete.
     """
-    tell = Wording.of(trajectory.scenario)
-    happened = [Happening(0, words) for words in tell.standing()]
+    tell = EventFormatter.of(trajectory.scenario)
+    happened = [EventEntry(0, words) for words in tell.standing()]
     happened += [
-        Happening(tick, tell.event(event), isinstance(event, Trouble))
+        EventEntry(tick, tell.event(event), isinstance(event, Trouble))
         for tick, event in trajectory.events
         if _in_range(trajectory, tick) and (tick >= 0 or not isinstance(event, Admission))
     ]
     if trajectory.ending not in (COMPLETE, EXCERPT):
         words = f"the run ended: {trajectory.ending}"
-        happened.append(Happening(trajectory.end_tick, words, trouble=True))
+        happened.append(EventEntry(trajectory.end_tick, words, trouble=True))
     return happened
 
 
@@ -152,7 +152,7 @@ def _link_spans(trajectory: Trajectory) -> Iterator[Span]:
             alike.setdefault(found, []).append(pair)
     rows = []
     for (first, end, parameters), bad in alike.items():
-        kind = HappeningKind.CUT if parameters.cut else HappeningKind.FAULTS
+        kind = SpanKind.CUT if parameters.cut else SpanKind.FAULTS
         label = faults_in_words(parameters._asdict(), trajectory.tick_s)
         lanes = {ALL_LINKS: -1} if bad == pairs else lanes_in_words(bad, joints)
         rows += [(order, Span(lane, first, end, kind, label)) for lane, order in lanes.items()]
@@ -185,17 +185,17 @@ def _board_spans(trajectory: Trajectory) -> Iterator[Span]:
                 start + first,
                 start + end,
                 kind,
-                away if kind is HappeningKind.AWAY else kind,
+                away if kind is SpanKind.AWAY else kind,
             )
             for kind, state in STATES.items()
             for first, end in matching_spans(trajectory.state[:, board], state)
             if start + first > 0
-            or kind is not HappeningKind.SYNCING  # In realtime what was said in warm-up holds.
+            or kind is not SpanKind.SYNCING  # In realtime what was said in warm-up holds.
         ]
         why = dict(_failures(trajectory, board))
         for span in sorted(found, key=lambda span: span.first_tick):
             since = [tick for tick in why if tick <= span.first_tick]
-            known = span.kind is HappeningKind.FAULT and since
+            known = span.kind is SpanKind.FAULT and since
             yield span._replace(label=why[since[-1]]) if known else span
 
 
@@ -215,9 +215,7 @@ def _sensor_spans(trajectory: Trajectory) -> Iterator[Span]:
         if event.fault != OK:
             label = f"{'all sensors' if sensor == ALL else sensor} {event.fault}"
             end = min([*ends, trajectory.end_tick])
-            yield Span(
-                f"{joints[event.board]} sensors", max(tick, 0), end, HappeningKind.FAULTS, label
-            )
+            yield Span(f"{joints[event.board]} sensors", max(tick, 0), end, SpanKind.FAULTS, label)
 
 
 def _failures(trajectory: Trajectory, board: int) -> Iterator[tuple[int, str]]:
@@ -231,28 +229,28 @@ def _side_spans(trajectory: Trajectory) -> Iterator[Span]:
     changes = [(tick, event.sides) for tick, event in trajectory.events if isinstance(event, Sides)]
     for tick, sides in [*changes, (trajectory.end_tick, ())]:
         if label and tick > since:
-            yield Span(APART, since, tick, HappeningKind.APART, label)
+            yield Span(APART, since, tick, SpanKind.APART, label)
         since, label = max(tick, 0), sides_in_words(sides, joints) if len(sides) > 1 else ""
 
 
 def _moments_and_pushes(trajectory: Trajectory) -> Iterator[Span]:
-    tell = Wording.of(trajectory.scenario)
+    tell = EventFormatter.of(trajectory.scenario)
     for tick, event in trajectory.events:
         if isinstance(event, Disturbance | SupportCommand):
             end = min(tick + _duration_ticks(event, trajectory.tick_s), trajectory.end_tick)
             first = min(max(tick, 0), end)
             if isinstance(event, SupportCommand):
                 label = tell.moved(event)
-                yield Span(SUPPORT, first, end, HappeningKind.SUPPORT, label)
+                yield Span(SUPPORT, first, end, SpanKind.SUPPORT, label)
             else:
-                yield Span(PUSHED, first, end, HappeningKind.PUSH, tell.label(event))
+                yield Span(PUSHED, first, end, SpanKind.PUSH, tell.label(event))
         elif isinstance(event, ReferenceChange):
             label = f"{tell.joints[event.board]} {degrees(event.reference_rad):g}°"
-            yield Span(REFERENCE, tick, tick, HappeningKind.MOMENT, label)
+            yield Span(REFERENCE, tick, tick, SpanKind.MOMENT, label)
         elif isinstance(event, Refit):
             mass = "detached" if event.sheet == PLACEHOLDER else f"{event.mass_kg:.4g} kg"
             label = f"{tell.segments[event.link]} {mass}"
-            yield Span(MASS, tick, tick, HappeningKind.MOMENT, label)
+            yield Span(MASS, tick, tick, SpanKind.MOMENT, label)
 
 
 def _duration_ticks(event: Disturbance | SupportCommand, tick_s: float) -> int:

@@ -6,7 +6,7 @@ import numpy as np
 
 from decmesh.metrics.latency import Distribution, spread, ways_ns
 from decmesh.metrics.link_counts import FATES
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.report.charts import distributions as charts
 from decmesh.report.charts.distributions import log_limits
 from decmesh.report.delivery import delivery_label
@@ -28,21 +28,21 @@ from decmesh.tabular.column_statistics import (
 from decmesh.tabular.columns import Floats
 
 MEANINGS = {
-    FrameFate.HEARD: "consumed in the tick after it was sent ('heard' in exported data)",
-    FrameFate.LATE: "consumed in a later tick",
-    FrameFate.LOST: "dropped by a link fault",
-    FrameFate.CORRUPT: "corrupted in transit and rejected by the receiver",
-    FrameFate.CUT: "the link was cut",
-    FrameFate.DROPPED: "dropped by the bus, because its queue overflowed or it timed out",
-    FrameFate.SKIPPED: "not put on the bus, because of bus.every_ticks",
-    FrameFate.NOBODY: "the receiving board was absent or had restarted ('nobody' in exported data)",
-    FrameFate.VOID: (
+    DeliveryStatus.HEARD: "consumed in the tick after it was sent ('heard' in exported data)",
+    DeliveryStatus.LATE: "consumed in a later tick",
+    DeliveryStatus.LOST: "dropped by a link fault",
+    DeliveryStatus.CORRUPT: "corrupted in transit and rejected by the receiver",
+    DeliveryStatus.CUT: "the link was cut",
+    DeliveryStatus.DROPPED: "dropped by the bus, because its queue overflowed or it timed out",
+    DeliveryStatus.SKIPPED: "not put on the bus, because of bus.every_ticks",
+    DeliveryStatus.NOBODY: "the receiving board was absent or had restarted ('nobody' in exported data)",
+    DeliveryStatus.VOID: (
         "the sender died during or just after that tick, or the plant instructed the receiver to "
         "continue without the frame"
     ),
-    FrameFate.PENDING: "the recording ends before it was due",
+    DeliveryStatus.PENDING: "the recording ends before it was due",
 }
-ALWAYS_COUNTED = {FrameFate.HEARD, FrameFate.LATE, FrameFate.LOST}
+ALWAYS_COUNTED = {DeliveryStatus.HEARD, DeliveryStatus.LATE, DeliveryStatus.LOST}
 """Also where no frame has come to that."""
 NO_SHARED_CLOCK = (
     "One-way latency is unavailable: the processes do not report a shared clock, so their "

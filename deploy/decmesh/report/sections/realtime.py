@@ -8,7 +8,7 @@ from matplotlib.figure import Figure as Drawing
 from decmesh.metrics.latency import Distribution, spread
 from decmesh.plots.drawing import board_colour, time_limits_s
 from decmesh.recording.epochs import NOT_KNOWN
-from decmesh.recording.realtime_times import OwnTimeBoardTimes, RealtimeTimes
+from decmesh.recording.realtime_times import RealtimeBoardTimes, RealtimeTimes
 from decmesh.report.charts import distributions as charts
 from decmesh.report.charts.distributions import Group, log_limits
 from decmesh.report.page import Block, Figure, PageTable, Remark, Section
@@ -27,7 +27,7 @@ from decmesh.text.realtime_table import verdict
 POLICIES = {"skip": "skip", "catch-up": "catch up (at most 10 periods)"}
 BIN_S = 0.1
 """Missed deadlines are counted in stretches of this length."""
-Of = Callable[[OwnTimeBoardTimes], Floats]
+Of = Callable[[RealtimeBoardTimes], Floats]
 
 
 def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
@@ -92,7 +92,7 @@ def _times(run: ReportedRun) -> RealtimeTimes:
     return times
 
 
-def _boards(run: ReportedRun) -> Iterator[tuple[str, OwnTimeBoardTimes]]:
+def _boards(run: ReportedRun) -> Iterator[tuple[str, RealtimeBoardTimes]]:
     return zip(run.joints, _times(run).boards, strict=True)
 
 
@@ -120,7 +120,7 @@ def _missed_figures(kept: Sequence[ReportedRun], pictures: Pictures) -> list[Fig
     )
 
 
-def _missed_shares(board: OwnTimeBoardTimes, start_s: float, end_s: float) -> Floats:
+def _missed_shares(board: RealtimeBoardTimes, start_s: float, end_s: float) -> Floats:
     """Share of the deadlines missed in each stretch of `BIN_S`; NaN where the board had none."""
     bins = max(1, int(np.ceil((end_s - start_s) / BIN_S - 1e-9)))
     periods, missed = np.zeros((2, bins))

@@ -16,7 +16,7 @@ from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.flood import Flood
 from decmesh.studies.consensus.graphs import arc_table
 from decmesh.studies.consensus.rule_network import ProtocolFailedError, RuleNetwork
-from decmesh.studies.consensus.wireless_flood import Airwaves
+from decmesh.studies.consensus.wireless_flood import WirelessFlood
 from module_agent.firmware.elector import ElectorConfig
 
 PIECE_ARCS = 400_000
@@ -85,7 +85,7 @@ def elector_configs(case: ConsensusCase) -> list[ElectorConfig]:
     ]
 
 
-def _medium(case: ConsensusCase, epochs: range) -> Flood | Airwaves:
+def _medium(case: ConsensusCase, epochs: range) -> Flood | WirelessFlood:
     """What carries the epochs of a case: wires, or the air."""
     table, seed, loss, ticks = arc_table(case.topology), case.seed, case.loss, case.period_ticks
     if case.air is None:
@@ -97,7 +97,7 @@ def _medium(case: ConsensusCase, epochs: range) -> Flood | Airwaves:
             period_ticks=ticks,
             delay=case.variant.delay_rounds,
         )
-    return Airwaves(table, case.air, seed=seed, loss=loss, epochs=epochs, period_ticks=ticks)
+    return WirelessFlood(table, case.air, seed=seed, loss=loss, epochs=epochs, period_ticks=ticks)
 
 
 def play(piece: EpochBatch) -> BatchResult:
@@ -119,7 +119,7 @@ def play(piece: EpochBatch) -> BatchResult:
         agreed[(agreed == 0) & (medium.knowing == case.boards)] = medium.round
         if medium.round == case.rounds:
             enabled = medium.enabled
-            if isinstance(medium, Airwaves):
+            if isinstance(medium, WirelessFlood):
                 broadcasts = medium.broadcasts.tolist()
     return BatchResult(
         case,

@@ -18,12 +18,12 @@ from decmesh.studies.consensus.round_cost import message_bytes, round_ticks
 from decmesh.studies.consensus.variants import QUORUM
 from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.controller import FaultError
-from module_agent.firmware.election import Election, Gossip, HeardGossip
+from module_agent.firmware.election import Election, Gossip, ReceivedGossip
 from module_agent.firmware.elector import urgency
 from module_agent.firmware.link_model import LOSS
 from module_agent.firmware.protocols import NodeConfig
 
-Inboxes = dict[int, list[HeardGossip]]
+Inboxes = dict[int, list[ReceivedGossip]]
 """The messages that each board consumes in one round."""
 
 
@@ -111,7 +111,7 @@ class RuleNetwork:
                     message_bytes(compact=compact, downward=receiver < sender, payload=payload)
                 )
             if delivered[arc]:
-                inboxes[receiver].append(HeardGossip(link, said))
+                inboxes[receiver].append(ReceivedGossip(link, said))
         return sizes
 
 

@@ -23,7 +23,7 @@ from module_agent.firmware.superposition import (
 )
 
 
-class Airwaves:
+class WirelessFlood:
     """What all boards know in some epochs; arrays have an entry for each epoch and board."""
 
     def __init__(

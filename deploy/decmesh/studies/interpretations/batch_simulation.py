@@ -41,7 +41,7 @@ class Bodies(NamedTuple):
     """Whether one board moves at a time, (C,)."""
 
 
-class SwarmMotion(NamedTuple):
+class BatchMotion(NamedTuple):
     """What became of a swarm."""
 
     orientations_rad: Floats
@@ -57,7 +57,7 @@ class Sample(NamedTuple):
     joint_rad_s: Floats
 
 
-def simulate(scenario: Scenario, bodies: Bodies, *, samples: int) -> SwarmMotion:
+def simulate(scenario: Scenario, bodies: Bodies, *, samples: int) -> BatchMotion:
     """Play so many samples of 10 ms of the scenario, with the values of each body for its own."""
     boards = Boards(scenario, bodies)
     plant = Chain([board.link for board in scenario.boards], arithmetic=ON_ARRAYS)
@@ -78,7 +78,7 @@ def simulate(scenario: Scenario, bodies: Bodies, *, samples: int) -> SwarmMotion
             after, rates = map(np.array, stepped)
             positive_j += np.maximum(torques_nm * (after - angles), 0.0).sum(axis=0)
             angles = after
-    return SwarmMotion(np.stack(taken), positive_j)
+    return BatchMotion(np.stack(taken), positive_j)
 
 
 class Boards:

@@ -17,7 +17,7 @@ from decmesh.metrics.com_path import CM_PER_M, measured
 from decmesh.metrics.indices import SAMPLES_PER_S, indices, variables_of
 from decmesh.metrics.summary import Summary
 from decmesh.recording.posture import com_m
-from decmesh.studies.interpretations.batch_simulation import LOST_RAD, Bodies, SwarmMotion, simulate
+from decmesh.studies.interpretations.batch_simulation import LOST_RAD, BatchMotion, Bodies, simulate
 from decmesh.studies.interpretations.catalogue import KNOWN, TextReading, Values
 from decmesh.studies.interpretations.score import Score, score
 from decmesh.tabular.columns import Floats
@@ -100,7 +100,7 @@ def scores(scenario: Scenario, candidates: Sequence[Values], horizon_s: float) -
         yield score(_judged(scenario, motion, i), _judged(scenario, motion, count + i))
 
 
-def _judged(scenario: Scenario, motion: SwarmMotion, body: int) -> Summary:
+def _judged(scenario: Scenario, motion: BatchMotion, body: int) -> Summary:
     """What of a summary is compared, of one body of a swarm."""
     orientations_rad = motion.orientations_rad[:, :, body]
     times_s = np.arange(len(orientations_rad)) / SAMPLES_PER_S

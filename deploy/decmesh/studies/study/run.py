@@ -55,7 +55,7 @@ Row = dict[str, Any]
 """A run: what was set for it, by key, and then what came of it, by the names in `measures`."""
 
 
-class StudyPiece(NamedTuple):
+class StudyTask(NamedTuple):
     """A run that is to be done."""
 
     number: int
@@ -78,7 +78,7 @@ class Study:
         self,
         source: str,
         settings: Sequence[str],
-        sweep: Sweep[StudyPiece, Row],
+        sweep: Sweep[StudyTask, Row],
         *,
         seeds: int = 1,
         further: bool = False,
@@ -102,7 +102,7 @@ class Study:
         self._order = SettingOrder(source, settings)
         self._sweep = sweep
         self._piece = partial(
-            StudyPiece,
+            StudyTask,
             further=further,
             summarise=summarise,
             measured=tuple(measured),
@@ -135,7 +135,7 @@ class Study:
             found[number] = {**varied, **result, DIGEST: digest}
             self._on_row(found[number])
 
-        def pieces() -> Iterator[StudyPiece]:
+        def pieces() -> Iterator[StudyTask]:
             """Scenarios are checked when there is somebody to run them."""
             for number, point in enumerate(points):
                 try:
@@ -175,7 +175,7 @@ class Study:
         return new
 
 
-def play(piece: StudyPiece) -> Row:
+def play(piece: StudyTask) -> Row:
     """Run a scenario in the twin, and measure it."""
     try:
         run = simulated(piece.scenario)
@@ -213,7 +213,7 @@ def _encode(row: Row) -> Entry | None:
     return row if row.keys().isdisjoint(FURTHER) else {**row, BASELINE: "fault-free"}
 
 
-def _decode(piece: StudyPiece, entry: Entry) -> Row:
+def _decode(piece: StudyTask, entry: Entry) -> Row:
     outdated = BASELINE not in entry and first_baseline_differs(piece.scenario)
     dropped = (BASELINE, *(FURTHER if outdated else ()))
     entry = {name: value for name, value in entry.items() if name not in dropped}
@@ -229,7 +229,7 @@ def _decode(piece: StudyPiece, entry: Entry) -> Row:
     return entry | {"fell": int(status.ending == FELL), "verdicts": status.verdicts}
 
 
-SCENARIO_RUNS = Experiment[StudyPiece, Row](
+SCENARIO_RUNS = Experiment[StudyTask, Row](
     task=play,
     scenario=attrgetter("scenario"),
     key=lambda piece: journal_key(piece.scenario),

@@ -19,7 +19,7 @@ from decmesh.upgrade.adapter import translation
 from decmesh.upgrade.adapter.translation import BoardTranslation, old_key
 from module_agent.firmware.config import BoardConfig
 from module_agent.process.network import END, MATCHING, PLANT, REPLY, BoardNetwork, is_up, publisher
-from protocol.process.receive_queue import Intake
+from protocol.process.receive_queue import ReceiveQueue
 from protocol.process.stop_signals import restarted_when_stuck
 from protocol.process.streams import one_line
 from protocol.wire import keys
@@ -39,7 +39,7 @@ class Bridge:
     def __init__(
         self, private: zenoh.Session, robot: zenoh.Config, config: BoardConfig, *, rig: str
     ) -> None:
-        self.events = Intake(lambda _sample: None, backlog_max=sys.maxsize)
+        self.events = ReceiveQueue(lambda _sample: None, backlog_max=sys.maxsize)
         self._private, self._robot, self._config, self._rig = private, robot, config, rig
         self._translation = BoardTranslation(len(config.neighbours))
         self._connection = ExitStack()

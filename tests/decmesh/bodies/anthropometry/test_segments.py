@@ -2,7 +2,7 @@
 
 import pytest
 
-from decmesh.bodies.anthropometry.segments import TABLES, BodyTable, Segment, lumped
+from decmesh.bodies.anthropometry.segments import TABLES, BodyTable, SegmentProportions, lumped
 
 ALL = pytest.mark.parametrize("table", TABLES.values(), ids=TABLES)
 
@@ -39,6 +39,6 @@ def test_centres_of_mass_lie_on_their_segments(table: BodyTable) -> None:
 
 def test_lumped_segments_have_the_moments_of_their_parts() -> None:
     """Two halves of a slender rod are the rod."""
-    half = Segment(1.5, 0.4, 0.2, 1.5 * 0.4**2 / 12.0)
+    half = SegmentProportions(1.5, 0.4, 0.2, 1.5 * 0.4**2 / 12.0)
     rod = lumped([(half, 0.0), (half, 0.4)], 0.8)
     assert rod == pytest.approx((3.0, 0.8, 0.4, 3.0 * 0.8**2 / 12.0))

@@ -6,7 +6,7 @@ from matplotlib.axes import Axes
 
 from decmesh.metrics.link_counts import MISSED
 from decmesh.recording.arrays import Recording
-from decmesh.recording.delivery_status import FrameFate
+from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import NOT_KNOWN, Epochs, epochs
 from decmesh.report.charts.spacetime import MARKS, Scene, outcome, spacetime, telling_epoch
 from tests.decmesh.recordings import recording, run
@@ -40,15 +40,22 @@ def test_every_frame_of_the_rounds_arrives_or_breaks_off(stormy: Recording) -> N
     found = elected(stormy)
     for row in (0, 7, 42, 99):
         rounds = slice(found.first_tick[row], found.latch_tick[row])
-        fates = [FrameFate(fate) for link in stormy.links.values() for fate in link.fate[rounds]]
+        fates = [
+            DeliveryStatus(fate) for link in stormy.links.values() for fate in link.fate[rounds]
+        ]
         axes = spacetime(Scene(stormy, found, row)).axes[0]
-        assert arrows(axes) == sum(fate in (FrameFate.HEARD, FrameFate.LATE) for fate in fates)
+        assert arrows(axes) == sum(
+            fate in (DeliveryStatus.HEARD, DeliveryStatus.LATE) for fate in fates
+        )
         assert marks(axes) == sum(fate in MARKS for fate in fates) > 0
 
 
 def test_every_fate_is_an_arrow_a_mark_or_nothing_at_all() -> None:
-    arrow, unsent = {FrameFate.HEARD, FrameFate.LATE}, {FrameFate.UNSAID, FrameFate.SKIPPED}
-    assert set(MARKS) == set(FrameFate) - arrow - unsent
+    arrow, unsent = (
+        {DeliveryStatus.HEARD, DeliveryStatus.LATE},
+        {DeliveryStatus.UNSAID, DeliveryStatus.SKIPPED},
+    )
+    assert set(MARKS) == set(DeliveryStatus) - arrow - unsent
 
 
 def test_the_first_epoch_that_lost_a_frame_is_shown(stormy: Recording) -> None:
@@ -58,7 +65,9 @@ def test_the_first_epoch_that_lost_a_frame_is_shown(stormy: Recording) -> None:
         pair: replace(
             link,
             fate=np.where(
-                np.arange(len(link.fate)) < found.first_tick[clean_until], FrameFate.LATE, link.fate
+                np.arange(len(link.fate)) < found.first_tick[clean_until],
+                DeliveryStatus.LATE,
+                link.fate,
             ),
         )
         for pair, link in stormy.links.items()
@@ -78,7 +87,7 @@ def test_the_first_epoch_that_lost_a_frame_is_shown(stormy: Recording) -> None:
 
 def test_without_a_lost_frame_it_is_the_first_epoch(stormy: Recording) -> None:
     links = {
-        pair: replace(link, fate=np.full_like(link.fate, FrameFate.HEARD))
+        pair: replace(link, fate=np.full_like(link.fate, DeliveryStatus.HEARD))
         for pair, link in stormy.links.items()
     }
     assert telling_epoch(replace(stormy, links=links), elected(stormy)) == 0

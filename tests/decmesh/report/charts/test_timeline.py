@@ -4,11 +4,11 @@ import pytest
 from matplotlib.figure import Figure
 
 from decmesh.report.charts.timeline import draw_timeline
-from decmesh.report.sections.event_timeline import HappeningKind, Span
+from decmesh.report.sections.event_timeline import Span, SpanKind
 
 AWAY, SYNCING, FAULT = (
-    str(HappeningKind.AWAY),
-    str(HappeningKind.SYNCING),
+    str(SpanKind.AWAY),
+    str(SpanKind.SYNCING),
     "fault 1: controller raised",
 )
 
@@ -30,9 +30,9 @@ def written(*spans: Span) -> list[str]:
     ],
 )
 def test_a_gap_is_not_taken_for_a_delay_line(gone: int, filled: int, labels: list[str]) -> None:
-    away = Span("hip", 4000, gone, HappeningKind.AWAY, AWAY)
-    assert written(away, Span("hip", gone, filled, HappeningKind.SYNCING, SYNCING)) == labels
+    away = Span("hip", 4000, gone, SpanKind.AWAY, AWAY)
+    assert written(away, Span("hip", gone, filled, SpanKind.SYNCING, SYNCING)) == labels
 
 
 def test_a_short_fault_is_named_behind_its_box() -> None:
-    assert written(Span("hip", 100, 110, HappeningKind.FAULT, FAULT)) == [FAULT]
+    assert written(Span("hip", 100, 110, SpanKind.FAULT, FAULT)) == [FAULT]

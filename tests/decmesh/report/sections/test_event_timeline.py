@@ -4,7 +4,7 @@ from itertools import pairwise
 import pytest
 
 from decmesh.recording.trajectory import Trajectory
-from decmesh.report.sections.event_timeline import HappeningKind, Span, happenings, timeline
+from decmesh.report.sections.event_timeline import Span, SpanKind, happenings, timeline
 from protocol.robot.body_changes import Load, Refit, Swap
 from protocol.robot.events import (
     Admission,
@@ -12,7 +12,7 @@ from protocol.robot.events import (
     Departure,
     EnergyLoss,
     Event,
-    Excuse,
+    FrameWaived,
     FreshTorque,
     LinkChange,
     LinkRepair,
@@ -53,9 +53,9 @@ def test_spans_of_a_lane_follow_each_other_within_the_run(name: str) -> None:
 def test_a_cut_ends_what_the_scenario_has_for_good_and_gives_it_back() -> None:
     spans = lanes(run("storm"))["knee-hip"]
     assert [(span.first_tick, span.end_tick, span.kind) for span in spans] == [
-        (0, 800, HappeningKind.FAULTS),
-        (800, 1000, HappeningKind.CUT),
-        (1000, 10_000, HappeningKind.FAULTS),
+        (0, 800, SpanKind.FAULTS),
+        (800, 1000, SpanKind.CUT),
+        (1000, 10_000, SpanKind.FAULTS),
     ]
     assert spans[0].label == spans[2].label
     assert "loss 0.1" in spans[0].label
@@ -74,8 +74,8 @@ def test_what_is_true_of_all_links_is_one_lane() -> None:
 def test_a_joint_without_a_board_and_the_sides_that_it_leaves() -> None:
     found = lanes(run("knee-out"))
     away, syncing = found["knee"]
-    assert (away.kind, away.first_tick, away.end_tick) == (HappeningKind.AWAY, 2000, 4000)
-    assert (syncing.kind, syncing.first_tick) == (HappeningKind.SYNCING, 4000)
+    assert (away.kind, away.first_tick, away.end_tick) == (SpanKind.AWAY, 2000, 4000)
+    assert (syncing.kind, syncing.first_tick) == (SpanKind.SYNCING, 4000)
     (apart,) = found["partitioned"]
     assert (apart.first_tick, apart.end_tick, apart.label) == (2000, 4000, "ankle | hip")
 
@@ -97,7 +97,7 @@ def test_a_board_that_failed_says_with_which_code() -> None:
         (300, 310, "filling its delay line"),
         (400, 500, "fault 3: election raised"),
     ]
-    assert found["knee"] == [Span("knee", 50, 60, HappeningKind.SAFE, HappeningKind.SAFE)]
+    assert found["knee"] == [Span("knee", 50, 60, SpanKind.SAFE, SpanKind.SAFE)]
 
 
 def test_what_is_bad_from_the_start_is_told_before_all_events() -> None:
@@ -179,7 +179,7 @@ def test_a_sensor_fails_until_its_time_is_over_or_another_command_comes() -> Non
         (SensorFault(1, "encoder", "ok", 0.0, 0), "knee: sensor encoder is restored"),
         (Tipping(begins=True), "the foot begins to tip"),
         (Tipping(begins=False), "the foot is flat again"),
-        (Excuse(0, 1), "knee: continues without a frame from ankle"),
+        (FrameWaived(0, 1), "knee: continues without a frame from ankle"),
         (
             BoardFault(1, FaultCode.CONTROLLER_RAISED, "ValueError: no\nmine.py:5 in torque_nm"),
             "knee: fault 1 (controller raised): ValueError: no; mine.py:5 in torque_nm",

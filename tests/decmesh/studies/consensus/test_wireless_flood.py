@@ -8,7 +8,7 @@ from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.graphs import Topology, arc_table
 from decmesh.studies.consensus.network import EpochBatch, play
 from decmesh.studies.consensus.wireless_cases import air, air_grid, reaches
-from decmesh.studies.consensus.wireless_flood import Airwaves
+from decmesh.studies.consensus.wireless_flood import WirelessFlood
 from module_agent.firmware.elector import urgency
 from module_agent.firmware.link_model import LinkModel
 from module_agent.firmware.superposition import Air, Antenna, level
@@ -25,7 +25,7 @@ def test_after_every_pair_of_slots_every_board_knows_what_its_sums_tell_it(
 ) -> None:
     """`Antenna` and `AirConsensus`, one for each board; lost frames are absent from the sums."""
     table = arc_table(Topology("line", boards, reach=reach))
-    air = Airwaves(table, carried, seed=4, loss=0.2, epochs=range(2, 5), period_ticks=500)
+    air = WirelessFlood(table, carried, seed=4, loss=0.2, epochs=range(2, 5), period_ticks=500)
     own = [AirConsensus(carried, level(urgency(4, board, 3), board)) for board in range(boards)]
     antennas = [
         Antenna(carried, seed=4, receiver=board, senders=range(boards)) for board in range(boards)

@@ -10,7 +10,7 @@ from matplotlib import style
 from matplotlib.backends.backend_agg import FigureCanvasAgg
 from rich.console import Console
 
-from decmesh.launch.workers import LocalCrew
+from decmesh.launch.workers import LocalPool
 from decmesh.plots.figures import STYLE
 from decmesh.scenario.ticks import whole_ticks
 from decmesh.studies.election_period.figure import te_drawing, te_figure
@@ -32,7 +32,7 @@ VALUES = (0.02, 0.05, 0.1)
 @pytest.fixture(scope="module")
 def rows(tmp_path_factory: pytest.TempPathFactory) -> list[Row]:
     folder = study_folder(tmp_path_factory.mktemp("te"), "te")
-    with LocalCrew(SCENARIO_RUNS.work) as crew, Journal(folder) as journal:
+    with LocalPool(SCENARIO_RUNS.work) as crew, Journal(folder) as journal:
         return Study("paper", SHORT, Sweep(SCENARIO_RUNS, journal, crew)).run(points(VALUES, SHORT))
 
 

@@ -39,7 +39,7 @@ class Alone:
         pass
 
     def do(self, pieces, on_result, _given_up):
-        """See `decmesh.launch.workers.Crew.do`."""
+        """See `decmesh.launch.workers.WorkerPool.do`."""
         results = [SCENARIO_RUNS.work(piece) for piece in pieces]
         for result in results:
             on_result(result)

@@ -21,7 +21,7 @@ from decmesh.studies.posture.run import BODY_SWAY, TRUNK
 from decmesh.studies.study.fault_free import without_faults
 from decmesh.studies.study.figure import study_drawing, study_figure
 from decmesh.studies.study.groups import grouped
-from decmesh.studies.study.run import SCENARIO_RUNS, Row, StudyPiece, play
+from decmesh.studies.study.run import SCENARIO_RUNS, Row, StudyTask, play
 from decmesh.studies.study.table import study_table, table_notes
 
 SHORT = "run.duration_s=0.3"
@@ -38,7 +38,7 @@ FAULTS = [
 
 
 def played(*settings: str, further: bool = False) -> Row:
-    return play(StudyPiece(0, load("paper", [SHORT, *settings]), further))
+    return play(StudyTask(0, load("paper", [SHORT, *settings]), further))
 
 
 def row(ending: str, value: float | None, x: float = 1) -> Row:
@@ -171,9 +171,9 @@ def test_pushes_and_sensor_noise_are_not_faults() -> None:
 
 def test_a_stored_astray_is_reused_unless_its_baseline_was_wrong() -> None:
     old = {"ending": "complete", "verdicts": "", "astray_deg": 0.0}
-    lossy = StudyPiece(0, load("paper", ["link.loss=0.1", "run.seed=2"]), further=True)
+    lossy = StudyTask(0, load("paper", ["link.loss=0.1", "run.seed=2"]), further=True)
     assert SCENARIO_RUNS.decode(lossy, old) == old | {"fell": 0}
-    cut = StudyPiece(0, load("paper", [f"event=[{FAULTS[0]}]"]), further=True)
+    cut = StudyTask(0, load("paper", [f"event=[{FAULTS[0]}]"]), further=True)
     with pytest.raises(KeyError, match="astray_deg"):
         SCENARIO_RUNS.decode(cut, old)
     assert "astray_deg" not in SCENARIO_RUNS.decode(cut._replace(further=False), old)
@@ -181,6 +181,6 @@ def test_a_stored_astray_is_reused_unless_its_baseline_was_wrong() -> None:
 
 
 def test_an_optimisation_repeats_runs_with_outdated_verdicts() -> None:
-    piece = StudyPiece(0, load("paper"), further=False, optimising=True)
+    piece = StudyTask(0, load("paper"), further=False, optimising=True)
     with pytest.raises(KeyError):
         SCENARIO_RUNS.decode(piece, {"ending": "complete", "verdicts": ""})

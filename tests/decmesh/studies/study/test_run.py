@@ -13,12 +13,12 @@ from typing import Any
 import pytest
 
 from decmesh.launch import machine
-from decmesh.launch.cluster import ClusterCrew
-from decmesh.launch.workers import LocalCrew
+from decmesh.launch.cluster import ClusterPool
+from decmesh.launch.workers import LocalPool
 from decmesh.scenario.load import load
 from decmesh.studies.study.design import points, read
 from decmesh.studies.study.journal import JOURNAL, Journal, study_folder
-from decmesh.studies.study.run import SCENARIO_RUNS, Row, Study, StudyPiece
+from decmesh.studies.study.run import SCENARIO_RUNS, Row, Study, StudyTask
 from decmesh.studies.sweep import Sweep
 from tests.decmesh import recordings
 from tests.decmesh.studies.study.pole import Alone, pole, rows_of
@@ -104,7 +104,7 @@ def test_of_2000_runs_none_is_lost_when_a_worker_is_killed(
     done: list[int] = []
     source = pole(tmp_path)
     with (
-        LocalCrew(SCENARIO_RUNS.work) as crew,
+        LocalPool(SCENARIO_RUNS.work) as crew,
         Journal(study_folder(tmp_path / "together", "")) as journal,
     ):
         study = Study(source, [], Sweep(SCENARIO_RUNS, journal, crew), on_row=kill_half_way)
@@ -132,7 +132,7 @@ def test_on_a_cluster_it_is_the_same(tmp_path: Path) -> None:
         with distributed.Client(cluster) as client:
             pids = client.run(os.getpid)
         with (
-            ClusterCrew(SCENARIO_RUNS.work, cluster.scheduler_address) as crew,
+            ClusterPool(SCENARIO_RUNS.work, cluster.scheduler_address) as crew,
             Journal(study_folder(tmp_path / "cluster", "")) as journal,
         ):
             study = Study(
@@ -164,14 +164,14 @@ def test_a_study_that_is_killed_goes_on_where_it_was(tmp_path: Path) -> None:
 
 
 def test_an_entry_without_a_requested_latency_is_not_reused() -> None:
-    piece = StudyPiece(0, load("paper"), further=False, measured=("latency_p99_ms",))
+    piece = StudyTask(0, load("paper"), further=False, measured=("latency_p99_ms",))
     with pytest.raises(KeyError, match="latency_p99_ms"):
         SCENARIO_RUNS.decode(piece, {"ending": "complete"})
 
 
 def test_an_entry_without_verdicts_is_reused_unless_it_may_hide_a_fault() -> None:
     entry = {"ending": "fell", "TS_settling_paper_s": 8.99}
-    row = SCENARIO_RUNS.decode(StudyPiece(0, load("paper"), further=False), entry)
+    row = SCENARIO_RUNS.decode(StudyTask(0, load("paper"), further=False), entry)
     assert row == {"ending": "fell", "fell": 1, "TS_settling_paper_s": None, "verdicts": None}
     with pytest.raises(KeyError):
-        SCENARIO_RUNS.decode(StudyPiece(0, load("hysteresis"), further=False), entry)
+        SCENARIO_RUNS.decode(StudyTask(0, load("hysteresis"), further=False), entry)

@@ -7,8 +7,8 @@ import pytest
 from module_agent.assembly import assemble_on_own_time
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.firmware import AnsweredError, ReplacedError
-from module_agent.firmware.realtime.board import OwnTimeBoard
-from module_agent.firmware.realtime.translator import OwnTime
+from module_agent.firmware.realtime.board import RealtimeBoard
+from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.robot.cadence import Cadence
 from protocol.robot.events import ReferenceOrder, encode_board_command
 from protocol.robot.states import State
@@ -40,7 +40,7 @@ def settings(index: int) -> BoardConfig:
     return config(index, FULL, cadence=CADENCE)
 
 
-def board(index: int) -> OwnTimeBoard:
+def board(index: int) -> RealtimeBoard:
     return assemble_on_own_time(settings(index), run_id=RUN, incarnation=1)
 
 
@@ -56,14 +56,14 @@ def reference(rad: float) -> bytes:
 @pytest.mark.parametrize(("index", "delay"), [(0, 4), (1, 9), (2, 1)])
 def test_its_time_is_its_own(index: int, delay: int) -> None:
     """10 ms, less one period that goes by on the way, in periods of 2, 1 and 4 ms."""
-    own = OwnTime(settings(index)).config
+    own = SlotTranslator(settings(index)).config
     assert own.lumped_delay_ticks == delay
     assert own.tick_s == pytest.approx(0.001 * CADENCE.ticks_per_period[index])
 
 
 def test_a_delay_shorter_than_a_period_is_one_period() -> None:
     short = replace(settings(2), lumped_delay_ticks=1)
-    assert OwnTime(short).config.lumped_delay_ticks == 1
+    assert SlotTranslator(short).config.lumped_delay_ticks == 1
 
 
 def test_on_the_wire_ticks_are_the_plants() -> None:

@@ -15,8 +15,8 @@ from module_agent.firmware.controller import (
     Round,
     Vote,
 )
-from module_agent.firmware.election import Election, Gossip, HeardGossip
-from module_agent.firmware.realtime.translator import OwnTime
+from module_agent.firmware.election import Election, Gossip, ReceivedGossip
+from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.robot.cadence import Cadence
 from protocol.robot.states import FaultCode
 from protocol.wire.frames import NO_EPOCH
@@ -27,22 +27,24 @@ PERIOD, ROUNDS = 100, 2
 """In plant ticks, and rounds of 4 ticks."""
 
 
-def own_time(ticks_per_period: int, *, period: int = PERIOD, keeps_last: bool = False) -> OwnTime:
+def own_time(
+    ticks_per_period: int, *, period: int = PERIOD, keeps_last: bool = False
+) -> SlotTranslator:
     cadence = Cadence((ticks_per_period,) * 3, 4, 0, 250, 40, catches_up=False)
     elects = ElectionConfig(period, ROUNDS, keeps_last=keeps_last)
-    return OwnTime(config(0, cadence=cadence, election=elects))
+    return SlotTranslator(config(0, cadence=cadence, election=elects))
 
 
 class Timed:
     """An election that is told the slots of its board, as a board tells it."""
 
-    def __init__(self, rule: ElectionRule, own: OwnTime, *, board: int) -> None:
+    def __init__(self, rule: ElectionRule, own: SlotTranslator, *, board: int) -> None:
         assert own.config.election is not None
         self.own_time = own
         self.election = Election(own.config.election, rule, board=board, listens_always=True)
 
     def tick(
-        self, slot: int, urgency: float, heard: list[HeardGossip], rostered: Sequence[int]
+        self, slot: int, urgency: float, heard: list[ReceivedGossip], rostered: Sequence[int]
     ) -> None:
         self.election.tick(self.own_time.round(slot), urgency, heard, rostered)
 
@@ -88,7 +90,9 @@ class Line:
         mine = [entry for entry in self._under_way if entry[1] == board and entry[0] <= now]
         self._under_way = [entry for entry in self._under_way if entry not in mine]
         near = [other for other in (board - 1, board + 1) if 0 <= other < len(self.boards)]
-        heard = [HeardGossip(near.index(sender), gossip) for _, _, sender, gossip in sorted(mine)]
+        heard = [
+            ReceivedGossip(near.index(sender), gossip) for _, _, sender, gossip in sorted(mine)
+        ]
         one = self.boards[board]
         if slot * self.rates[board] % PERIOD < self.rates[board]:
             self.urgencies[board] = self.random.random()
@@ -186,7 +190,7 @@ def test_a_round_is_played_once_though_the_rule_fails_in_the_middle(failing: int
     replaced.fails_at = -1
     if not failing:
         one.tick(0, 0.0, [], [0])
-    one.tick(4, 0.0, [HeardGossip(0, Gossip(0, 3, Candidate(0.9, 1)))], [0])
+    one.tick(4, 0.0, [ReceivedGossip(0, Gossip(0, 3, Candidate(0.9, 1)))], [0])
     assert asked == sorted([*range(5), failing])
     assert one.gossip == Gossip(0, 4, Candidate(0.9, 1)), "what is heard in the last round counts"
     assert one.incomplete_epochs == 1
@@ -197,7 +201,7 @@ def test_a_newcomer_that_sleeps_through_an_opening_comes_late_like_any_other() -
     one = Election(ElectionConfig(10, 4, keeps_last=False), MaxConsensus(Only(0)), board=0)
     one.tick(7, 0.5, [], [])
     assert one.gossip.epoch == NO_EPOCH
-    one.tick(11, 0.5, [HeardGossip(0, Gossip(1, 0, Candidate(0.3, 1)))], [0])
+    one.tick(11, 0.5, [ReceivedGossip(0, Gossip(1, 0, Candidate(0.3, 1)))], [0])
     assert one.marks & Mark.MISSED_EPOCH
     assert one.gossip == Gossip(1, 1, Candidate(0.3, 1)), "it does not stand, and passes on"
 
@@ -216,7 +220,7 @@ def test_the_last_round_takes_what_is_left_of_the_period() -> None:
 def test_gossip_of_another_epoch_counts_for_nothing() -> None:
     one = election(0)
     for slot in range(5):
-        one.tick(slot, 0.1, [HeardGossip(0, Gossip(7, 1, Candidate(9.0, 1)))], [0])
+        one.tick(slot, 0.1, [ReceivedGossip(0, Gossip(7, 1, Candidate(9.0, 1)))], [0])
     assert one.election.enabled
     assert one.election.incomplete_epochs == 1
 
@@ -234,7 +238,7 @@ def test_a_rule_that_fails_in_a_round_slept_through_costs_the_others_nothing() -
 
     one = Timed(Failing(), own_time(2), board=0)
     one.tick(0, 0.5, [], [0])
-    said = [HeardGossip(0, Gossip(0, 1, Candidate(0.9, 1)))]
+    said = [ReceivedGossip(0, Gossip(0, 1, Candidate(0.9, 1)))]
     with pytest.raises(FaultError):
         one.tick(4, 0.5, said, [0])  # In round 2; round 1 was slept through.
     one.election.relay(Only(0))

@@ -8,7 +8,7 @@ import pytest
 from module_agent.firmware.dynamics import UNLOADED
 from module_agent.firmware.link_model import LinkModel
 from module_agent.firmware.realtime.mailbox import FRAMES_MAX, STALE_PERIODS, Mailbox
-from module_agent.firmware.realtime.translator import OwnTime
+from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.robot.cadence import Cadence
 from protocol.robot.events import PERFECT, LinkParameters
 from protocol.wire.frames import NO_EPOCH, NO_TICK, LinkFrame, Neighbour, Reason, encode
@@ -32,7 +32,7 @@ def mailbox(
 ) -> Mailbox:
     link = LinkModel(seed=1, sender=1, receiver=0, standing=parameters)
     cadence = Cadence((own, senders, senders), 8, 0, ahead, 40, catches_up=False)
-    return Mailbox(link, OwnTime(config(0, cadence=cadence)), run_id=RUN, boards=3)
+    return Mailbox(link, SlotTranslator(config(0, cadence=cadence)), run_id=RUN, boards=3)
 
 
 def frame(tick: int, **changes: Any) -> bytes:

@@ -7,15 +7,15 @@ from module_agent.firmware.body_view import (
     LATENESS_TICKS_MAX,
     AngleAndRate,
     BodyView,
-    OwnAngles,
+    MeasuredAngles,
 )
 from module_agent.firmware.dynamics import UNLOADED
-from protocol.robot.hardware import Link
+from protocol.robot.hardware import Segment
 from protocol.robot.states import State
 from protocol.wire.frames import NO_EPOCH, NO_TICK, LinkFrame
 
 DELAY, HOLD = 4, 10
-LINK = Link(10.0, 0.5, 0.25, 0.2)
+LINK = Segment(10.0, 0.5, 0.25, 0.2)
 
 
 def view(*, has_imu: bool = True, pitch: int = 1) -> BodyView:
@@ -38,7 +38,7 @@ def turn(slot: int) -> AngleAndRate:
 def live(one: BodyView, slot: int, sampled: int) -> None:
     """A period in which the newest observation is of `sampled`."""
     one.advance(slot)
-    one.sense(sampled, OwnAngles(turn(sampled), turn(sampled)))
+    one.sense(sampled, MeasuredAngles(turn(sampled), turn(sampled)))
 
 
 def test_a_sample_bears_the_period_in_which_it_was_taken() -> None:
