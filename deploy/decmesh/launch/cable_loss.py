@@ -70,18 +70,18 @@ def apply_losses(hosts: Hosts, losses: Sequence[CableLoss]) -> None:
     """Set the loss of these cables; the last entry for a cable wins. Raises `FailedError`."""
     scripts: dict[int, list[str]] = {}
     for (a, b), probability in losses:
-        for own, other in ((a, b), (b, a)):
-            scripts.setdefault(own, []).extend(_rules(hosts, other, probability))
+        for receiver, sender in ((a, b), (b, a)):
+            scripts.setdefault(receiver, []).extend(_rules(hosts, sender, probability))
     for process, lines in scripts.items():
-        done = subprocess.run(
+        result = subprocess.run(
             hosts.command(hosts.processes[process], ["nft", "-f", "-"]),
             input="\n".join(["add table inet decmesh", *lines, ""]),
             capture_output=True,
             text=True,
             check=False,
         )
-        if done.returncode != 0:
-            line = f"cannot set packet loss: {one_line(done.stderr.strip())}"
+        if result.returncode != 0:
+            line = f"cannot set packet loss: {one_line(result.stderr.strip())}"
             raise FailedError(ExitCode.UNFIT, line)
 
 

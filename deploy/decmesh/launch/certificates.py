@@ -1,8 +1,8 @@
-"""Certificates of one robot: an authority of its own, and one for each process and terminal.
+"""TLS certificates of one robot: a private authority, and one per process and client role.
 
-Rule 1: the name in a certificate says who its holder is, not where: addresses may change.
-Rule 2: the authority signs once and is forgotten. There is no key of it that could be stolen; who
-        needs another certificate makes all of them anew.
+A certificate names a role or joint and not an address, because addresses may change. The
+authority's private key is discarded after signing, so it cannot be stolen. Adding a certificate
+therefore means creating all of them again.
 """
 
 import json
@@ -21,7 +21,7 @@ from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.access import ROLES
 
 CLOCKS_APART = timedelta(days=1)
-"""Certificates are valid from so long ago: clocks of hosts differ."""
+"""Time by which certificates are backdated, because the clocks of hosts differ."""
 
 
 def holders(joints: Sequence[str]) -> list[str]:
@@ -32,26 +32,26 @@ def holders(joints: Sequence[str]) -> list[str]:
 
 
 def key_files(scenario: Scenario, *, now: datetime, valid_days: int) -> dict[str, bytes]:
-    """Make the files of a folder of keys, by name. `now` has a time zone."""
-    made = certificates(holders(scenario.joints), now=now, valid_days=valid_days)
+    """Return the contents of a keys folder by file name. `now` must have a time zone."""
+    pems = certificates(holders(scenario.joints), now=now, valid_days=valid_days)
     rig = scenario.rig
-    place = json.dumps({"name": rig.name, "host": rig.host, "base_port": rig.base_port})
+    rig_json = json.dumps({"name": rig.name, "host": rig.host, "base_port": rig.base_port})
     return {
-        **{pem_file("", name).name: made[name] for name in made},
-        rigs.PLACE_FILE: place.encode(),
+        **{pem_file("", name).name: pems[name] for name in pems},
+        rigs.PLACE_FILE: rig_json.encode(),
     }
 
 
 def certificates(names: Sequence[str], *, now: datetime, valid_days: int) -> dict[str, bytes]:
-    """Make certificates for these names.
+    """Create certificates for these names. `now` must have a time zone.
 
-    Returns a PEM file by name: certificate and private key. Under `CA` is the certificate of the
-    authority, which everybody needs and anybody may read. `now` has a time zone.
+    Returns the PEM data of each name: its certificate and private key. The entry `CA` is the
+    authority's certificate, which every process needs and which is not secret.
     """
     authority = ec.generate_private_key(ec.SECP256R1())
     issuer = _named("decmesh")
 
-    def signed(name: x509.Name, key: ec.EllipticCurvePrivateKey, *, is_ca: bool) -> bytes:
+    def sign(name: x509.Name, key: ec.EllipticCurvePrivateKey, *, is_ca: bool) -> bytes:
         builder = x509.CertificateBuilder(
             issuer_name=issuer,
             subject_name=name,
@@ -62,12 +62,12 @@ def certificates(names: Sequence[str], *, now: datetime, valid_days: int) -> dic
         ).add_extension(x509.BasicConstraints(ca=is_ca, path_length=None), critical=True)
         return builder.sign(authority, hashes.SHA256()).public_bytes(Encoding.PEM)
 
-    made = {CA: signed(issuer, authority, is_ca=True)}
+    pems = {CA: sign(issuer, authority, is_ca=True)}
     for name in names:
         key = ec.generate_private_key(ec.SECP256R1())
         private = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
-        made[name] = signed(_named(name), key, is_ca=False) + private
-    return made
+        pems[name] = sign(_named(name), key, is_ca=False) + private
+    return pems
 
 
 def _named(name: str) -> x509.Name:

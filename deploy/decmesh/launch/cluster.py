@@ -1,7 +1,7 @@
-"""The workers of a Dask cluster in place of this machine's: the same work, the same results.
+"""A worker pool on a Dask cluster, which gives the same results as the local pool.
 
-Rule: a cluster gets as much as keeps its workers busy, and no more, so that a million pieces need
-      no memory anywhere. Dask starts the pieces of a worker that dies again, on another one.
+Only enough tasks are submitted to keep the workers busy, so memory use does not grow with the
+number of tasks. If a worker dies, Dask restarts its tasks on another worker.
 """
 
 from collections.abc import Callable, Iterable
@@ -16,16 +16,19 @@ from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError
 
 WAITING = 2
-"""Pieces for each thread of the cluster: one to do, and one to go on with."""
+"""Tasks submitted per cluster thread: one running and one queued."""
 
 
 class ClusterPool(Generic[Work, Result]):
-    """The workers of a cluster, by the address of its scheduler; see `decmesh.launch.workers`."""
+    """A `WorkerPool` that runs its tasks on the Dask cluster at a scheduler address."""
 
     def __init__(self, work: Callable[[Work], Result], scheduler: str) -> None:
-        """Raises `FailedError` if Dask is not installed, or nobody answers there."""
+        """Connect to the scheduler.
+
+        Raises `FailedError` if Dask is not installed or the scheduler is unreachable.
+        """
         try:
-            from distributed import Client  # noqa: PLC0415 - an extra: few have a cluster
+            from distributed import Client  # noqa: PLC0415 - optional dependency
         except ImportError as error:
             raise missing_extra("sweep", "--scheduler") from error
         try:
@@ -35,7 +38,7 @@ class ClusterPool(Generic[Work, Result]):
             raise FailedError(ExitCode.NO_NETWORK, line) from error
         self._work = work
         self._waited: dict[Any, Work] = {}
-        """What the cluster is doing, by its future result."""
+        """Submitted tasks whose results are outstanding, by future."""
 
     def __enter__(self) -> Self:
         return self
@@ -46,22 +49,22 @@ class ClusterPool(Generic[Work, Result]):
 
     def do(
         self,
-        pieces: Iterable[Work],
+        tasks: Iterable[Work],
         on_result: Callable[[Result], object],
-        given_up: Callable[[Work, LostWorkError], Result] = insist,
+        on_lost: Callable[[Work, LostWorkError], Result] = insist,
     ) -> tuple[list[Result], bool]:
-        """Do all pieces; see `decmesh.launch.workers.WorkerPool.do`.
+        """Run all tasks; see `decmesh.launch.workers.WorkerPool.do`.
 
-        Raises `FailedError` if the cluster goes away, or has no decmesh.
+        Raises `FailedError` if the connection is lost or a worker cannot import decmesh.
         """
         from distributed import as_completed  # noqa: PLC0415 - as above
 
         results: list[Result] = []
-        todo = iter(pieces)
+        todo = iter(tasks)
         try:
             ready = as_completed(self._begun(todo), loop=self._client.loop)
             for future in ready:
-                results.append(self._result(future, given_up))
+                results.append(self._result(future, on_lost))
                 on_result(results[-1])
                 ready.update(self._begun(todo))
         except StoppedError:
@@ -69,24 +72,24 @@ class ClusterPool(Generic[Work, Result]):
         return results, True
 
     def _begun(self, todo: Iterable[Work]) -> list[Any]:
-        """Hand pieces to the cluster, as many as it has room for; it may have grown."""
-        room = WAITING * max(1, sum(self._client.nthreads().values())) - len(self._waited)
-        # None is like another, so nothing may be taken for known.
-        begun = {
-            self._client.submit(self._work, piece, pure=False): piece
-            for piece in islice(todo, max(0, room))
+        """Submit tasks up to the cluster's current capacity and return their futures."""
+        free_slots = WAITING * max(1, sum(self._client.nthreads().values())) - len(self._waited)
+        # With pure=False, Dask does not reuse the result of a task with equal arguments.
+        submitted = {
+            self._client.submit(self._work, task, pure=False): task
+            for task in islice(todo, max(0, free_slots))
         }
-        self._waited |= begun
-        return list(begun)
+        self._waited |= submitted
+        return list(submitted)
 
-    def _result(self, future: Any, given_up: Callable[[Work, LostWorkError], Result]) -> Result:
+    def _result(self, future: Any, on_lost: Callable[[Work, LostWorkError], Result]) -> Result:
         from distributed.scheduler import KilledWorker  # noqa: PLC0415 - as above
 
-        piece = self._waited.pop(future)
+        task = self._waited.pop(future)
         try:
             result: Result = future.result()
         except KilledWorker:
-            return given_up(piece, LostWorkError())
+            return on_lost(task, LostWorkError())
         except CancelledError as error:
             raise FailedError(
                 ExitCode.PEER_LOST,

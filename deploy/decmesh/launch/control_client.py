@@ -1,6 +1,6 @@
-"""Talking to a running robot from a terminal: how is it, and do this to it.
+"""The control client, which queries the status of a running robot and sends it commands.
 
-Every command goes to the plant, which puts it in order with all others and tells for which tick.
+Every command goes to the plant, which queues it and replies with the tick in which it takes effect.
 """
 
 import json
@@ -46,82 +46,82 @@ ASK_AGAIN_S = 2.0
 FOLLOW_EVERY_S = 0.05
 OPERATOR_FILE = f"{OPERATOR}.pem"
 LATE_S_MAX = 5.0
-"""So long a tick may wait for a board before terminals hear that their commands wait as well."""
+"""Time that a tick may wait for a board before the client reports that its command is delayed."""
 
 
 class LiveError(FailedError):
-    """What was asked of a running robot cannot be done."""
+    """A request to a running robot failed."""
 
 
-def find_rig(wanted: str | None) -> Rig:
-    """The robot that is meant: the only one that runs, or one by name, run folder or address.
+def find_rig(selector: str | None) -> Rig:
+    """Return the robot selected by name, run folder or address, or the only one that is running.
 
-    A folder that `decmesh keys` has made, or what a terminal needs of it, means its robot.
+    `selector` may also be a folder made by `decmesh keys`, or a copy of the client's files from it.
 
-    Raises `LiveError` when none or several fit.
+    Raises `LiveError` if no robot or several robots match.
     """
-    if wanted is not None and (Path(wanted) / rigs.PLACE_FILE).is_file():
-        return _rig_of_keys(Path(wanted))
-    if wanted is not None and ":" in wanted:
-        host, _, port = wanted.rpartition(":")
+    if selector is not None and (Path(selector) / rigs.PLACE_FILE).is_file():
+        return _rig_of_keys(Path(selector))
+    if selector is not None and ":" in selector:
+        host, _, port = selector.rpartition(":")
         name, _, host = host.rpartition("@")
         if host and port.isdigit() and int(port) <= rigs.PORT_MAX:
-            trouble = name_trouble(host)
-            if trouble is not None:
-                raise LiveError(ExitCode.NO_NETWORK, trouble)
+            problem = name_trouble(host)
+            if problem is not None:
+                raise LiveError(ExitCode.NO_NETWORK, problem)
             return _as_secured(Rig(name or "robot", host, int(port), 0))
-    found = rigs.running()
-    called = set() if wanted is None else {wanted, str(Path(wanted).resolve())}
-    fitting = [rig for rig in found if wanted is None or called & _names(rig)]
-    if len(fitting) == 1:
-        rig = fitting[0]
+    running = rigs.running()
+    aliases = set() if selector is None else {selector, str(Path(selector).resolve())}
+    matches = [rig for rig in running if selector is None or aliases & _names(rig)]
+    if len(matches) == 1:
+        rig = matches[0]
         return _as_secured(Rig(rig["name"], rig["host"], rig["base_port"], 0))
-    if not found:
-        address = f"127.0.0.1:{wanted}" if wanted and wanted.isdigit() else "HOST:PORT"
+    if not running:
+        address = f"127.0.0.1:{selector}" if selector and selector.isdigit() else "HOST:PORT"
         line = (
             "no robot of this user is running on this machine; start one with decmesh run, or use"
             f" --rig {address}"
         )
         raise LiveError(ExitCode.BAD_INPUT, line)
-    known = ", ".join(f"{rig['base_port']} ({rig['scenario']}, {rig['run']})" for rig in found)
-    which = "several robots are running"
-    if wanted is not None:
-        which = f"{'several robots match' if fitting else 'no running robot matches'} {wanted!r}"
-    raise LiveError(ExitCode.BAD_INPUT, f"{which}; choose with --rig: {known}")
+    choices = ", ".join(f"{rig['base_port']} ({rig['scenario']}, {rig['run']})" for rig in running)
+    reason = "several robots are running"
+    if selector is not None:
+        reason = f"{'several robots match' if matches else 'no running robot matches'} {selector!r}"
+    raise LiveError(ExitCode.BAD_INPUT, f"{reason}; choose with --rig: {choices}")
 
 
 def about_rig(rig: Rig) -> dict[str, Any]:
-    """What is known of a robot that runs on this machine, as `rigs.running`; empty: nothing is."""
-    place = rig.host, rig.base_port
-    known = rigs.running()
-    return next((about for about in known if (about["host"], about["base_port"]) == place), {})
+    """Return a local robot's entry in `rigs.running`, or an empty dict if it has none."""
+    address = rig.host, rig.base_port
+    running = rigs.running()
+    return next((entry for entry in running if (entry["host"], entry["base_port"]) == address), {})
 
 
 def describe_rig(rig: Rig) -> str:
     """Name a robot for the user: its address and, if it is local, its scenario and folder."""
-    about, address = about_rig(rig), f"{rig.host}:{rig.base_port}"
-    return f"{address} ({about['scenario']}, {about['run']})" if about else address
+    entry, address = about_rig(rig), f"{rig.host}:{rig.base_port}"
+    return f"{address} ({entry['scenario']}, {entry['run']})" if entry else address
 
 
 def _as_secured(rig: Rig) -> Rig:
-    """The same with what it asks of who talks to it; of what is not known here, what is usual."""
-    about = about_rig(rig)
-    usual = Security.SECRET if is_loopback(rig.host) else Security.OPEN
-    return rig._replace(security=Security(about.get("security", usual)), keys=about.get("keys"))
+    """Return `rig` with the security settings of its rig file, or with the default for its host."""
+    entry = about_rig(rig)
+    default = Security.SECRET if is_loopback(rig.host) else Security.OPEN
+    return rig._replace(security=Security(entry.get("security", default)), keys=entry.get("keys"))
 
 
 def _rig_of_keys(folder: Path) -> Rig:
-    """Read where the robot is that a folder of keys belongs to. Raises `LiveError`."""
+    """Read the rig that a keys folder belongs to. Raises `LiveError`."""
     try:
-        about = json.loads((folder / rigs.PLACE_FILE).read_text())
-        place = about["name"], about["host"], about["base_port"], 0
+        entry = json.loads((folder / rigs.PLACE_FILE).read_text())
+        fields = entry["name"], entry["host"], entry["base_port"], 0
     except (OSError, ValueError, KeyError, TypeError) as error:
         line = (
             f"{folder / rigs.PLACE_FILE} is unreadable or invalid; create new keys with decmesh"
             " keys"
         )
         raise LiveError(ExitCode.BAD_INPUT, line) from error
-    return Rig(*place, security=Security.MTLS, keys=str(folder.resolve()))
+    return Rig(*fields, security=Security.MTLS, keys=str(folder.resolve()))
 
 
 def _names(rig: dict[str, Any]) -> set[str]:
@@ -129,8 +129,8 @@ def _names(rig: dict[str, Any]) -> set[str]:
 
 
 def _role(rig: Rig) -> str:
-    only_looks = rig.keys is not None and not Path(rig.keys, OPERATOR_FILE).exists()
-    return ONLOOKER if only_looks else OPERATOR
+    read_only = rig.keys is not None and not Path(rig.keys, OPERATOR_FILE).exists()
+    return ONLOOKER if read_only else OPERATOR
 
 
 def _registration(rig: Rig) -> dict[str, Any]:
@@ -141,7 +141,10 @@ def _registration(rig: Rig) -> dict[str, Any]:
 
 
 class ControlClient:
-    """A connection to one robot's plant; a context. Raises `LiveError` if the robot is gone."""
+    """A connection to the plant of one robot, usable as a context manager.
+
+    Its methods raise `LiveError` if the robot is gone.
+    """
 
     def __init__(self, rig: Rig) -> None:
         self.rig = rig
@@ -171,22 +174,25 @@ class ControlClient:
             self.session.close()  # type: ignore[no-untyped-call]
 
     def status(self) -> dict[str, Any]:
-        """How the robot is, as the plant sees it. Raises `LiveError`."""
+        """Return the robot's status as reported by the plant. Raises `LiveError`."""
         return self._ask(STATUS)
 
     def newest_events(self) -> dict[str, Any]:
-        """What the plant has `recorded` last, the `newest` events with their ticks."""
+        """Return the plant's event count (`recorded`) and its `newest` events with their ticks."""
         return self._ask(EVENTS)
 
     def keep_pace(self, order: PaceOrder) -> dict[str, Any]:
-        """Let the body's time go otherwise. Raises `LiveError`."""
+        """Change the pace of the simulation. Raises `LiveError`."""
         return self._ask(msgspec.json.encode(order).decode())
 
     def command(self, command: Command) -> dict[str, Any]:
-        """Have a command carried out; what the plant says: the `tick` in which it takes effect.
+        """Send a command and return the plant's reply.
 
-        And `to_do`, what somebody is to do for it, or whom the `open_tick` `waits_for`. Raises
-        `LiveError` if it cannot be carried out.
+        The reply contains the `tick` in which the command takes effect. It may also contain
+        `to_do`, an action required of the user, or the `open_tick` and the boards that it
+        `waits_for`.
+
+        Raises `LiveError` if the command cannot be carried out.
         """
         request = json.dumps(values_of(command), separators=(",", ":"))
         limit = ATTACH_BYTES_MAX if isinstance(command, Attach) else FRAME_BYTES_MAX
@@ -196,45 +202,48 @@ class ControlClient:
                 " scenario as an event"
             )
             raise LiveError(ExitCode.BAD_INPUT, line)
-        answer = self._ask(request)
-        if isinstance(command, Plug | Attach) and "to_do" not in answer:
-            self._follow(command.board, answer["tick"])
-        return answer
+        reply = self._ask(request)
+        if isinstance(command, Plug | Attach) and "to_do" not in reply:
+            self._follow(command.board, reply["tick"])
+        return reply
 
     def _follow(self, board: int, tick: int) -> None:
-        """Wait until a launcher has plugged a board in. Raises `LiveError` if it comes to nothing.
+        """Wait until the launcher has plugged a board in. Raises `LiveError` if that fails.
 
-        How long that can take is the plant's to say; but while a tick waits for another board, no
-        tick comes, nor what is due in it.
+        The plant enforces the timeout. While a tick waits for another board, however, the plug's
+        tick is never reached, so that wait is limited to `LATE_S_MAX` here.
         """
         late_since_s = None
         while True:
             status = self.status()
-            about, now_s = status["boards"][board], time.monotonic()
-            if about["plug_failure"] is not None:
-                line = f"{about['joint']} could not be plugged in: {about['plug_failure']}"
+            entry, now_s = status["boards"][board], time.monotonic()
+            if entry["plug_failure"] is not None:
+                line = f"{entry['joint']} could not be plugged in: {entry['plug_failure']}"
                 raise LiveError(ExitCode.REFUSED, line)
             # Before the plug's tick, the joint may still have the board that it replaces.
-            arrived = about["incarnation"] and status["tick"] >= tick
-            if arrived or not about["plugging"] or status["held"]:
+            arrived = entry["incarnation"] and status["tick"] >= tick
+            if arrived or not entry["plugging"] or status["held"]:
                 return
             late_since_s = late_since_s or now_s if status["late"] else None
             if late_since_s is not None and now_s - late_since_s > LATE_S_MAX:
                 waits = f"tick {status['tick']} waits for {', '.join(status['late'])}"
-                line = f"{about['joint']} will be plugged in when the run continues: {waits}"
+                line = f"{entry['joint']} will be plugged in when the run continues: {waits}"
                 raise LiveError(ExitCode.REFUSED, line)
             time.sleep(FOLLOW_EVERY_S)
 
     def _ask(self, request: str) -> dict[str, Any]:
-        """Ask until there is an answer: the same each time, so that it is carried out once."""
-        looks = request in (STATUS, EVENTS)
-        if self.role == ONLOOKER and not looks:
+        """Send a request and return the reply.
+
+        Retransmissions carry the same request number, so the plant executes the request only once.
+        """
+        read_only = request in (STATUS, EVENTS)
+        if self.role == ONLOOKER and not read_only:
             line = (
                 f"commands require {OPERATOR_FILE}, which is missing from {self.rig.keys}; access"
                 " is read-only"
             )
             raise LiveError(ExitCode.REFUSED, line)
-        key = keys.status(self.rig.name) if looks else keys.control(self.rig.name)
+        key = keys.status(self.rig.name) if read_only else keys.control(self.rig.name)
         payload = encode_terminal_request(request, secrets.randbelow(NUMBER_MAX + 1))
         deadline = time.monotonic() + ANSWER_WITHIN_S
         while time.monotonic() < deadline:
@@ -246,14 +255,14 @@ class ControlClient:
                 if reply.ok is None:
                     continue
                 self._has_answered = True
-                answer: dict[str, Any] = json.loads(decompress(reply.ok.payload.to_bytes()))
-                if "refused" in answer:
-                    raise LiveError(ExitCode.REFUSED, answer["refused"])
-                return answer
+                body: dict[str, Any] = json.loads(decompress(reply.ok.payload.to_bytes()))
+                if "refused" in body:
+                    raise LiveError(ExitCode.REFUSED, body["refused"])
+                return body
             if self._deregistered():
                 raise self._gone()
-            time.sleep(FOLLOW_EVERY_S)  # Where nobody is there, that is known at once.
-        raise self._timeout(read_only=looks)
+            time.sleep(FOLLOW_EVERY_S)  # Without a connected plant, `get` returns at once.
+        raise self._timeout(read_only=read_only)
 
     def _timeout(self, *, read_only: bool) -> LiveError:
         """Return the error for a request that got no reply."""
@@ -268,7 +277,7 @@ class ControlClient:
         return LiveError(ExitCode.PEER_LOST, line)
 
     def _deregistered(self) -> bool:
-        """Whether a local robot has removed its rig file since this connection was made."""
+        """Return whether a local robot has removed its rig file since this client connected."""
         return bool(self._rig_file) and _registration(self.rig) != self._rig_file
 
     def _port_closed(self) -> bool:
@@ -281,10 +290,10 @@ class ControlClient:
 
 
 def tools_config(rig: Rig) -> dict[str, Any]:
-    """The configuration with which any program on Zenoh reaches a robot, to look on."""
+    """Return a Zenoh configuration with which external tools can connect to a robot."""
     access = terminal_access(rig.name, _role(rig))
     config = with_terminal_credentials(terminal_session(rig), rig, access)
-    # The status is longer than any frame, and comes in parts.
+    # The status is longer than any frame and arrives in fragments.
     del config["transport"]["link"]["rx"]
     config["transport"]["unicast"]["lowlatency"] = False
     dial = {"endpoints": [rig.endpoint(0)], "timeout_ms": 5000, "exit_on_failure": True}
@@ -292,44 +301,44 @@ def tools_config(rig: Rig) -> dict[str, Any]:
 
 
 SHARED: ContextVar[ControlClient | None] = ContextVar("shared", default=None)
-"""The connection that commands use which are given in a page, one for all."""
+"""The connection shared by all commands that are entered on the live page."""
 
 
 @contextmanager
-def terminal_for(wanted: str | None) -> Iterator[ControlClient]:
-    """Give a connection to the robot that is meant. Raises `LiveError`."""
+def terminal_for(selector: str | None) -> Iterator[ControlClient]:
+    """Yield the shared client, or a new one for the selected robot. Raises `LiveError`."""
     shared = SHARED.get()
     if shared is not None:
         yield shared
         return
-    with ControlClient(find_rig(wanted)) as terminal:
-        yield terminal
+    with ControlClient(find_rig(selector)) as client:
+        yield client
 
 
 def pairs_of(link: str, status: dict[str, Any], *, one_way: bool) -> Pairs:
-    """Directed links that a name stands for. Raises `LiveError`."""
+    """Return the directed links that a link name denotes. Raises `LiveError`."""
     joints = [board["joint"] for board in status["boards"]]
-    near = tuple(
-        tuple(joints.index(one["from"]) for one in status["links"] if one["to"] == joint)
+    adjacency = tuple(
+        tuple(joints.index(entry["from"]) for entry in status["links"] if entry["to"] == joint)
         for joint in joints
     )
     try:
-        return directed_pairs(link, joints, near, one_way=one_way)
+        return directed_pairs(link, joints, adjacency, one_way=one_way)
     except ResolutionError as error:
         raise LiveError(ExitCode.BAD_INPUT, str(error).removeprefix("link: ")) from error
 
 
 def link_of(segment: str | None, status: dict[str, Any]) -> int:
-    """Which link of the body is meant; None: the trunk. Raises `LiveError`."""
+    """Return the index of a segment, or of the trunk for None. Raises `LiveError`."""
     if segment is None:
         return int(status["trunk"])
     return index_of(segment, status["segments"], "segment")
 
 
-def index_of(name: str, names: list[str], what: str) -> int:
-    """Which one a name stands for, with - or _ in it. Raises `LiveError`."""
-    found = name.replace("-", "_")
-    if found not in names:
-        line = f"unknown {what} {name!r}; choose from {', '.join(names)}"
+def index_of(name: str, names: list[str], kind: str) -> int:
+    """Return the index of `name` in `names`, reading `-` as `_`. Raises `LiveError`."""
+    normalised = name.replace("-", "_")
+    if normalised not in names:
+        line = f"unknown {kind} {name!r}; choose from {', '.join(names)}"
         raise LiveError(ExitCode.BAD_INPUT, line)
-    return names.index(found)
+    return names.index(normalised)

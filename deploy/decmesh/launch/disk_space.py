@@ -67,7 +67,7 @@ def space_warnings(size: RecordingSize, folder: Path) -> list[str]:
 
 
 def _free_bytes(folder: Path) -> int | None:
-    for place in (folder, *folder.parents):
+    for path in (folder, *folder.parents):
         with suppress(OSError):
-            return shutil.disk_usage(place).free
+            return shutil.disk_usage(path).free
     return None

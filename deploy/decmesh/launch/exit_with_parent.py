@@ -1,9 +1,10 @@
-"""Becomes another program, which the system ends when whoever started it is gone.
+"""A wrapper that executes a program so that the kernel kills it when its parent exits.
 
-    python leash.py PROGRAM ARGUMENT ...
+    python exit_with_parent.py PROGRAM ARGUMENT ...
 
-A board of ours ends when its standard input does. Others' programs need not know of that: Linux
-sends them a signal instead. Elsewhere they end when they find that their plant is gone.
+A built-in board exits when its standard input closes. External programs need not follow that
+convention, because Linux sends them SIGKILL. On other systems they exit when they detect that the
+plant is gone.
 """
 
 import ctypes
@@ -15,7 +16,7 @@ PR_SET_PDEATHSIG = 1
 
 
 def main() -> None:
-    """Put on the leash, and become the program."""
+    """Request the parent-death signal, then replace this process with the program."""
     parent = os.getppid()
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)

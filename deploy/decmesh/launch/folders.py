@@ -1,6 +1,6 @@
-"""The folder for the results of a run, or of anything else that a command makes.
+"""Output folders for runs and other commands.
 
-Rule: a folder is claimed, and then used. Of two commands that are given the same, one gets it.
+A folder is claimed before it is used, so if two commands are given the same one, only one gets it.
 """
 
 import atexit
@@ -14,14 +14,14 @@ from protocol.process.exit_codes import ExitCode
 
 RUNS = Path("runs")
 CLAIM = ".claimed"
-"""A file that only one can make. Not a lock: file systems of a network have none, or false ones."""
+"""Marker file, created exclusively. Locks are missing or unreliable on network file systems."""
 _CLAIMS: list[Path] = []
 
 
 def new_folder(out: Path | None, name: str) -> Path:
-    """Make a folder for results, and have it alone until this process ends.
+    """Create an output folder and claim it until this process exits.
 
-    Raises `RunFailedError` if that cannot be.
+    Raises `RunFailedError` if the folder is not empty or not writable.
     """
     try:
         folder = out or _folder_of_its_own(f"{name}-{time.strftime('%Y%m%d-%H%M%S')}")
@@ -36,7 +36,7 @@ def new_folder(out: Path | None, name: str) -> Path:
 
 
 def give_up_claims() -> None:
-    """Let others have the folders of this process, if they are empty still."""
+    """Release the claims of this process, so that folders that are still empty can be reused."""
     while _CLAIMS:
         with suppress(OSError):
             _CLAIMS.pop().unlink(missing_ok=True)
@@ -59,7 +59,7 @@ def _claimed(folder: Path) -> bool:
 
 
 def _folder_of_its_own(name: str) -> Path:
-    """Make a folder that nobody else has, also when another run begins in the same second."""
+    """Create a folder with a unique name, even if another run starts in the same second."""
     RUNS.mkdir(parents=True, exist_ok=True)
     for number in count(1):
         folder = RUNS / (name if number == 1 else f"{name}-{number}")

@@ -1,10 +1,10 @@
-"""Work that forks of this process do meanwhile, or pieces of work divided among them.
+"""Parallel and background work in forks of this process, which inherit all loaded data.
 
-A fork has all that is loaded here.
+Results do not depend on the number of processes or on which one ran a task. A task for which no
+fork returned a result is run in this process, so a killed fork only costs time.
 
-Rule 1: what comes out does not depend on how many processes there were, or on who did which piece.
-Rule 2: what no fork came back with is done here, so a fork that is killed costs time alone.
-Rule 3: to be called where there is one thread: a fork has no other, nor what those have locked.
+Forking requires a single-threaded process, because a fork inherits the locks of other threads but
+not the threads. Otherwise all work is done in this process.
 """
 
 import marshal
@@ -28,40 +28,41 @@ from decmesh.launch.workers import interrupts_held
 Result = TypeVar("Result")
 _NUMBER = struct.Struct("<I")
 ENDING_S = 0.05
-"""How long a thread may take to end that was asked to."""
+"""Time allowed for a stopping thread to exit."""
 BATCH_ITEMS, BATCHES_AHEAD_MAX = 1, 16
 PIECES_MAX = 4096
-"""As many numbers as a pipe holds until somebody reads them, and a few less."""
+"""Slightly fewer than the task numbers that fit into a pipe's buffer."""
 
 
-def divided(work: Callable[[int], Result], pieces: int, processes: int) -> list[Result]:
-    """Do the pieces 0 ... `pieces` - 1, whoever is free the next; return their results in order."""
-    forks = min(processes, pieces) - 1 if _can_fork() and pieces <= PIECES_MAX else 0
+def divided(work: Callable[[int], Result], task_count: int, processes: int) -> list[Result]:
+    """Run tasks 0 to `task_count` - 1 on up to `processes` processes; return results in order."""
+    forks = min(processes, task_count) - 1 if _can_fork() and task_count <= PIECES_MAX else 0
     if forks < 1:
-        return [work(piece) for piece in range(pieces)]
-    reading, writing = os.pipe()
-    os.write(writing, b"".join(map(_NUMBER.pack, range(pieces))))
-    os.close(writing)
+        return [work(task) for task in range(task_count)]
+    read_fd, write_fd = os.pipe()
+    os.write(write_fd, b"".join(map(_NUMBER.pack, range(task_count))))
+    os.close(write_fd)
     started = []
-    found: dict[int, Result] = {}
+    results: dict[int, Result] = {}
     try:
-        started += [_start(partial(_done, work, reading)) for _ in range(forks)]
-        found |= _done(work, reading)
+        started += [_start(partial(_done, work, read_fd)) for _ in range(forks)]
+        results |= _done(work, read_fd)
         for connection, _process in started:
             with suppress(EOFError, OSError):
-                found |= connection.recv()
+                results |= connection.recv()
     finally:
-        os.close(reading)
+        os.close(read_fd)
         for connection, process in started:
             _end(connection, process)
-    return [found[piece] if piece in found else work(piece) for piece in range(pieces)]
+    return [results[task] if task in results else work(task) for task in range(task_count)]
 
 
 @contextmanager
 def made_ahead(work: Callable[[], Iterator[Result]], processes: int) -> Iterator[Iterator[Result]]:
-    """Let a fork make items before they are asked for, some thousands at most.
+    """Yield an iterator whose items a fork computes in advance, up to a bounded number.
 
-    They are of Python's own types. What a fork raises is raised by the work done here.
+    The items must be of built-in types. If the fork raises an exception, the work is repeated in
+    this process, where the exception propagates.
     """
     started = None
     if processes > 1 and _can_fork():
@@ -77,7 +78,7 @@ def made_ahead(work: Callable[[], Iterator[Result]], processes: int) -> Iterator
 
 
 def _stream(work: Callable[[], Iterator[Any]], connection: "Connection[Any, Any]") -> None:
-    """Send items in batches, and an empty one after the last. A thread waits for the reader."""
+    """Send the items in batches, then an empty batch. A thread does the blocking sends."""
     items, sent = work(), deque[Future[None]]()
     with ThreadPoolExecutor(1) as sender:
         batch = [None]
@@ -93,7 +94,7 @@ def _received(
 ) -> Iterator[Result]:
     count = 0
     with suppress(EOFError, OSError):
-        while batch := marshal.loads(connection.recv_bytes()):  # noqa: S302 - from our own fork
+        while batch := marshal.loads(connection.recv_bytes()):  # noqa: S302 - from a fork of this process
             count += len(batch)
             yield from batch
         return
@@ -105,7 +106,7 @@ def _send(work: Callable[[], Any], connection: "Connection[Any, Any]") -> None:
 
 
 def _can_fork() -> bool:
-    """Whether there is one thread; one that was asked to end, as by a status line, may do so."""
+    """Return whether this process has one thread, after a short wait for stopping threads."""
     until_s = time.monotonic() + ENDING_S
     while threading.active_count() > 1 and time.monotonic() < until_s:
         time.sleep(ENDING_S / 50)
@@ -114,12 +115,14 @@ def _can_fork() -> bool:
 
 def _start(work: Callable[[], Any], send: Callable[..., None] = _send) -> tuple[Any, Any]:
     context = get_context("fork")
-    ours, theirs = context.Pipe()
-    process = context.Process(target=_serve, args=(partial(send, work, theirs), ours), daemon=True)
+    parent_end, child_end = context.Pipe()
+    process = context.Process(
+        target=_serve, args=(partial(send, work, child_end), parent_end), daemon=True
+    )
     with interrupts_held():
         process.start()
-    theirs.close()
-    return ours, process
+    child_end.close()
+    return parent_end, process
 
 
 def _end(connection: "Connection[Any, Any]", process: Any) -> None:
@@ -128,21 +131,21 @@ def _end(connection: "Connection[Any, Any]", process: Any) -> None:
     connection.close()
 
 
-def _serve(send: Callable[[], None], parents_end: "Connection[Any, Any]") -> None:
-    """Send what comes of it, if anything does; an interrupt is the parent's to answer."""
-    parents_end.close()  # Else it would wait for ever to be read by a parent that is gone.
+def _serve(send: Callable[[], None], parent_end: "Connection[Any, Any]") -> None:
+    """Run `send` in the fork. The parent handles interrupts."""
+    parent_end.close()  # Otherwise a send would block forever after the parent has exited.
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.SIG_DFL)
-    with suppress(Exception):  # The parent finds out by doing it again.
+    with suppress(Exception):  # The parent repeats the work and gets the exception then.
         send()
 
 
 def _done(work: Callable[[int], Result], queue: int) -> dict[int, Result]:
-    """Do what is next until nothing is left."""
-    return {piece: work(piece) for piece in _queued(queue)}
+    """Run tasks from the queue until it is empty."""
+    return {task: work(task) for task in _queued(queue)}
 
 
 def _queued(queue: int) -> Iterator[int]:
-    """Numbers that nobody else has taken; a read of so few bytes is whole."""
+    """Yield task numbers from the shared pipe. Reads of so few bytes are atomic."""
     while number := os.read(queue, _NUMBER.size):
         yield _NUMBER.unpack(number)[0]

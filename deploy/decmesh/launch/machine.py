@@ -1,8 +1,7 @@
-"""The machine that robots run on: its cores, its memory, and which process runs on which core.
+"""The cores and memory of this machine, and the pinning of processes to cores.
 
-A tick goes from the plant to its boards and back. Left alone, the kernel wakes each of them where
-there is room at that moment, often on another core than before, where its caches are cold. Placed,
-each thinks in its own place.
+In each tick, plant and boards wake each other. By default the kernel wakes a process on any free
+core, where its caches are often cold. Pinning keeps each process on one core.
 """
 
 import os
@@ -14,12 +13,12 @@ MEGABYTE = 1_000_000
 
 
 def cores() -> int:
-    """How many processes can run at the same time."""
+    """Return the number of cores available to this process."""
     return len(_own_cores()) or os.cpu_count() or 1
 
 
 def free_memory_mb() -> int | None:
-    """Memory that new processes can have; None where the system does not say."""
+    """Return the memory available to new processes, or None if the system does not report it."""
     try:
         available: int = psutil.virtual_memory().available
     except OSError:
@@ -27,20 +26,23 @@ def free_memory_mb() -> int | None:
     return available // MEGABYTE
 
 
-def place(process: int, role: int, roles: int) -> None:
-    """Give a process its core: plant and boards, from the ground up, to and fro.
+def place(pid: int, role: int, roles: int) -> None:
+    """Pin a process to a core. Roles are assigned to the cores in ascending, then descending order.
 
-    So the plant, which has most to do, is the last to share its core, and with a board that it
-    tells late: a board that is woken takes the core, and would keep the others waiting.
+    The plant is role 0, and the boards follow from the ground up. The plant has the most work, and
+    in this order it is the last to share its core, with a board whose observation it sends late. A
+    woken board preempts the plant, which would delay the observations of the others.
 
-    Nothing happens where there is a core for each, or one for all, or no such thing as placing.
+    Does nothing if every role can have its own core, if there is only one core, or if the system
+    does not support pinning.
     """
-    own = _own_cores()
-    if 1 < len(own) < roles:
-        with suppress(OSError):  # It has ended, or may not be placed: it runs anywhere.
-            os.sched_setaffinity(process, [(own + own[::-1])[role % (2 * len(own))]])
+    allowed = _own_cores()
+    if 1 < len(allowed) < roles:
+        # The process has exited or may not be pinned, so it runs on any core.
+        with suppress(OSError):
+            os.sched_setaffinity(pid, [(allowed + allowed[::-1])[role % (2 * len(allowed))]])
 
 
 def _own_cores() -> list[int]:
-    """Those that this process may use; none where the system knows no such thing (macOS)."""
+    """Return the cores that this process may use; empty without affinity support (macOS)."""
     return sorted(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else []

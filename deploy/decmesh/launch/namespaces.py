@@ -1,14 +1,14 @@
-"""A small network on one Linux machine: a host for each process, a cable for each connection.
+"""A virtual network on Linux, with a host for each process and a cable for each connection.
 
-    ip -n robot-knee link set ankle down       pull the cable from knee to ankle
-    ip -n robot-knee link set ankle up         put it back
+    ip -n robot-knee link set ankle down       unplug the cable from knee to ankle
+    ip -n robot-knee link set ankle up         plug it back in
 
-Rule 1: a host is a network namespace `RIG-JOINT` with one address of its own. A cable is a pair of
-        interfaces, each called after the process at its other end.
-Rule 2: nobody forwards. Who has no cable to somebody cannot reach it, whatever it dials.
-Rule 3: a process of its own takes everything away when its builder has gone, by whatever end.
+A host is a network namespace `RIG-JOINT` with one address. A cable is a pair of interfaces, each
+named after the process at its other end. No host forwards packets, so a process can reach only
+those to which it has a cable. A separate process deletes the namespaces when their creator exits,
+even if it is killed.
 
-It needs the right to make namespaces (root), and `ip` of the package iproute2.
+Requires root and the `ip` command from iproute2.
 """
 
 import os
@@ -28,7 +28,7 @@ from protocol.robot.scenario import BoardAddress, Scenario
 PLANT, TERMINAL = "plant", "terminal"
 NET = "10.213"
 NETS = 200
-"""How many robots may have such networks at a time."""
+"""Maximum number of robots that can have such a network at the same time."""
 BOARDS_MAX = 250
 INTERFACE_LETTERS_MAX = 15
 TAKE_AWAY = """
@@ -37,7 +37,7 @@ sys.stdin.read()
 for name in sys.argv[1:]:
     subprocess.run(["ip", "netns", "delete", name], stderr=subprocess.DEVNULL, check=False)
 """
-"""Waits for the end of its input, which comes with the end of the builder."""
+"""Script that deletes the namespaces when its input closes, that is, when their creator exits."""
 
 
 class Hosts:
@@ -56,18 +56,18 @@ class Hosts:
         self.cables = cables
 
     def host(self, process: str) -> str:
-        """Name of the namespace that a process lives in."""
+        """Return the name of a process's namespace."""
         return f"{self.rig}-{process}"
 
     def interface(self, number: int) -> str:
-        """What the interfaces of cables to a process are called."""
+        """Return the name of the interfaces whose cables lead to process `number`."""
         name = self.processes[number]
         if len(name) <= INTERFACE_LETTERS_MAX:
             return name
         return f"{name[: INTERFACE_LETTERS_MAX - 4]}.{number}"
 
     def command(self, process: str, command: Sequence[str]) -> list[str]:
-        """Give the command that starts a process on its host."""
+        """Return `command`, prefixed so that it runs in the namespace of `process`."""
         return ["ip", "netns", "exec", self.host(process), *command]
 
     def exist(self) -> bool:
@@ -75,8 +75,8 @@ class Hosts:
         return _namespaces() >= set(map(self.host, self.processes))
 
     def build(self) -> str:
-        """Make hosts and cables; the first three numbers of all addresses. Raises `FailedError`."""
-        _ip("-batch", "-", lines=[f"netns add {self.host(one)}" for one in self.processes])
+        """Create hosts and cables; return the subnet's first three octets. Raises `FailedError`."""
+        _ip("-batch", "-", lines=[f"netns add {self.host(name)}" for name in self.processes])
         _ip(
             "-batch",
             "-",
@@ -89,19 +89,19 @@ class Hosts:
         net = self._connect_terminals()
         for number, process in enumerate(self.processes):
             others = [a + b - number for a, b in self.cables if number in (a, b)]
-            own = f"{net}.{1 + number}"
+            address = f"{net}.{1 + number}"
             lines = ["link set lo up"]
             for other in others:
                 interface = self.interface(other)
-                # With the other end in the address, the way there comes back with the cable.
-                lines.append(f"address add {own}/32 peer {net}.{1 + other}/32 dev {interface}")
+                # With a peer address, the route is restored when the interface comes up again.
+                lines.append(f"address add {address}/32 peer {net}.{1 + other}/32 dev {interface}")
                 lines.append(f"link set {interface} up")
             _ip("-n", self.host(process), "-batch", "-", lines=lines)
         _ip("-n", self.host(PLANT), "route", "add", f"{net}.254/32", "dev", TERMINAL)
         return net
 
     def _connect_terminals(self) -> str:
-        """Give this machine a cable to the plant, and the robot a net that nobody here has."""
+        """Connect this machine to the plant's host, and return a subnet that is not in use."""
         cable = f"decmesh{os.getpid()}"
         plant = self.host(PLANT)
         _ip("link", "add", "name", cable, "type", "veth", "peer", "name", TERMINAL, "netns", plant)
@@ -121,31 +121,33 @@ class Hosts:
 
 @contextmanager
 def hosts_of(scenario: Scenario) -> Iterator[tuple[Scenario, Hosts]]:
-    """Build the hosts of a robot, and take them away at the end.
+    """Create the hosts of a robot, and delete them on exit.
 
-    Yields the scenario with their addresses. Raises `FailedError`.
+    Yields the scenario with the hosts' addresses, and the hosts. Raises `FailedError`.
     """
     hosts = Hosts(scenario)
     _check(hosts)
-    names = [hosts.host(one) for one in hosts.processes]
-    keeper = subprocess.Popen(
+    names = [hosts.host(process) for process in hosts.processes]
+    cleaner = subprocess.Popen(
         [sys.executable, "-I", "-S", "-c", TAKE_AWAY, *names],
         stdin=subprocess.PIPE,
-        start_new_session=True,  # Whatever ends the builder does not end it.
+        start_new_session=True,  # It must survive signals sent to this process group.
     )
-    assert keeper.stdin is not None
+    assert cleaner.stdin is not None
     try:
         net = hosts.build()
-        own = {joint: BoardAddress(f"{net}.{2 + i}") for i, joint in enumerate(scenario.joints)}
-        rig = replace(scenario.rig, host=f"{net}.1", listen=None, addresses=own)
+        addresses = {
+            joint: BoardAddress(f"{net}.{2 + i}") for i, joint in enumerate(scenario.joints)
+        }
+        rig = replace(scenario.rig, host=f"{net}.1", listen=None, addresses=addresses)
         yield replace(scenario, rig=rig), hosts
     finally:
-        keeper.stdin.close()
-        keeper.wait()
+        cleaner.stdin.close()
+        cleaner.wait()
 
 
 def _check(hosts: Hosts) -> None:
-    """See whether this machine can have them. Raises `FailedError`."""
+    """Raise `FailedError` if this machine cannot create the hosts."""
     if shutil.which("ip") is None:
         raise FailedError(
             ExitCode.UNFIT, "network namespaces need the ip command; install iproute2"
@@ -173,10 +175,10 @@ def _namespaces() -> set[str]:
     return {line.split()[0] for line in listed.stdout.splitlines() if line}
 
 
-def _ip(*words: str, lines: Sequence[str] = ()) -> None:
-    done = subprocess.run(
-        ["ip", *words], input="\n".join(lines), capture_output=True, text=True, check=False
+def _ip(*argv: str, lines: Sequence[str] = ()) -> None:
+    result = subprocess.run(
+        ["ip", *argv], input="\n".join(lines), capture_output=True, text=True, check=False
     )
-    if done.returncode != 0:
-        line = f"ip {' '.join(words)}: {one_line(done.stderr.strip())}"
+    if result.returncode != 0:
+        line = f"ip {' '.join(argv)}: {one_line(result.stderr.strip())}"
         raise FailedError(ExitCode.UNFIT, f"cannot create network namespaces: {line}")

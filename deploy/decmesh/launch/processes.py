@@ -1,20 +1,19 @@
-"""A robot as separate processes: starts plant and boards, watches them, and leaves nothing behind.
+"""Starts, supervises and cleans up the plant and board processes of a run.
 
-Rule 1: no code of a user's runs here: controllers are the boards' affair, or the twin's, which is a
-        process like them.
-Rule 2: every process is watched for the whole run. What the plant cannot see, that a board which it
-        has asked for has come to nothing, it is informed.
+No user code runs in this process. Controllers run in the boards, or in the process of an in-process
+run. Every process is monitored for the whole run. The plant cannot detect that a board it requested
+failed to start, so the launcher reports that.
 
-From the plant, on its standard output:
+Lines from the plant, on its standard output:
 
-    TICK WALL_S       how far the run is
-    kill JOINT        end the board of a joint
-    start JOINT       start another one; the N-th of its joint, counted from 0
+    TICK WALL_S       progress of the run
+    kill JOINT        kill the board of a joint
+    start JOINT       start a new board; the N-th of its joint, counted from 0
     start JOINT LINE  the same for a socket, with its module (`protocol.robot.modules`)
 
-To the plant, on its standard input:
+Lines to the plant, on its standard input:
 
-    ended JOINT N WHY   the N-th process of a joint has ended, or could not be started
+    ended JOINT N WHY   the N-th process of a joint has exited, or could not be started
 """
 
 import os
@@ -39,36 +38,36 @@ from protocol.robot.scenario import Scenario, canonical
 from protocol.wire.wiring import RUNTIME_THREADS, rig_of
 
 PLANT_VERDICT_S = 0.5
-"""How long the plant may take to say what it makes of a board's end."""
+"""Time allowed for the plant to react to a board's exit."""
 END_VERDICT_S = 5.0
-"""The same of a board that ended as after a run: the plant may have a recording to close."""
+"""The same for a board that exited normally, since the plant may still be closing its recording."""
 LOOK_EVERY_S = 0.05
-"""How often it is looked whether a board has ended."""
+"""Interval between checks for exited boards."""
 SPOOL = "run.spool"
 SCENARIO = "scenario.json"
 PLANT, TWIN = "plant", "twin"
 
 
 class RunFailedError(FailedError):
-    """A run that did not end by itself."""
+    """A run could not start or did not reach a regular end."""
 
 
 class LaunchWatch(NamedTuple):
-    """Who follows a run while it goes on."""
+    """Callbacks that observe a run."""
 
     on_tick: Callable[[int], None]
-    """How far the run is."""
+    """Called with the current tick."""
     on_line: Callable[[str], None]
-    """What plant and boards have to say."""
+    """Called with each line that the plant or a board logs."""
     on_start: Callable[[], None] = lambda: None
-    """All processes have been started, and take a while until the first tick."""
+    """Called when all processes have been started, some time before the first tick."""
 
 
 class Processes:
-    """Plant and boards of one run, or its twin, as children of this process.
+    """The child processes of one run: plant and boards, or a single in-process run.
 
-    A context: on leaving it, every child is gone. `by_hand`: the plant alone; whoever reads its
-    lines starts the boards.
+    A context manager; no child remains after exit. With `by_hand`, only the plant is started, and
+    the user starts the boards as its output instructs.
     """
 
     def __init__(
@@ -83,18 +82,18 @@ class Processes:
         hosts: Hosts | None = None,
     ) -> None:
         self.scenario = scenario
-        self.folder = Path(os.path.abspath(folder))  # noqa: PTH100 - a link stays what it is called
+        self.folder = Path(os.path.abspath(folder))  # noqa: PTH100 - keeps symlinks unresolved
         self.watch = watch
         self.plant_options = [*plant_options, *(["--by-hand"] if by_hand else [])]
         self.children = Children(watch.on_line)
         self._hosts = hosts
-        """Where to start them, if not on this machine itself."""
+        """The network namespaces in which to start the processes, if any."""
         self._boards = [] if twin or by_hand else scenario.joints
         self._lead = TWIN if twin else PLANT
         self._numbers = dict.fromkeys(self._boards, 0)
-        """Which process of its joint the present one is."""
+        """Number of each joint's current process, counted from 0."""
         self._reported = {scenario.joints[socket] for socket in scenario.sockets}
-        """Joints of whose present process the plant knows that it has ended."""
+        """Joints whose current process the plant knows to have exited."""
         self._modules: dict[str, str] = {}
         """The line of each socket's latest module."""
         self._last_words: dict[str, str] = {}
@@ -109,7 +108,7 @@ class Processes:
         module = "decmesh.launch.twin_process" if self._lead == TWIN else "plant_server"
         options = ["--spool", str(self.folder / SPOOL), "--progress", *self.plant_options]
         first = self._boards[: len(self.scenario.built_in)]
-        commands = {joint: self._command(joint) for joint in first}  # All, or none starts.
+        commands = {joint: self._command(joint) for joint in first}  # Start none if one is invalid.
         scenario = self.folder / SCENARIO
         self._start(self._lead, our_command(module, *options, scenario=scenario))
         for joint, command in commands.items():
@@ -125,10 +124,9 @@ class Processes:
         self.children.__exit__(kind, error, trace)
 
     def wait(self) -> int:
-        """Wait until the run is over; return the exit code of the plant, or of the twin.
+        """Wait until the run is over; return the exit code of the plant or the in-process run.
 
-        Raises `RunFailedError` when a board ended before the run began, and the plant does not
-        know it.
+        Raises `RunFailedError` if a board exits before the run begins and the plant keeps waiting.
         """
         self.watch.on_start()
         while (code := self.children.ended(self._lead)) is None:
@@ -140,7 +138,7 @@ class Processes:
         return code
 
     def _look_at_boards(self) -> None:
-        """Find boards that have ended: the plant is informed, or there will be no run."""
+        """Report exited boards to the plant, or raise `RunFailedError` if the run cannot begin."""
         for joint in self._boards:
             code = None if joint in self._reported else self.children.ended(joint)
             if code is None:
@@ -151,28 +149,29 @@ class Processes:
             self._report_end(joint, f"its process ended with code {code}")
 
     def _insist_on_run(self, joint: str, code: int) -> None:
-        """A board has ended before the run has begun, or it is over already."""
-        patience_s = END_VERDICT_S if code == ExitCode.OK else PLANT_VERDICT_S
-        if self.children.wait(self._lead, patience_s) is None and not self._under_way:
-            ours = joint not in self.scenario.rig.commands  # Others' codes have other meanings.
-            failed = code if ours and code > ExitCode.OK else ExitCode.PEER_LOST
-            raise RunFailedError(failed, f"{joint} ended with code {code}")
+        """Handle a board's exit before any progress: fail unless the run begins or ends in time."""
+        timeout_s = END_VERDICT_S if code == ExitCode.OK else PLANT_VERDICT_S
+        if self.children.wait(self._lead, timeout_s) is None and not self._under_way:
+            # The exit codes of external programs have other meanings.
+            built_in = joint not in self.scenario.rig.commands
+            exit_code = code if built_in and code > ExitCode.OK else ExitCode.PEER_LOST
+            raise RunFailedError(exit_code, f"{joint} ended with code {code}")
 
     def _insist_on_certificates(self) -> None:
-        """Find out before anybody waits for somebody who is refused."""
+        """Check the certificates now, so that no process waits for a peer that will be rejected."""
         rig = rig_of(self.scenario)
         for role in [self._lead, *self._boards] if self._lead == PLANT else []:
-            trouble = certificate_trouble(rig, role)
-            if trouble is not None:
-                raise RunFailedError(ExitCode.BAD_INPUT, trouble)
+            problem = certificate_trouble(rig, role)
+            if problem is not None:
+                raise RunFailedError(ExitCode.BAD_INPUT, problem)
 
-    def _report_end(self, joint: str, why: str) -> None:
-        said = self._last_words.get(joint)
-        line = why if said is None else f"{why}: {said}"
+    def _report_end(self, joint: str, reason: str) -> None:
+        last_error = self._last_words.get(joint)
+        line = reason if last_error is None else f"{reason}: {last_error}"
         self.children.say(PLANT, f"ended {joint} {self._numbers[joint]} {line}")
 
     def _command(self, joint: str) -> list[str]:
-        """How to start the board of a joint. Raises `RunFailedError`."""
+        """Return the command that starts the board of a joint. Raises `RunFailedError`."""
         try:
             command = board_command(self.scenario, joint, file=self.folder / SCENARIO)
         except NoProgramError as error:
@@ -183,32 +182,32 @@ class Processes:
         if self._hosts is not None:
             command = self._hosts.command(name, command)
         lead = name == self._lead
-        tell = self.watch.on_line
+        log = self.watch.on_line
         if name in self.scenario.rig.commands:
 
-            def tell(line: str) -> None:
-                self.watch.on_line(f"{name}: {line}")  # Ours say so themselves.
+            def log(line: str) -> None:
+                self.watch.on_line(f"{name}: {line}")  # Built-in boards add the prefix themselves.
 
         def on_error(line: str) -> None:
             self._last_words[name] = line
-            tell(line)
+            log(line)
 
         pid = self.children.start(
             name,
             command,
             child_environment(ZENOH_RUNTIME=RUNTIME_THREADS),
-            # A controller from outside may print; only the plant has something to say to us.
-            on_line=self._obey if lead else tell,
-            on_error=tell if lead else on_error,
+            # A custom controller may print, so only the lead's output is parsed.
+            on_line=self._obey if lead else log,
+            on_error=log if lead else on_error,
         )
         roles = (self._lead, *self._boards)
         place(pid, roles.index(name), len(roles))
 
     def _obey(self, line: str) -> None:
-        """Do what the plant says: how far it is, or which board to end or to start."""
+        """Handle a line from the plant: a progress report or a request to kill or start a board."""
         word, argument, *module = line.split()
         if word == "kill":
-            self._reported.add(argument)  # It knows.
+            self._reported.add(argument)  # The plant requested this exit.
             if argument in self.children.named:  # The user may have started a module.
                 self.children.named[argument].process.kill()
         elif word == "start":
@@ -220,7 +219,7 @@ class Processes:
             self._under_way = True
 
     def _start_anew(self, joint: str) -> None:
-        """Put a new process in the place of one that is gone, or that the plant has given up."""
+        """Replace the process of a joint, which has exited or been evicted."""
         self._numbers[joint] += 1
         self._reported.discard(joint)
         try:
@@ -232,9 +231,9 @@ class Processes:
             self._start(joint, self._command(joint))
         except (OSError, subprocess.TimeoutExpired) as error:
             self._reported.add(joint)
-            why = (
+            reason = (
                 error.strerror
                 if isinstance(error, OSError)
                 else "the previous process did not exit"
             )
-            self._report_end(joint, f"cannot start a process: {why}")
+            self._report_end(joint, f"cannot start a process: {reason}")

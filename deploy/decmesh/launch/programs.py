@@ -1,8 +1,8 @@
-"""How to start the board of a joint: our firmware, or the program that a scenario names.
+"""Commands that start a board: the built-in firmware, or a program named in the scenario.
 
-Rule 1: a board is a process, whoever wrote it. It is started, watched, killed and plugged alike.
-Rule 2: another's program is given files and arguments, and nothing else is asked of it. That it
-        ends with its launcher is seen to by the system, where it can (`leash`).
+Every board is a process, and is started, monitored, killed and plugged in the same way. An external
+program gets files and arguments and has no other obligations to the launcher. Where the system
+supports it, the kernel kills the program when the launcher exits (`exit_with_parent`).
 """
 
 import json
@@ -24,50 +24,50 @@ BOARD_FILE, SESSION_FILE = "{}.board.json", "{}.session.json"
 
 
 class NoProgramError(Exception):
-    """A program that a scenario names cannot be started; says which, and why."""
+    """A program named in the scenario cannot be started."""
 
 
 def our_command(module: str, *arguments: str, scenario: Path) -> list[str]:
-    """Start a module of ours that takes a scenario and ends when its input ends."""
+    """Return the command for a built-in module that takes a scenario and exits at end of input."""
     return module_command(module, *arguments, "--scenario", str(scenario), "--lifeline")
 
 
 def board_command(scenario: Scenario, joint: str, *, file: Path) -> list[str]:
-    """Give the command that starts the board of a joint; `file` has the resolved scenario.
+    """Return the command that starts the board of a joint. `file` holds the resolved scenario.
 
-    For another's program, the board's files are written beside that. Raises OSError, or
-    `NoProgramError`.
+    For an external program, the board configuration and the session file are written next to
+    `file`. Raises `OSError` or `NoProgramError`.
     """
-    named = scenario.rig.commands.get(joint)
-    if named is None:
+    template = scenario.rig.commands.get(joint)
+    if template is None:
         return our_command("module_agent", joint, scenario=file)
     session = file.with_name(SESSION_FILE.format(joint))
     _write_session(scenario, joint, session)
-    told = board_file(scenario, joint, session=str(session))
-    place = file.with_name(BOARD_FILE.format(joint))
-    place.write_bytes(encode_board_file(told))
+    config = board_file(scenario, joint, session=str(session))
+    config_path = file.with_name(BOARD_FILE.format(joint))
+    config_path.write_bytes(encode_board_file(config))
     values = {
-        "board": str(place),
+        "board": str(config_path),
         "scenario": str(file),
         "joint": joint,
-        "rig": told.rig,
+        "rig": config.rig,
         "endpoint": rig_of(scenario).endpoint(0),
-        "listen": told.listen,
+        "listen": config.listen,
         "python": sys.executable,
     }
-    program, *arguments = filled(named, values)
-    found = shutil.which(program)
-    if found is None:
+    program, *arguments = filled(template, values)
+    executable = shutil.which(program)
+    if executable is None:
         line = f"cannot start the board of {joint}: program {program!r} not found or not executable"
         raise NoProgramError(f"{line}; check board.{joint}.command")
-    return [sys.executable, "-I", "-S", exit_with_parent.__file__, found, *arguments]
+    return [sys.executable, "-I", "-S", exit_with_parent.__file__, executable, *arguments]
 
 
-def _write_session(scenario: Scenario, joint: str, place: Path) -> None:
-    """Write how the board of a joint opens its Zenoh session, for its user's eyes alone."""
+def _write_session(scenario: Scenario, joint: str, path: Path) -> None:
+    """Write a board's Zenoh configuration to a file that only its owner can read."""
     rig, number = rig_of(scenario), scenario.joints.index(joint)
-    near = scenario.near[number]
-    access = board_access(rig.name, joint, [scenario.joints[other] for other in near])
-    session = with_credentials(board_session(rig, number, near), rig, access)
-    place.touch(mode=0o600)
-    place.write_text(json.dumps(session))
+    neighbours = scenario.near[number]
+    access = board_access(rig.name, joint, [scenario.joints[other] for other in neighbours])
+    session = with_credentials(board_session(rig, number, neighbours), rig, access)
+    path.touch(mode=0o600)
+    path.write_text(json.dumps(session))

@@ -1,11 +1,11 @@
-"""Which robots are running on this machine, and which ports are theirs (S3).
+"""The registry of the robots running on this machine, and the allocation of their ports (S3).
 
-Rule 1: a robot holds a lock on its rig file for as long as it runs. A file that nobody holds is
-        left over from a launcher that was killed, and means nothing.
-Rule 2: one launcher at a time comes or goes (a lock on the folder), and it passes over the ports
-        of every robot that is there, opened or not. So two launchers never race for the same.
-Rule 3: folder and files are ours and nobody else can write to them (0700, 0600). What is a link or
-        another user's is never opened; a file appears under its name when it is whole.
+1. A robot holds a lock on its rig file while it runs. An unlocked file was left by a killed
+   launcher and is ignored.
+2. Launchers register and deregister one at a time, under a lock on the folder. Each skips the ports
+   of all registered robots, open or not, so two launchers never race for a port.
+3. The folder and its files are private to the user (0700, 0600). Symbolic links and files of other
+   users are never opened, and files are created atomically.
 """
 
 import errno
@@ -36,7 +36,7 @@ PORTS_APART = 32
 RIGS_MAX = 200
 PORT_MAX = 65_535
 PLACE_FILE = "rig.json"
-"""In a folder of keys: where their robot is."""
+"""File in a keys folder that holds the robot's name and address."""
 REMEDY = "set XDG_RUNTIME_DIR to a folder that you own"
 
 
@@ -46,7 +46,7 @@ class NoPortsError(Exception):
 
 @contextmanager
 def _remedied() -> Iterator[None]:
-    """Say what to do where the folder for rig files cannot be used. Raises `FailedError`."""
+    """Convert an `OSError` from the rig folder into a `FailedError` that suggests a fix."""
     try:
         yield
     except OSError as error:
@@ -58,7 +58,7 @@ def _remedied() -> Iterator[None]:
 
 @_remedied()
 def folder() -> Path:
-    """Where this user's rig files are. Raises `FailedError` if it is a link or somebody else's."""
+    """Return the user's rig folder. Raises `FailedError` if it is a symlink or another user's."""
     return rig_folder()
 
 
@@ -66,17 +66,17 @@ def folder() -> Path:
 def claim(
     scenario: Scenario, run_folder: Path, *, apart: bool = False, by_hand: bool = False
 ) -> Iterator[Scenario]:
-    """Reserve ports for a robot, starting with those that its scenario names.
+    """Reserve ports for a robot, trying those in its scenario first.
 
-    Yields the scenario with the ports that it got. `apart`: each process has a host of its own,
-    with all ports. `by_hand`: people start the boards. Raises `NoPortsError`.
+    Yields the scenario with the reserved ports. With `apart`, each process has its own host, where
+    all ports are free. With `by_hand`, the user starts the boards. Raises `NoPortsError`.
     """
     rig = rig_of(scenario)
     here = [] if apart else _processes_here(scenario)
-    # Machines that are not asked know the ports of the scenario, and no others.
+    # Boards on other machines know only the scenario's ports, so those cannot change.
     fixed = not apart and len(here) <= rig.boards
     if by_hand and scenario.rig.addresses:
-        here, fixed = [0], True  # The boards may be there already, at the addresses they know.
+        here, fixed = [0], True  # The boards may already be running with these addresses.
     with claim_ports(rig, run_folder, name=scenario.name, here=here, fixed=fixed) as base_port:
         yield replace(scenario, rig=replace(scenario.rig, base_port=base_port))
 
@@ -90,55 +90,61 @@ def claim_ports(
     here: Sequence[int] | None = None,
     fixed: bool = False,
 ) -> Iterator[int]:
-    """Reserve ports in a row for all processes, the first of which this yields.
+    """Reserve consecutive ports for all processes, and yield the first.
 
-    `name`: of what is run, for whoever looks at what there is; `here`: processes that listen at
-    addresses of this machine, None for all; `fixed`: the rig's base port will do, or none. Raises
+    `name` is the scenario name recorded in the rig file. `here` lists the processes that listen on
+    this machine; None means all. With `fixed`, only the rig's base port is tried. Raises
     `NoPortsError`.
     """
     with _remedied(), folder_locked():
-        everybody = range(rig.boards + 1)
-        base_port = _free_base_port(rig, everybody if here is None else here, fixed=fixed)
-        place = rig._replace(base_port=base_port)
-        prepare_credentials(place)  # Who sees the robot can talk to it.
+        all_processes = range(rig.boards + 1)
+        base_port = _free_base_port(rig, all_processes if here is None else here, fixed=fixed)
+        placed = rig._replace(base_port=base_port)
+        prepare_credentials(placed)  # Clients need them as soon as the rig file exists.
         path = folder() / f"{base_port}.json"
-        file = locked_rig_file(path, describe_rig(place, name, run_folder))
+        file = locked_rig_file(path, describe_rig(placed, name, run_folder))
     with file:
         try:
             yield base_port
         finally:
             with _remedied(), folder_locked():
                 path.unlink(missing_ok=True)
-                forget_credentials(place)
+                forget_credentials(placed)
 
 
 def boards_elsewhere(scenario: Scenario) -> list[tuple[str, str]]:
-    """Boards that live at addresses which this machine does not have, each with its host."""
-    hosts = {joint: one.host for joint, one in scenario.rig.addresses.items() if one.host}
-    others = {host for host in set(hosts.values()) if address_trouble(host) is not None}
-    return [(joint, hosts[joint]) for joint in scenario.joints if hosts.get(joint) in others]
+    """Return the joint and host of each board whose address is not on this machine."""
+    hosts = {
+        joint: address.host for joint, address in scenario.rig.addresses.items() if address.host
+    }
+    remote_hosts = {host for host in set(hosts.values()) if address_trouble(host) is not None}
+    return [(joint, hosts[joint]) for joint in scenario.joints if hosts.get(joint) in remote_hosts]
 
 
 def _processes_here(scenario: Scenario) -> list[int]:
-    away = [1 + scenario.joints.index(joint) for joint, _ in boards_elsewhere(scenario)]
-    return [process for process in range(1 + len(scenario.joints)) if process not in away]
+    remote = [1 + scenario.joints.index(joint) for joint, _ in boards_elsewhere(scenario)]
+    return [process for process in range(1 + len(scenario.joints)) if process not in remote]
 
 
 def _free_base_port(rig: Rig, here: Sequence[int], *, fixed: bool) -> int:
     count, first = rig.boards + 1, rig.base_port
     last = min(PORT_MAX - count + 1, first + (RIGS_MAX - 1) * max(PORTS_APART, count))
-    places: dict[str, list[Address]] = {}
+    interfaces: dict[str, list[Address]] = {}
     for host in {rig.address(process).listens_on for process in here}:
-        trouble = address_trouble(host)
-        if trouble is not None:
-            raise NoPortsError(trouble)
-        places[host] = addresses(host)
+        problem = address_trouble(host)
+        if problem is not None:
+            raise NoPortsError(problem)
+        interfaces[host] = addresses(host)
     taken = set(_ports_of_rigs())
     last = first if fixed else last
     for base_port in range(first, last + 1, max(PORTS_APART, count)):
         ports = range(base_port, base_port + count)
-        own = map(rig._replace(base_port=base_port).address, here)
-        free = (is_free(place, one.port) for one in own for place in places[one.listens_on])
+        local = map(rig._replace(base_port=base_port).address, here)
+        free = (
+            is_free(interface, address.port)
+            for address in local
+            for interface in interfaces[address.listens_on]
+        )
         if taken.isdisjoint(ports) and all(free):
             return base_port
     raise NoPortsError(
@@ -148,22 +154,22 @@ def _free_base_port(rig: Rig, here: Sequence[int], *, fixed: bool) -> int:
 
 
 def _ports_of_rigs() -> Iterator[int]:
-    """Ports of all robots that run, whether they have opened them yet or not."""
+    """Yield the ports of all running robots, including ports not yet opened."""
     for path in folder().glob("*.json"):
         with suppress(OSError), open_rig_file(path) as file:
             if try_lock(file.fileno()):
                 continue
             base_port, count = int(path.stem), PORTS_APART
-            with suppress(ValueError, KeyError):  # Else another version's: it says less.
+            with suppress(ValueError, KeyError):  # Files of other versions may lack the key.
                 count = json.load(file)["ports"]
             yield from range(base_port, base_port + count)
 
 
 def running() -> list[dict[str, Any]]:
-    """What each rig file says: where a robot is, what it runs, and who may talk to it."""
-    found = []
+    """Return the rig file of each running robot: its address, scenario and security settings."""
+    entries = []
     for path in sorted(folder().glob("*.json")):
         with suppress(OSError, ValueError), open_rig_file(path) as file:
-            if not try_lock(file.fileno()):  # Somebody holds it, so it means something.
-                found.append(json.load(file))
-    return found
+            if not try_lock(file.fileno()):  # The file is locked, so its robot is running.
+                entries.append(json.load(file))
+    return entries

@@ -1,4 +1,4 @@
-"""One run, in processes or in the twin, from a scenario to a folder with its results."""
+"""Runs a scenario, as separate processes or in-process, and writes its spool to a folder."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -27,26 +27,27 @@ def run(
 ) -> int:
     """Run a scenario and leave its spool in `folder`; return the exit code of the run.
 
-    `by_hand`: the plant alone is started, and it is said how to start a board. `namespaces`: each
-    process has a host of its own on this machine, and `cable_losses` apply before any starts.
+    With `by_hand`, only the plant is started, and instructions for starting the boards are logged.
+    With `namespaces`, each process gets its own network namespace, and `cable_losses` are applied
+    before any process starts.
 
-    Negative: the plant, or the twin, was killed. Raises `RunFailedError` when it could not be run
-    to an end of its own.
+    A negative code means that the plant or the in-process run was killed. Raises `RunFailedError`
+    if the run could not start or reach a regular end.
     """
     if twin:
         with Processes(scenario, folder, watch, twin=True) as processes:
             return processes.wait()
     if namespaces:
-        with hosts_of(scenario) as (apart, hosts):
+        with hosts_of(scenario) as (isolated, hosts):
             apply_losses(hosts, cable_losses)
             with (
-                claim(apart, folder, apart=True) as placed,
+                claim(isolated, folder, apart=True) as placed,
                 Processes(placed, folder, watch, plant_options, hosts=hosts) as processes,
             ):
                 return processes.wait()
-    away = boards_elsewhere(scenario)
-    if away and not by_hand:
-        joint, host = away[0]
+    remote = boards_elsewhere(scenario)
+    if remote and not by_hand:
+        joint, host = remote[0]
         raise RunFailedError(
             ExitCode.BAD_INPUT,
             f"{joint} has host {host}, which is not an address of this machine; start the plant"
@@ -66,13 +67,13 @@ def run(
 
 
 def how_to_begin(processes: Processes) -> str:
-    """Tell people how to start the boards of a plant that has been started without them."""
+    """Return instructions for starting the boards of a plant that was started without them."""
     joint, *others = processes.scenario.joints
     scenario = processes.folder / SCENARIO
     also = f", and likewise {', '.join(others)}" if others else ""
     deployed = deployed_board_command(joint)
     if deployed is not None:
         return f"start the boards that are not running: {deployed}{also}"
-    away = [f"{joint} at {host}" for joint, host in boards_elsewhere(processes.scenario)]
-    copies = f"; copy that file for {', '.join(away)}" if away else ""
+    remote = [f"{joint} at {host}" for joint, host in boards_elsewhere(processes.scenario)]
+    copies = f"; copy that file for {', '.join(remote)}" if remote else ""
     return f"start the boards: python -m module_agent {joint} --scenario {scenario}{also}{copies}"

@@ -1,4 +1,4 @@
-"""How a running robot is, for a terminal: boards, links, deadlines, and what is wrong."""
+"""Terminal output for the status of a running robot: boards, links, deadlines and faults."""
 
 from collections.abc import Iterator
 from math import degrees
@@ -10,20 +10,20 @@ from protocol.wire.floods import FrameFlood
 from protocol.wire.frames import Reason
 
 
-def status_shown(now: dict[str, Any]) -> Iterator[Table | str]:
-    """What the plant says of its robot, as tables and lines."""
-    yield "; ".join(_headline(now))
-    yield from now["to_do"]
-    if len(now["sides"]) > 1:
-        yield f"partitioned: {' | '.join(', '.join(side) for side in now['sides'])}"
-    yield _boards(now["boards"])
-    for board in now["boards"]:
+def status_shown(status: dict[str, Any]) -> Iterator[Table | str]:
+    """Yield the plant's status reply as tables and lines of text."""
+    yield "; ".join(_headline(status))
+    yield from status["to_do"]
+    if len(status["sides"]) > 1:
+        yield f"partitioned: {' | '.join(', '.join(side) for side in status['sides'])}"
+    yield _boards(status["boards"])
+    for board in status["boards"]:
         for line in _troubles(board):
             yield f"{board['joint']}: {line}"
-    for broken in now["sensor_faults"]:
-        yield f"{broken['joint']}: {broken['sensor']} is {broken['fault']}"
+    for sensor_fault in status["sensor_faults"]:
+        yield f"{sensor_fault['joint']}: {sensor_fault['sensor']} is {sensor_fault['fault']}"
     links = Table("link", "faults", "", box=None)
-    for link in now["links"]:
+    for link in status["links"]:
         faults = ", ".join(
             "cut" if name == "cut" else f"{name} {value:g}"
             for name, value in link["faults"].items()
@@ -31,35 +31,35 @@ def status_shown(now: dict[str, Any]) -> Iterator[Table | str]:
         one_way = "not received" if link["one_way"] else ""
         links.add_row(f"{link['from']} to {link['to']}", faults or "none", one_way)
     yield links
-    if "support" in now:
-        tilt_deg, way_cm = (
-            degrees(now["support"]["tilt_rad"]),
-            100.0 * now["support"]["translation_m"],
+    if "support" in status:
+        tilt_deg, translation_cm = (
+            degrees(status["support"]["tilt_rad"]),
+            100.0 * status["support"]["translation_m"],
         )
-        yield f"support: tilt {tilt_deg:+.2f}°, translation {way_cm:+.2f} cm"
-    if "realtime" in now:
-        yield _deadlines(now["realtime"], now["tick_s"])
-    for storm in now["storms"]:
-        yield str(FrameFlood(storm["origin"], storm["per_s"], Reason(storm["reason"])))
+        yield f"support: tilt {tilt_deg:+.2f}°, translation {translation_cm:+.2f} cm"
+    if "realtime" in status:
+        yield _deadlines(status["realtime"], status["tick_s"])
+    for flood in status["storms"]:
+        yield str(FrameFlood(flood["origin"], flood["per_s"], Reason(flood["reason"])))
 
 
-def _headline(now: dict[str, Any]) -> Iterator[str]:
+def _headline(status: dict[str, Any]) -> Iterator[str]:
     """Yield the tick, the phase of the run, and the boards that are late or missing.
 
     `waits_for` is not used: it lists every board that is still computing the open tick.
     """
-    yield f"tick {now['tick']} ({now['tick'] * now['tick_s']:.3f} s)"
-    if not now.get("begun", True):
+    yield f"tick {status['tick']} ({status['tick'] * status['tick_s']:.3f} s)"
+    if not status.get("begun", True):
         yield "not started"
-    elif now["tick"] < 0:
+    elif status["tick"] < 0:
         yield "warm-up"
-    if awaited := [*now.get("late", ()), *now.get("missing", ())]:
+    if awaited := [*status.get("late", ()), *status.get("missing", ())]:
         yield f"waits for {', '.join(awaited)}"
-    elif now.get("unlinked"):
-        yield f"waits for the links of {', '.join(now['unlinked'])}"
-    if stale := [board["joint"] for board in now.get("realtime", ()) if board.get("stale")]:
+    elif status.get("unlinked"):
+        yield f"waits for the links of {', '.join(status['unlinked'])}"
+    if stale := [board["joint"] for board in status.get("realtime", ()) if board.get("stale")]:
         yield f"no current torque from {', '.join(stale)}"
-    if now.get("held"):
+    if status.get("held"):
         yield "paused, continue with decmesh resume or decmesh step"
 
 
@@ -70,15 +70,15 @@ def _boards(boards: list[dict[str, Any]]) -> Table:
         torque = f"{board['torque_nm']:.2f}" if "torque_nm" in board else "-"
         enabled = "yes" if board["enabled"] else "no"
         fault = str(board["fault"]["code"]) if board["fault"] else "-"
-        # The plant learns of a board by admitting it, and of its state by its first torque frame.
+        # A board is admitted before its first torque frame reports its state.
         state = "enrolled" if board["state"] == "enrolling" else board["state"]
-        about = board["joint"], str(board["incarnation"] or "-"), state
-        table.add_row(*about, enabled, torque, fault)
+        cells = board["joint"], str(board["incarnation"] or "-"), state
+        table.add_row(*cells, enabled, torque, fault)
     return table
 
 
 def _troubles(board: dict[str, Any]) -> Iterator[str]:
-    """What a board counts that is not 0, and what has failed on it."""
+    """Yield a board's module, non-zero counters and failures."""
     if board.get("socket"):
         yield "empty socket" if board["module"] is None else f"module {board['module']}"
     counted = [f"{name} {count}" for name, count in board["counters"].items() if count]
@@ -96,7 +96,7 @@ def _troubles(board: dict[str, Any]) -> Iterator[str]:
 
 
 def _deadlines(boards: list[dict[str, Any]], tick_s: float) -> Table:
-    """How boards in realtime keep their time."""
+    """Return the table of the boards' deadline statistics in realtime mode."""
     table = Table("board", "rate", "missed", "max wake-up delay (ms)", "torque age (ms)", box=None)
     for board in boards:
         age_ticks = board["torque_age_ticks"]

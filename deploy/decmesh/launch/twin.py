@@ -1,7 +1,7 @@
-"""The twin: the same boards and the same plant in one process, exchanging the same bytes.
+"""The in-process run (twin): the same boards and plant in one process, exchanging the same bytes.
 
-A board cannot tell whether its frames came over Zenoh or from here, so the trajectory is the same
-to the bit, and a run can be studied in a debugger.
+A board behaves identically whether its frames come over Zenoh or from here. The trajectory is
+therefore bit-identical, and a run can be inspected in a debugger.
 """
 
 import gc
@@ -42,8 +42,8 @@ class BoardFactory(Protocol[F_co]):
 class Twin(Generic[F]):
     """One robot in one process.
 
-    `tick` and `run` play it as it is. A replay, or whoever disturbs it, plays the same steps with
-    others in between: `boundary`, `lockstep.open`, `take`, `pass_on`, `lockstep.close`.
+    `tick` and `run` simulate it normally. Replay and fault injection call the individual steps and
+    add their own in between: `boundary`, `lockstep.open`, `take`, `pass_on`, `lockstep.close`.
     """
 
     def __init__(
@@ -54,9 +54,9 @@ class Twin(Generic[F]):
         empty: bool = False,
         custom: CustomParts = EXECUTED,
     ) -> None:
-        """Plug in a board for every joint; for none if it is to be `empty`.
+        """Create the plant and, unless `empty`, plug in a board at every joint.
 
-        Raises `ScenarioError` when a controller's file is not the one that the scenario means.
+        Raises `ScenarioError` if a controller's file does not match the scenario.
         """
         self.scenario = scenario
         self._factory = partial(factory, custom=custom)
@@ -66,33 +66,33 @@ class Twin(Generic[F]):
         self.lockstep = Lockstep(Plant(plant_config(scenario), run_id=run_id(scenario.digest)))
         self.boards: list[F | None] = [None] * len(scenario.joints)
         self._incarnations = [0] * len(scenario.joints)
-        near = scenario.near
+        adjacency = scenario.near
         self._cables = [
-            [(place, other, near[other].index(board)) for place, other in enumerate(others)]
-            for board, others in enumerate(near)
+            [(link, other, adjacency[other].index(board)) for link, other in enumerate(neighbours)]
+            for board, neighbours in enumerate(adjacency)
         ]
-        """Of each board and each of its links: its number here, the neighbour, its number there."""
+        """For each link of each board: its index, the neighbour, and its index at the neighbour."""
         self.thinking = 0
-        """The board that was asked last, for whoever wonders who does not come back."""
+        """The board that was called last, for reporting which one hangs."""
         if not empty:
             for board in scenario.built_in:
                 self.plug(board)
 
     def run(self) -> Iterator[TickRecord]:
-        """Play ticks, warm-up included, until the run is over."""
+        """Yield the record of every tick, including warm-up, until the run is over."""
         with no_collector():
             while not self.lockstep.plant.over:
                 yield self.tick()
 
     def tick(self) -> TickRecord:
-        """Play one tick of all processes, in an order that no board can notice."""
+        """Run one tick of all boards and the plant. The order of the boards has no effect."""
         self.think()
         return self.lockstep.close()
 
     def think(self) -> None:
-        """Open a tick, and have every board think. What they do not come back from can be stopped.
+        """Open a tick and step every board. It is safe to interrupt a board that hangs here.
 
-        The body has not moved yet: `lockstep.close` does that.
+        The body does not move until `lockstep.close` is called.
         """
         self.boundary(self.plug)
         for board, payload in self.lockstep.open():
@@ -105,7 +105,7 @@ class Twin(Generic[F]):
             self.pass_on(board, actuation.links)
 
     def boundary(self, plug: Callable[[int], None]) -> None:
-        """Between two ticks: take away or `plug` in the board that the plant asks for."""
+        """Between two ticks, remove a board or call `plug` for one, as the plant requests."""
         match self.lockstep.plant.begin():
             case None:
                 pass
@@ -121,76 +121,79 @@ class Twin(Generic[F]):
         return actuation
 
     def take(self, board: int, actuation: Actuation) -> None:
-        """Give the plant a board's answer to the open tick."""
+        """Pass a board's faults and torque frame for the open tick to the plant."""
         for fault in actuation.faults:
             self.lockstep.report(board, fault)
         self.lockstep.answer(board, actuation.torque)
 
     def pass_on(self, sender: int, frames: Sequence[bytes]) -> None:
-        """Bring each neighbour of a board its link frame; an empty one is not known."""
-        for place, receiver, link in self._cables[sender]:
+        """Deliver a board's link frames to its neighbours, skipping empty (unknown) frames."""
+        for sender_link, receiver, receiver_link in self._cables[sender]:
             firmware = self.boards[receiver]
-            if firmware is not None and frames[place]:
-                firmware.hear(link, frames[place])
+            if firmware is not None and frames[sender_link]:
+                firmware.hear(receiver_link, frames[sender_link])
 
     def deliver(self, sender: int, receiver: int, frame: bytes) -> None:
-        """Bring a link frame to the board of the joint that it is for, if there is one."""
+        """Deliver one link frame, if the receiving joint has a board."""
         firmware = self.boards[receiver]
         if firmware is not None:
             firmware.hear(firmware.config.neighbours.index(sender), frame)
 
     def plug(self, board: int) -> None:
-        """Put in a board that has just been switched on, if the joint has none."""
+        """Boot and admit a new board, unless the joint already has one."""
         if self.boards[board] is None:
             self.admit(self.boot(board))
 
     def boot(self, board: int) -> F:
-        """Switch on the next board of a joint, without letting it in."""
+        """Build the next incarnation of a joint's board without admitting it."""
         self._incarnations[board] += 1
         self.thinking = board
         return self.assembled(board, self._incarnations[board])
 
     def assembled(self, board: int, incarnation: int) -> F:
-        """A board of a joint, as if it were its `incarnation`-th."""
+        """Build the given incarnation of a joint's board."""
         config, plant = self._configs[board], self.lockstep.plant
         if module := plant.sockets.modules.get(board):
             config = board_config(self.scenario, config.joint, module)
         return self._factory(config, plant.run_id, incarnation)
 
     def admit(self, firmware: F) -> None:
-        """Give a joint to a board."""
+        """Admit a board to its joint."""
         board = firmware.config.index
         self.boards[board] = firmware
         self.lockstep.plant.admit(board, firmware.incarnation)
 
     def remove(self, board: int, why: Why) -> None:
-        """Take a board away."""
+        """Remove the board of a joint."""
         self.boards[board] = None
         self.lockstep.remove(board, why)
 
 
 @contextmanager
 def no_collector() -> Iterator[None]:
-    """Leave all memory to reference counts meanwhile.
+    """Disable the cyclic garbage collector within the context.
 
-    No tick makes a cycle (a test counts), and the collector would look again and again at every
-    sample that every board keeps: with hundreds of boards, a fifth of the time.
+    Ticks create no reference cycles (a test checks this), and the collector would repeatedly scan
+    every sample that the boards keep. With hundreds of boards, that takes a fifth of the time.
     """
-    was_on = gc.isenabled()
+    was_enabled = gc.isenabled()
     gc.disable()
     try:
         yield
     finally:
-        if was_on:
+        if was_enabled:
             gc.enable()
 
 
 def run_twin(
     scenario: Scenario, reports: list[tuple[int, Report]] | None = None
 ) -> tuple[list[TickRecord], Outcome]:
-    """Play a whole run and return what a spool would hold; append board reports to `reports`."""
+    """Simulate a whole run and return its tick records and outcome.
+
+    Board reports are appended to `reports`.
+    """
     twin = Twin(scenario, build_board)
-    records, sent = [], TwinReports(scenario, twin.boards)
+    records, collector = [], TwinReports(scenario, twin.boards)
     payloads: list[tuple[int, bytes]] = []
     started = time.perf_counter()
     for record in twin.run():
@@ -198,7 +201,7 @@ def run_twin(
             started = time.perf_counter()
         records.append(record)
         if scenario.emulated:
-            payloads += sent.loads(final=twin.lockstep.plant.over)
+            payloads += collector.loads(final=twin.lockstep.plant.over)
     if reports is not None:
         reports += ((board, decode_report(payload)) for board, payload in payloads)
     return records, twin.lockstep.plant.outcome(time.perf_counter() - started)

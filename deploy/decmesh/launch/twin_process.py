@@ -1,7 +1,9 @@
-"""`python -m decmesh.launch.twin_process --scenario RUN/scenario.json --spool FILE`: a twin.
+"""The process of an in-process run.
 
-A process of its own, because controllers run in it, and whatever they do to it, to its folder, its
-output or its end, is no affair of whoever started it. By hand it can be run in a debugger.
+    python -m decmesh.launch.twin_process --scenario RUN/scenario.json --spool FILE
+
+It is separate from the launcher because custom controllers run in it, and they may change its
+working directory, print, or exit. It can also be started manually, for example in a debugger.
 """
 
 import argparse
@@ -38,9 +40,9 @@ Tell = Callable[[str], None]
 
 
 def main() -> int:
-    """Play a twin, and return its exit code."""
+    """Run the scenario given on the command line and return the exit code."""
     arguments = _arguments()
-    words = output_apart()  # What a controller prints is none of our output.
+    output = output_apart()  # Keeps the prints of controllers out of the progress output.
     try:
         stop_on_signals()
         if arguments.lifeline:
@@ -49,7 +51,7 @@ def main() -> int:
         if problem := create_spool_folder(arguments.spool):
             _tell(f"twin: {problem}")
             return ExitCode.NO_OUTPUT
-        console = Console(words if arguments.progress else None)
+        console = Console(output if arguments.progress else None)
         return play(scenario, arguments.spool, console, _tell)
     except ScenarioError as error:
         print(error, file=sys.stderr)
@@ -61,38 +63,41 @@ def main() -> int:
         return ExitCode.STOPPED
 
 
-def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> ExitCode:
-    """Play a whole run into a spool; return the exit code of the run.
+def play(scenario: Scenario, spool_file: Path, console: Console, log: Tell) -> ExitCode:
+    """Simulate a whole run, write it to a spool and return its exit code.
 
-    Raises `ScenarioError` when a controller's file is not the one that the scenario means.
+    Raises `ScenarioError` if a controller's file does not match the scenario.
     """
     for joint in scenario.rig.commands:
-        tell(f"{joint}: an in-process run uses the built-in board instead of the external program")
+        log(f"{joint}: an in-process run uses the built-in board instead of the external program")
     twin = Twin(scenario, build_board, empty=True)
     plant = twin.lockstep.plant
     reports = TwinReports(scenario, twin.boards)
     released_s: float | None = None
     cut_short = None
 
-    def stuck(where: str) -> None:
-        tell(f"{scenario.joints[twin.thinking]}: stuck in tick {plant.tick}, in {where}")
+    def report_hang(location: str) -> None:
+        log(f"{scenario.joints[twin.thinking]}: stuck in tick {plant.tick}, in {location}")
 
-    with SpoolWriter(spool_file, scenario, facts("twin", scenario), tell) as spool:
+    with SpoolWriter(spool_file, scenario, facts("twin", scenario), log) as spool:
         try:
-            with Watchdog(lambda: plant.tick * plant.size + twin.thinking, stuck), no_collector():
+            with (
+                Watchdog(lambda: plant.tick * plant.size + twin.thinking, report_hang),
+                no_collector(),
+            ):
                 for board in scenario.built_in:
                     twin.plug(board)
                 while not plant.over:
                     if plant.tick == 0:
                         released_s = time.monotonic()
-                    twin.think()  # Somebody's controller may never come back: a stop ends it.
+                    twin.think()  # A custom controller may hang, so signals must get through.
                     with signals_deferred:
                         record = twin.lockstep.close()
                         spool.append(record, None)
                         if scenario.emulated:
                             _keep(reports, spool)
                     console.show(record.tick, released_s)
-                    _tell_faults(twin, record, tell)
+                    _tell_faults(twin, record, log)
         except StoppedError:
             cut_short = STOPPED
         with signals_deferred:
@@ -102,7 +107,7 @@ def play(scenario: Scenario, spool_file: Path, console: Console, tell: Tell) -> 
             spool.close(outcome)
     console.say(f"{outcome.tick} {outcome.wall_s:.6f}")
     if outcome.ending not in (COMPLETE, STOPPED):
-        tell(last_line(outcome, scenario.run.tick_s))
+        log(last_line(outcome, scenario.run.tick_s))
     return exit_code(outcome.ending, plant.lost)
 
 
@@ -113,8 +118,8 @@ def _keep(reports: TwinReports, spool: SpoolWriter, *, final: bool = False) -> N
         spool.keep_realtime(board, payload)
 
 
-def _tell_faults(twin: Twin[Firmware], record: TickRecord, tell: Tell) -> None:
-    """Say what a board process would have said of its failure."""
+def _tell_faults(twin: Twin[Firmware], record: TickRecord, log: Tell) -> None:
+    """Log the board faults of a tick as a board process would."""
     for event in record.events:
         if isinstance(event, BoardFault):
             firmware = twin.boards[event.board]
@@ -122,7 +127,7 @@ def _tell_faults(twin: Twin[Firmware], record: TickRecord, tell: Tell) -> None:
             assert firmware.fault is not None
             fault = firmware.fault
             joint = firmware.config.joint
-            tell(f"{joint}: fault {fault.code} in tick {record.tick}\n{fault.trace}")
+            log(f"{joint}: fault {fault.code} in tick {record.tick}\n{fault.trace}")
 
 
 def _tell(line: str) -> None:

@@ -1,4 +1,4 @@
-"""Collects, in an in-process run, what the processes of a robot with emulated boards would send."""
+"""Collects, in an in-process run, the reports that emulated boards' processes would send."""
 
 from collections.abc import Iterator, Sequence
 
@@ -11,10 +11,10 @@ Sent = Iterator[tuple[int, bytes]]
 
 
 class TwinReports:
-    """Call `loads` and `forwarded` after every tick. They do nothing without emulated boards."""
+    """The reports of emulated boards. Call `loads` and `forwarded` after every tick."""
 
     def __init__(self, scenario: Scenario, boards: Sequence[Firmware | None]) -> None:
-        """`boards` is the run's own list, which changes with every plug."""
+        """Keep a reference to `boards`, the run's own list, which changes with every plug."""
         self._boards, self._emulated = boards, sorted(scenario.emulated)
         self._custom_links = [
             (receiver, scenario.near[receiver].index(sender))
@@ -33,4 +33,4 @@ class TwinReports:
         """Yield the link frames received from custom ELF files, which a replay cannot compute."""
         for board, link in self._custom_links:
             if (firmware := self._boards[board]) is not None:
-                yield from ((board, encode(heard)) for heard in firmware.heard_frames(link))
+                yield from ((board, encode(frame)) for frame in firmware.heard_frames(link))

@@ -1,10 +1,10 @@
-"""Many independent pieces of work on all cores; one that is stopped keeps what is done.
+"""A worker pool that runs independent tasks on all cores and keeps finished results if stopped.
 
-Rule 1: a piece of work is a value, its result another, so what comes out does not depend on how
-        many cores there were, or on who was first.
-Rule 2: no worker outlives this process, and none is waited for in vain.
-Rule 3: a worker that is killed is replaced, and its piece is done again. A piece that several die
-        of, or that ends a worker by itself, is given up.
+1. Tasks and results are plain values, so results do not depend on the number of cores or on the
+   order of completion.
+2. No worker outlives this process, and the pool never waits for a dead worker.
+3. A killed worker is replaced and its task is retried. A task is abandoned if several workers are
+   killed while running it, or if it makes a worker exit.
 """
 
 import os
@@ -26,26 +26,26 @@ from protocol.process.stop_signals import StoppedError
 Work = TypeVar("Work")
 Result = TypeVar("Result")
 DEATHS_MAX = 3
-"""So many workers die of one piece before it is given up."""
+"""Number of workers killed while running a task after which the task is abandoned."""
 
 
 class LostWorkError(FailedError):
-    """A piece of work that ends whoever does it."""
+    """A task was abandoned because the workers that ran it died."""
 
     def __init__(self, code: int | None = None) -> None:
-        """`code`: the exit code of the last who died of it, if that is known."""
+        """Build the message. `code` is the exit code of the last worker, if known."""
         ended = "ended" if code is None else f"ended with code {code}"
         line = f"a worker {ended}; if there is no traceback above, it may have run out of memory"
         super().__init__(ExitCode.FAILED, line)
 
 
-def insist(_piece: object, error: LostWorkError) -> Any:
-    """Do not go on without the result of a piece. Raises `LostWorkError`."""
+def insist(_task: object, error: LostWorkError) -> Any:
+    """Raise the `LostWorkError`. This is the default handler for an abandoned task."""
     raise error
 
 
 class WorkerPool(Protocol[Work, Result]):
-    """Somebody who does pieces of one kind of work. A context: on leaving it, all are sent home."""
+    """A pool that applies one function to tasks. Leaving its context stops the workers."""
 
     def __enter__(self) -> Self: ...
 
@@ -53,28 +53,28 @@ class WorkerPool(Protocol[Work, Result]):
 
     def do(
         self,
-        pieces: Iterable[Work],
+        tasks: Iterable[Work],
         on_result: Callable[[Result], object],
-        given_up: Callable[[Work, LostWorkError], Result] = insist,
+        on_lost: Callable[[Work, LostWorkError], Result] = insist,
     ) -> tuple[list[Result], bool]:
-        """Do all pieces; return the results as they came, and whether they are all there.
+        """Run all tasks; return the results in order of completion, and whether they are complete.
 
-        They are not when a `StoppedError` comes up meanwhile. `on_result` is called with each.
-        Pieces are taken when there is somebody to do them. `given_up` says what stands for one that
-        cannot be done; else `LostWorkError` is raised.
+        A `StoppedError` ends the call early with incomplete results. `on_result` is called with
+        each result. `tasks` is consumed lazily, as workers become free. `on_lost` returns a
+        substitute result for an abandoned task; by default, `LostWorkError` is raised.
         """
         ...
 
 
 class LocalPool(Generic[Work, Result]):
-    """A process on each core of this machine, for as long as there is something to do."""
+    """A pool with up to one worker process per core of this machine, started on demand."""
 
     def __init__(self, work: Callable[[Work], Result]) -> None:
         self._work = work
         self._workers: dict[Any, SpawnProcess] = {}
         self._idle: list[Any] = []
         self._busy: dict[Any, tuple[Work, int]] = {}
-        """By connection: the piece, and how many have died of it before."""
+        """For each busy connection: its task, and the number of workers that died running it."""
         self._most = machine.cores()
 
     def __enter__(self) -> Self:
@@ -88,77 +88,77 @@ class LocalPool(Generic[Work, Result]):
 
     def do(
         self,
-        pieces: Iterable[Work],
+        tasks: Iterable[Work],
         on_result: Callable[[Result], object],
-        given_up: Callable[[Work, LostWorkError], Result] = insist,
+        on_lost: Callable[[Work, LostWorkError], Result] = insist,
     ) -> tuple[list[Result], bool]:
-        """Do all pieces; see `WorkerPool.do`."""
+        """Run all tasks; see `WorkerPool.do`."""
         results: list[Result] = []
-        todo = ((piece, 0) for piece in pieces)
-        again: list[tuple[Work, int]] = []
+        todo = ((task, 0) for task in tasks)
+        retries: list[tuple[Work, int]] = []
         try:
             while True:
-                room = self._most - len(self._busy)
-                for piece, deaths in islice(chain(_taken(again), todo), room):
-                    self._give(piece, deaths)
+                free_slots = self._most - len(self._busy)
+                for task, deaths in islice(chain(_taken(retries), todo), free_slots):
+                    self._give(task, deaths)
                 if not self._busy:
                     return results, True
-                for piece, deaths, answer in self._answers():
-                    if not isinstance(answer, LostWorkError):
-                        results.append(answer)
+                for task, deaths, result in self._answers():
+                    if not isinstance(result, LostWorkError):
+                        results.append(result)
                     elif deaths < DEATHS_MAX:
-                        again.append((piece, deaths))
+                        retries.append((task, deaths))
                         continue
                     else:
-                        results.append(given_up(piece, answer))
+                        results.append(on_lost(task, result))
                     on_result(results[-1])
         except StoppedError:
             return results, False
 
-    def _give(self, piece: Work, deaths: int) -> None:
-        """Have a piece done by somebody who has nothing to do, or is new."""
+    def _give(self, task: Work, deaths: int) -> None:
+        """Send a task to an idle worker, or to a new one."""
         connection = self._idle.pop() if self._idle else self._hire()
-        self._busy[connection] = piece, deaths
-        with suppress(BrokenPipeError):  # It has died, and will be found.
-            connection.send(piece)
+        self._busy[connection] = task, deaths
+        with suppress(BrokenPipeError):  # The worker has died; `_answers` will detect that.
+            connection.send(task)
 
     def _answers(self) -> Iterator[tuple[Work, int, Result | LostWorkError]]:
-        """Wait until somebody is done: pieces, how many have died of each, and results."""
+        """Wait for a worker; yield each finished task, its death count and its result or error."""
         ready: list[Any] = wait(list(self._busy))
         for connection in ready:
-            piece, deaths = self._busy.pop(connection)
+            task, deaths = self._busy.pop(connection)
             try:
-                answer = connection.recv()
+                result = connection.recv()
                 self._idle.append(connection)
             except (EOFError, ConnectionResetError):
                 worker = self._workers.pop(connection)
                 worker.join()
                 connection.close()
-                answer = LostWorkError(worker.exitcode)
+                result = LostWorkError(worker.exitcode)
                 killed = worker.exitcode is not None and worker.exitcode < 0
                 deaths = deaths + 1 if killed else DEATHS_MAX
-            yield piece, deaths, answer
+            yield task, deaths, result
 
     def _hire(self) -> Any:
-        resource_tracker.ensure_running()  # Its start lets interrupts through again.
+        resource_tracker.ensure_running()  # Starting it unblocks SIGINT, so do that first.
         context = get_context("spawn")
-        ours, theirs = context.Pipe()
-        worker = context.Process(target=_serve, args=(self._work, theirs), daemon=True)
+        parent_end, child_end = context.Pipe()
+        worker = context.Process(target=_serve, args=(self._work, child_end), daemon=True)
         with interrupts_held():
             worker.start()
-        theirs.close()
-        self._workers[ours] = worker
-        return ours
+        child_end.close()
+        self._workers[parent_end] = worker
+        return parent_end
 
 
-def _taken(pieces: list[Work]) -> Iterator[Work]:
-    """Take pieces off a list, as many as are wanted."""
-    while pieces:
-        yield pieces.pop()
+def _taken(tasks: list[Work]) -> Iterator[Work]:
+    """Pop tasks from a list as they are requested."""
+    while tasks:
+        yield tasks.pop()
 
 
 def _serve(work: Callable[[Any], Any], connection: "Connection[Any, Any]") -> None:
-    """Do one piece after the other, until this worker is ended; end with the parent."""
+    """Run tasks until this worker is terminated or its parent exits."""
     parent = parent_process()
     assert parent is not None
 
@@ -173,9 +173,9 @@ def _serve(work: Callable[[Any], Any], connection: "Connection[Any, Any]") -> No
 
 @contextmanager
 def interrupts_held() -> Iterator[None]:
-    """Start processes that never see a Ctrl-C: it is their parent's to answer, from the first."""
-    before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+    """Block SIGINT, so that processes started in the context leave Ctrl-C to their parent."""
+    old_mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
     try:
         yield
     finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+        signal.pthread_sigmask(signal.SIG_SETMASK, old_mask)

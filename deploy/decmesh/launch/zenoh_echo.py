@@ -1,6 +1,6 @@
-"""`python -m decmesh.launch.zenoh_echo HOST PORT`: a message between two sessions of this machine.
+"""`python -m decmesh.launch.zenoh_echo HOST PORT`: a loopback test between two Zenoh sessions.
 
-A process of its own, for `decmesh doctor`: whatever Zenoh does here, it can be ended from outside.
+`decmesh doctor` runs it as a separate process, which can be killed if Zenoh hangs.
 """
 
 import json
@@ -20,18 +20,20 @@ WITHIN_S = 5.0
 
 
 def main(host: str, port: int) -> int:
-    """Send one frame between two sessions set up as a plant's and a board's; print the ms."""
+    """Send one frame from a plant session to a board session and print its latency in ms."""
     set_runtime_threads()
     rig = Rig("doctor", host, port, 1)
     configs = [
         zenoh.Config.from_json5(json.dumps(c))
         for c in (plant_session(rig), board_session(rig, 0, ()))
     ]
-    heard: SimpleQueue[zenoh.Sample] = SimpleQueue()
+    received: SimpleQueue[zenoh.Sample] = SimpleQueue()
     deadline = time.monotonic() + WITHIN_S
     with zenoh.open(configs[0]) as plant, zenoh.open(configs[1]) as board:
         key = keys.observation(rig.name, JOINT)
-        _heard = board.declare_subscriber(key, zenoh.handlers.Callback(heard.put, indirect=False))
+        _subscriber = board.declare_subscriber(
+            key, zenoh.handlers.Callback(received.put, indirect=False)
+        )
         sender = publisher(plant, key)
         while not is_up(sender):
             if time.monotonic() > deadline:
@@ -41,7 +43,7 @@ def main(host: str, port: int) -> int:
         sent_ns = time.monotonic_ns()
         sender.put(b"are you there?")
         try:
-            heard.get(timeout=WITHIN_S)
+            received.get(timeout=WITHIN_S)
         except Empty:
             print(f"a message did not arrive within {WITHIN_S:g} s")
             return ExitCode.NO_NETWORK
