@@ -1,7 +1,6 @@
-"""A run as a film, and as it was at one moment: body, network and election, in step with plots.
+"""Videos and still images of a run: body, network and election, synchronised with plots.
 
-Rule: everything on it is what the recording says of a tick (`decmesh.live.recorded_run`), as on the
-      page in the browser, with the same colours.
+The images use the same data (`decmesh.live.recorded_run`) and colours as the live page.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -43,7 +42,7 @@ from protocol.robot.states import State
 
 FRAMES_PER_S = 20
 SIZE_IN, DOTS_PER_INCH = (9.6, 5.4), 100
-"""960 by 540 dots, for slides; ffmpeg wants even numbers."""
+"""960 by 540 pixels, for slides. ffmpeg requires even dimensions."""
 FRAMES_MAX = 60 * FRAMES_PER_S
 """A longer run becomes a time-lapse of one minute."""
 RUNNING, IMPAIRED, FAULT = (
@@ -55,7 +54,7 @@ ERROR_FLOOR_DEG, ERROR_TOP_DEG = 0.01, 100.0
 
 
 class Film:
-    """One figure for all moments of a run; `show` puts it to another."""
+    """A figure that is reused for every frame of a run. `show` redraws it for another tick."""
 
     def __init__(self, recording: Recording) -> None:
         self._run = RecordedRun("", recording)
@@ -74,7 +73,7 @@ class Film:
         )
         self.show(0)
         self.figure.draw_without_rendering()
-        self.figure.set_layout_engine("none")  # Nothing moves but the robot.
+        self.figure.set_layout_engine("none")  # Freeze the layout between frames.
 
     def show(self, tick: int) -> None:
         """Draw the robot as it was at the start of a tick."""
@@ -85,18 +84,24 @@ class Film:
             line.set_xdata([robot.time_s, robot.time_s])
 
     def _plot(self, plots: Sequence[Axes]) -> None:
-        """What stays: links in space and torques, over time."""
+        """Draw the static plots: segment angles and joint torques over time."""
         run = self._run.run
         angles, torques = plots
         names = run.scenario.link_names
         for axes, (rows, values) in (
-            (angles, min_max(run.ticks, lambda at: np.degrees(run.rows(at).orientations_rad[:-1]))),
-            (torques, min_max(run.ticks, lambda at: run.torques_nm[at])),
+            (
+                angles,
+                min_max(run.ticks, lambda block: np.degrees(run.rows(block).orientations_rad[:-1])),
+            ),
+            (torques, min_max(run.ticks, lambda block: run.torques_nm[block])),
         ):
             times_s = (run.start_tick + rows) * run.tick_s
             for segment in labelled_rows(len(names), LABELS_MAX):
-                look = {"color": board_colour(segment, len(run.joints)), "label": names[segment]}
-                axes.plot(times_s[:, segment], values[:, segment], **look)
+                line_style = {
+                    "color": board_colour(segment, len(run.joints)),
+                    "label": names[segment],
+                }
+                axes.plot(times_s[:, segment], values[:, segment], **line_style)
         angles.set_title("Segment angles (°)", loc="left")
         torques.set_title("Joint torques (N m)", loc="left")
         torques.set_xlabel("Time (s)")
@@ -128,14 +133,14 @@ class Film:
         axes.text(0.5, 0.0, KEY, transform=axes.transAxes, ha="center", va="top", color=INK)
 
     def _draw_network(self, robot: RobotView) -> None:
-        """Boards with their links; and the error with which each went into the election."""
-        axes, places = self._network, {one.joint: i for i, one in enumerate(robot.boards)}
+        """Draw the boards, their links, and the error with which each entered the election."""
+        axes, rows = self._network, {board.joint: i for i, board in enumerate(robot.boards)}
         axes.clear()
-        axes.set(ylim=(-0.6, len(places) - 0.4), xlim=(-0.6, 4.6))
+        axes.set(ylim=(-0.6, len(rows) - 0.4), xlim=(-0.6, 4.6))
         axes.set_axis_off()
         axes.set_title("Election: the joint with the largest error is enabled", loc="left")
         for link in robot.links:
-            _draw_link(axes, link, places[link.sender], places[link.receiver])
+            _draw_link(axes, link, rows[link.sender], rows[link.receiver])
         for i, board in enumerate(robot.boards):
             _draw_board(axes, (0.0, i), board, size=11.0)
             axes.text(0.35, i, board.joint, va="center")
@@ -143,12 +148,16 @@ class Film:
                 _draw_error(axes, i, board)
 
 
-def _draw_board(axes: Axes, at: tuple[float, float], board: BoardView, *, size: float) -> None:
-    """A dot in the colour of its state; a ring says that it may move."""
+def _draw_board(
+    axes: Axes, position: tuple[float, float], board: BoardView, *, size: float
+) -> None:
+    """Draw a dot in the colour of the board's state, with a ring if it is enabled."""
     if board.enabled:
-        axes.plot(*at, "o", color="white", markeredgecolor=INK, markersize=1.5 * size, zorder=3)
+        axes.plot(
+            *position, "o", color="white", markeredgecolor=INK, markersize=1.5 * size, zorder=3
+        )
     colour = BOARD_COLOURS[STATES.get(board.state, 0)]
-    axes.plot(*at, "o", color=colour, markeredgecolor=INK, markersize=size, zorder=4)
+    axes.plot(*position, "o", color=colour, markeredgecolor=INK, markersize=size, zorder=4)
 
 
 def _draw_link(axes: Axes, link: LinkView, sender: int, receiver: int) -> None:
@@ -162,41 +171,41 @@ def _draw_link(axes: Axes, link: LinkView, sender: int, receiver: int) -> None:
 
 
 def _draw_error(axes: Axes, row: int, board: BoardView) -> None:
-    """A bar on a logarithmic scale, and whom the board takes for the worst by now."""
-    own, last = board.rounds[0].error_deg or 0.0, board.rounds[-1]
-    share = np.log(max(own, ERROR_FLOOR_DEG) / ERROR_FLOOR_DEG)
+    """Draw the board's error as a bar on a logarithmic scale, and its latest best candidate."""
+    error_deg, last = board.rounds[0].error_deg or 0.0, board.rounds[-1]
+    share = np.log(max(error_deg, ERROR_FLOOR_DEG) / ERROR_FLOOR_DEG)
     share = min(1.0, share / np.log(ERROR_TOP_DEG / ERROR_FLOOR_DEG))
     axes.barh(row, 1.3 * share, left=1.4, height=0.5, color=RUNNING if board.enabled else PALE)
-    axes.text(2.8, row, f"{own:.2g}°", va="center")
+    axes.text(2.8, row, f"{error_deg:.2g}°", va="center")
     axes.text(3.4, row, f"candidate: {last.joint}", va="center", color=INK)
 
 
 def frames(run: Trajectory) -> list[int]:
     """Return the ticks of the frames: at real speed, or faster if they exceed `FRAMES_MAX`."""
     count = min(max(2, round(run.ticks * run.tick_s * FRAMES_PER_S)), FRAMES_MAX)
-    shown: list[int] = np.linspace(run.start_tick, run.end_tick, count).round().astype(int).tolist()
-    return shown
+    ticks: list[int] = np.linspace(run.start_tick, run.end_tick, count).round().astype(int).tolist()
+    return ticks
 
 
 def write_film(recording: Recording, folder: Path, on_frame: Callable[[float], object]) -> Path:
-    """Write `motion.mp4`, or `motion.gif` where there is no ffmpeg. Raises OSError."""
+    """Write `motion.mp4`, or `motion.gif` if ffmpeg is not installed. Raises OSError."""
     path = folder / ("motion.mp4" if FFMpegWriter.isAvailable() else "motion.gif")
     with style.context(["default", STYLE]), atomic_file(path) as file:
         film = Film(recording)
 
-        def shown() -> Iterator[Figure]:
+        def figures() -> Iterator[Figure]:
             for tick in frames(recording.trajectory):
                 film.show(tick)
                 yield film.figure
                 on_frame(1)
 
         if path.suffix == ".gif":
-            write_gif(file, map(_pixels, shown()), 1e3 / FRAMES_PER_S)
+            write_gif(file, map(_pixels, figures()), 1e3 / FRAMES_PER_S)
         else:
             # ffmpeg cannot infer the format from the temporary name.
             writer = FFMpegWriter(fps=FRAMES_PER_S, extra_args=["-f", "mp4"])
             with writer.saving(film.figure, file.name, DOTS_PER_INCH):
-                for _figure in shown():
+                for _figure in figures():
                     writer.grab_frame()
     return path
 

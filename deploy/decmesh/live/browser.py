@@ -1,4 +1,4 @@
-"""Opening the page in a browser, where somebody sits before a screen."""
+"""Opening the live page in a browser, if the machine has a display."""
 
 import atexit
 import os
@@ -13,16 +13,16 @@ SCREENS = ("DISPLAY", "WAYLAND_DISPLAY")
 
 
 def open_browser(address: str) -> None:
-    """Open an address that others are not to know.
+    """Open a secret URL in the browser.
 
-    Everybody on a machine can read what programs are started with. So the browser is started with a
-    file that only its user can read, and that leads on.
+    Command lines are visible to all users of a machine. The browser is therefore started with a
+    file that only its owner can read, and that redirects to the URL.
     """
     if sys.platform != "darwin" and not any(map(os.environ.get, SCREENS)):
         return
     file = folder() / f"page-{os.getpid()}.html"
     atexit.register(Path.unlink, file, missing_ok=True)
-    leads = f'<!DOCTYPE html><meta http-equiv="refresh" content="0; url={escape(address)}">'
-    file.write_text(leads, encoding="utf-8")
+    redirect = f'<!DOCTYPE html><meta http-equiv="refresh" content="0; url={escape(address)}">'
+    file.write_text(redirect, encoding="utf-8")
     file.chmod(0o600)
     webbrowser.open(file.as_uri())

@@ -1,6 +1,6 @@
-"""What the page plots over time of a robot, whether it runs or was recorded.
+"""The time plots of the live page, for running robots and recordings.
 
-A point is a list: the time in s, then the values of all lines, plot after plot; None: not known.
+A point is a list: the time in s, then the values of all lines, plot by plot. None means unknown.
 """
 
 from collections.abc import Sequence
@@ -10,14 +10,14 @@ from decmesh.live.view import Curves
 from protocol.robot.scenario import Scenario
 
 LINES_MAX = 12
-"""Of a plot: more cannot be told apart."""
+"""Maximum number of lines per plot; more would be indistinguishable."""
 Point = list[float | None]
 
 
 def drawn(count: int) -> list[int]:
-    """Which of so many get a line: all, or some that are evenly apart."""
-    most = min(count, LINES_MAX)
-    return sorted({round(place * (count - 1) / max(most - 1, 1)) for place in range(most)})
+    """Return the indices of the items that get a line: all, or an evenly spaced subset."""
+    lines = min(count, LINES_MAX)
+    return sorted({round(index * (count - 1) / max(lines - 1, 1)) for index in range(lines)})
 
 
 def curves(
@@ -28,19 +28,22 @@ def curves(
     in_realtime: bool,
     with_bus: bool,
 ) -> list[Curves]:
-    """Name every plot and its lines; in realtime no frame is owed, but deadlines are missed."""
-    boards = [joints[place] for place in drawn(len(joints))]
-    found = [
-        Curves("Segment angles", "°", [segments[place] for place in drawn(len(segments))]),
+    """Return the plots with their line names.
+
+    In realtime no frame is due in a fixed tick, so missed deadlines replace packet loss.
+    """
+    boards = [joints[index] for index in drawn(len(joints))]
+    plots = [
+        Curves("Segment angles", "°", [segments[index] for index in drawn(len(segments))]),
         Curves("Control errors", "°", boards),
         Curves("Joint torques", "N m", boards),
     ]
     if in_realtime:
-        found.append(Curves("Deadlines missed", "%", boards))
+        plots.append(Curves("Deadlines missed", "%", boards))
     else:
-        lost = [f"{links[place][0]} → {links[place][1]}" for place in drawn(len(links))]
-        found.append(Curves("Packet loss", "%", lost))
-    return [*found, Curves("Bus load", "%", ["bus"])] if with_bus else found
+        link_names = [f"{links[index][0]} → {links[index][1]}" for index in drawn(len(links))]
+        plots.append(Curves("Packet loss", "%", link_names))
+    return [*plots, Curves("Bus load", "%", ["bus"])] if with_bus else plots
 
 
 def mcu_boards(scenario: Scenario) -> list[int]:
@@ -51,7 +54,7 @@ def mcu_boards(scenario: Scenario) -> list[int]:
 def timeline_setup(scenario: Scenario) -> dict[str, Any]:
     """Describe the parts of the timeline that depend on the scenario."""
     election, emulated = scenario.election, mcu_boards(scenario)
-    names = [scenario.joints[emulated[place]] for place in drawn(len(emulated))]
+    names = [scenario.joints[emulated[index]] for index in drawn(len(emulated))]
     return {
         "joints": scenario.joints,
         "elections": election.enabled,

@@ -25,7 +25,7 @@ class EpochCell(Struct, frozen=True):
     never: int
     """Elections without agreement."""
     rounds: float
-    """Most rounds to agreement."""
+    """Largest number of rounds to agreement."""
     latency_ms: float
     """Longest simulated time to agreement."""
     wall_latency_ms: float
@@ -49,8 +49,8 @@ def epoch_cells(
     first_failed = np.minimum.reduceat(np.where(failed, number, number[-1] + 1), first)
 
     def largest(values: Floats) -> Floats:
-        found: Floats = np.fmax.reduceat(values, first)
-        return found.round(4)
+        maxima: Floats = np.fmax.reduceat(values, first)
+        return maxima.round(4)
 
     columns = (
         np.where(first_failed > number[-1], number[first], first_failed),
@@ -64,4 +64,4 @@ def epoch_cells(
         largest(latency.agreement_ms[rows]),
         largest(latency.wall_agreement_ms[rows]),
     )
-    return [EpochCell(*row) for row in zip(*(one.tolist() for one in columns), strict=True)]
+    return [EpochCell(*row) for row in zip(*(column.tolist() for column in columns), strict=True)]

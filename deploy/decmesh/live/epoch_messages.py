@@ -19,7 +19,7 @@ from protocol.robot.scenario import Scenario
 ON_TIME, LATE, LOST, PENDING, NO_RECEIVER = "on time", "late", "lost", "pending", "no receiver"
 RECEIVED, BROADCAST = "received", "broadcast"
 Delivery = Callable[[int, int, int], tuple[str, int]]
-"""From sender, receiver and sending tick to the status and the ticks by which a frame was late."""
+"""A function from sender, receiver and sending tick to a frame's status and lateness in ticks."""
 
 
 class VoteView(Struct, frozen=True):
@@ -60,7 +60,7 @@ class EpochView(Struct, frozen=True):
     votes: list[VoteView]
     messages: list[MessageView]
     notes: list[str]
-    """How to read the messages of this kind of run."""
+    """Notes that explain the messages of this kind of run."""
 
 
 def epoch_ticks(scenario: Scenario, epoch: int) -> range:
@@ -115,11 +115,11 @@ def _votes(run: Trajectory, epoch: int) -> Iterator[VoteView]:
 
 
 def _broadcasts(votes: list[VoteView], rounds: int) -> Iterator[MessageView]:
-    """A board broadcasts once per round, unless the previous round raised its level."""
-    known: dict[int, tuple[int, float]] = {}
+    """Yield one broadcast per board and round, unless the previous round raised its level."""
+    best: dict[int, tuple[int, float]] = {}
     for vote in votes:
-        before, known[vote.board] = known.get(vote.board), (vote.candidate, vote.error_deg)
-        if vote.round < rounds and (vote.round == 0 or before == known[vote.board]):
+        previous, best[vote.board] = best.get(vote.board), (vote.candidate, vote.error_deg)
+        if vote.round < rounds and (vote.round == 0 or previous == best[vote.board]):
             yield MessageView(vote.round, vote.board, None, BROADCAST, 0, 1)
 
 
@@ -147,7 +147,10 @@ def _frames(run: Trajectory, epoch: int, delivery: Delivery) -> Iterator[Message
 
 
 def _repeated_frames(run: Trajectory, epoch: int) -> Iterator[MessageView]:
-    """In realtime, a receipt shows only that some frame of a neighbour was consumed."""
+    """Yield the votes of a realtime run.
+
+    In realtime, a receipt shows only that some frame of a neighbour was consumed.
+    """
     assert run.receipts is not None
     assert run.scenario.realtime is not None
     rows: dict[tuple[int, int, int], list[int]] = {}

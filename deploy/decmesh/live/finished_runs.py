@@ -1,4 +1,4 @@
-"""Routes for finished runs: how each ended, saving it as a scenario, and repeating it."""
+"""Routes for finished runs: show the outcome, save the run as a scenario, or repeat it."""
 
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -31,7 +31,7 @@ IN_HEADLINE = (VerdictKind.FALL, VerdictKind.DIVERGENCE)
 
 
 class OutcomeView(Struct, frozen=True):
-    """How a run ended."""
+    """The outcome of a run."""
 
     headline: str
     severity: Literal["good", "warned", "bad"]
@@ -43,11 +43,15 @@ class OutcomeView(Struct, frozen=True):
 def outcome_view(recording: Recording, *, can_repeat: bool = False) -> OutcomeView:
     """Describe the end of a run, with the same warnings as its summary."""
     run = recording.trajectory
-    found = verdicts(RunEvidence(run, recording.epochs, recording.realtime))
-    warnings = list(warning_lines(one._asdict() for one in found if one.kind not in IN_HEADLINE))
+    run_verdicts = verdicts(RunEvidence(run, recording.epochs, recording.realtime))
+    warnings = list(
+        warning_lines(
+            verdict._asdict() for verdict in run_verdicts if verdict.kind not in IN_HEADLINE
+        )
+    )
     headline = HEADLINES.get(run.ending, "The recording ends at {}")
     failed = run.ending in (FELL, DIVERGED, CUT_OFF) or any(
-        one.kind in POSTURE_KINDS for one in found
+        verdict.kind in POSTURE_KINDS for verdict in run_verdicts
     )
     return OutcomeView(
         headline=headline.format(f"{run.end_tick * run.tick_s:.3f} s", fix=divergence_fix(run)),
@@ -64,7 +68,10 @@ class FinishedRuns:
     def __init__(
         self, runs: Sequence[tuple[Path, Recording]], repeat: Callable[[], None] | None = None
     ) -> None:
-        """`repeat` starts the run again; only the process that launched it can do that."""
+        """Store the runs and `repeat`, a callback that starts the run again.
+
+        Only the process that launched the run can provide `repeat`.
+        """
         self.runs = runs
         self._repeat = repeat
         self._repeated = Lock()
@@ -79,7 +86,7 @@ class FinishedRuns:
         }
 
     def outcome(self, request: Request) -> OutcomeView:
-        """Return how a run ended."""
+        """Return the outcome of a run."""
         return outcome_view(self._selected(request)[1], can_repeat=self._repeat is not None)
 
     def scenario(self, request: Request) -> dict[str, str | list[str]]:

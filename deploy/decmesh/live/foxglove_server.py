@@ -1,8 +1,9 @@
-"""A running robot for Foxglove and viewers like it, over their WebSocket.
+"""A WebSocket server that streams a running robot to Foxglove and compatible viewers.
 
-Rule 1: it says what `run.mcap` says to viewers, on the same channels, at the page's rate.
-Rule 2: whoever can reach the port may watch, for that protocol has no token; nobody can do anything
-        to the robot there. So it is served on this machine alone, and only when asked for.
+It publishes the same viewer channels as `run.mcap`, at the update rate of the live page.
+
+The protocol has no access token, so any client that reaches the port can watch, although none can
+send commands. The server therefore listens only on the loopback interface, and only on request.
 """
 
 import time
@@ -20,20 +21,20 @@ from decmesh.recording.mcap.log_time import log_time_ns
 from protocol.process.exit_codes import ExitCode
 
 NOBODY_S, NEWS_WITHIN_S = 0.2, 1.0
-"""How often it looks for viewers, and how long it waits for news of a robot that stands still."""
+"""The interval between checks for viewers, and the timeout for updates from a paused robot."""
 
 
 class FoxgloveServer:
-    """Serves one robot until its run is over. A context: on leaving it, the port is free."""
+    """A server for one robot. Use it as a context manager, which releases the port on exit."""
 
     def __init__(self, name: str, port: int) -> None:
-        """`port`: 0 is any that is free. Raises `FailedError`."""
+        """Start the server. Port 0 selects a free port. Raises `FailedError`."""
         try:
-            import foxglove  # noqa: PLC0415 - an extra: 19 MB that few need
+            import foxglove  # noqa: PLC0415 - an optional 19 MB dependency
             from foxglove.websocket import Capability  # noqa: PLC0415 - as above
         except ImportError as error:
             raise missing_extra("foxglove", "--foxglove") from error
-        # Kept, for channels are served as long as somebody holds it.
+        # Channels are served only while a reference to the context exists.
         context = self._context = foxglove.Context()
         self._channels = {
             topic: foxglove.Channel(topic, schema=kind.schema(()), context=context)
@@ -44,13 +45,13 @@ class FoxgloveServer:
                 name=name, host=LOOPBACK, port=port, capabilities=[Capability.Time], context=context
             )
         except RuntimeError as error:
-            why = str(error).removeprefix("FoxgloveError: ")
-            line = f"cannot serve Foxglove on port {port}: {why}; choose another --port"
-            raise FailedError(ExitCode.NO_NETWORK, line) from error
+            reason = str(error).removeprefix("FoxgloveError: ")
+            message = f"cannot serve Foxglove on port {port}: {reason}; choose another --port"
+            raise FailedError(ExitCode.NO_NETWORK, message) from error
 
     @property
     def address(self) -> str:
-        """What to open in Foxglove."""
+        """The URL to open in Foxglove."""
         return f"ws://{LOOPBACK}:{self._server.port}"
 
     def __enter__(self) -> Self:
@@ -60,19 +61,19 @@ class FoxgloveServer:
         self._server.stop()
 
     def show(self, robot: RunningRobot) -> None:
-        """Tell whoever watches how the robot is, until it is over."""
+        """Stream the robot's state to the connected viewers until the run is over."""
         points = events = 0
         while not robot.over:
             if not any(channel.has_sinks() for channel in self._channels.values()):
                 time.sleep(NOBODY_S)
                 continue
-            news = robot.news(points, events, NEWS_WITHIN_S)
-            points, events = news["number"], events + len(news["events"])
+            update = robot.news(points, events, NEWS_WITHIN_S)
+            points, events = update["number"], events + len(update["events"])
             status = robot.status
-            for event in news["events"]:
-                at_ns = log_time_ns(event.tick, status["tick_s"])
+            for event in update["events"]:
+                time_ns = log_time_ns(event.tick, status["tick_s"])
                 level = viewers.WARNING if event.kind == TROUBLE else viewers.INFORMATION
-                self._say(topics.LOG, viewers.log(at_ns, level, event.words), at_ns)
+                self._say(topics.LOG, viewers.log(time_ns, level, event.words), time_ns)
             self._show(status)
 
     def _show(self, status: dict[str, Any]) -> None:
@@ -84,7 +85,7 @@ class FoxgloveServer:
         base = support["tilt_rad"], support["translation_m"], 0.0
         if foot := status.get("foot"):
             base = foot["tilt_rad"], foot["forward_m"], foot["up_m"]
-        now = viewers.Stance(
+        stance = viewers.Stance(
             log_time_ns(status["tick"], status["tick_s"]),
             status["angles_rad"],
             status["rates_rad_s"],
@@ -92,14 +93,14 @@ class FoxgloveServer:
             status["lengths_m"],
             *base,
         )
-        looks = [(STATES.get(board["state"], 0), int(board["enabled"])) for board in boards]
-        if now.can_be_drawn:
-            self._server.broadcast_time(now.time_ns)
-            self._say(topics.TRANSFORMS, viewers.transforms(body, now), now.time_ns)
-            self._say(topics.JOINT_STATES, viewers.joint_states(body, now), now.time_ns)
-        # Each time, for somebody may have begun to look just now.
-        scene = viewers.scene(body, now.lengths_m, looks)
-        self._say(topics.SCENE, viewers.at(now.time_ns, scene), now.time_ns)
+        board_states = [(STATES.get(board["state"], 0), int(board["enabled"])) for board in boards]
+        if stance.can_be_drawn:
+            self._server.broadcast_time(stance.time_ns)
+            self._say(topics.TRANSFORMS, viewers.transforms(body, stance), stance.time_ns)
+            self._say(topics.JOINT_STATES, viewers.joint_states(body, stance), stance.time_ns)
+        # Send the scene with every update, because a viewer may have just connected.
+        scene = viewers.scene(body, stance.lengths_m, board_states)
+        self._say(topics.SCENE, viewers.at(stance.time_ns, scene), stance.time_ns)
 
-    def _say(self, topic: str, message: Any, at_ns: int) -> None:
-        self._channels[topic].log(msgspec.json.encode(message), log_time=at_ns)
+    def _say(self, topic: str, message: Any, time_ns: int) -> None:
+        self._channels[topic].log(msgspec.json.encode(message), log_time=time_ns)

@@ -22,7 +22,7 @@ from protocol.wire.wiring import Rig
 POLL_S = 0.1
 NICENESS = 10
 Interpreter = Callable[[str], str]
-"""Executes a command that was entered in the page, and returns its output."""
+"""A function that executes a command entered in the page and returns its output."""
 
 
 def yield_to_robot() -> None:
@@ -30,9 +30,9 @@ def yield_to_robot() -> None:
     os.nice(max(0, NICENESS - os.nice(0)))
 
 
-def serve(port: int, exhibit: Any) -> PageServer:
+def serve(port: int, page_source: Any) -> PageServer:
     """Serve a page in a background thread and print its URL. Raises `FailedError`."""
-    server = PageServer(exhibit, port)
+    server = PageServer(page_source, port)
     Thread(target=server.serve_forever, name="page", daemon=True).start()
     print(server.address, flush=True)
     return server
@@ -48,22 +48,23 @@ def follow(
 ) -> None:
     """Show a robot until its run is over, and then the recording, if it is on this machine.
 
-    `release`: resume a held run once a browser shows it. `repeat`: start the run again.
+    If `release` is set, a held run resumes once a browser shows it. `repeat` is a callback that
+    starts the run again.
     """
     yield_to_robot()
-    about = about_rig(rig)
-    with ControlClient(rig) as terminal, RunningRobot(terminal) as robot:
-        name = about.get("scenario", f"{rig.host}:{rig.base_port}")
-        exhibit = server.exhibit = LiveSource(name, robot, interpreter(terminal))
+    rig_info = about_rig(rig)
+    with ControlClient(rig) as client, RunningRobot(client) as robot:
+        name = rig_info.get("scenario", f"{rig.host}:{rig.base_port}")
+        page_source = server.exhibit = LiveSource(name, robot, interpreter(client))
         release = release and "realtime" not in robot.status  # A realtime run is never held.
         # A local robot's rig file disappears seconds before a status request times out.
-        while not robot.over and about_rig(rig) == about:
-            if release and exhibit.seen.is_set():
-                terminal.keep_pace(PaceOrder(hold_after_ticks=GO_ON))
+        while not robot.over and about_rig(rig) == rig_info:
+            if release and page_source.seen.is_set():
+                client.keep_pace(PaceOrder(hold_after_ticks=GO_ON))
                 release = False
             time.sleep(POLL_S)
-    if "run" in about:
-        show_recording(server, Path(about["run"]), repeat)
+    if "run" in rig_info:
+        show_recording(server, Path(rig_info["run"]), repeat)
     else:
         server.exhibit = NothingYet("The run is over. Its recording is on the plant's machine.")
 
@@ -84,10 +85,10 @@ def recorded_exhibit(
 ) -> RecordedSource:
     """Read recordings for playback. Raises `UnreadableError`."""
     runs = [recorded_run(path) for path in paths]
-    exhibit = RecordedSource(runs)
+    page_source = RecordedSource(runs)
     recordings = [(path, run.recording) for path, run in zip(paths, runs, strict=True)]
-    exhibit.routes = {**exhibit.routes, **FinishedRuns(recordings, repeat).routes}
-    return exhibit
+    page_source.routes = {**page_source.routes, **FinishedRuns(recordings, repeat).routes}
+    return page_source
 
 
 def recorded_run(path: Path) -> RecordedRun:

@@ -42,7 +42,7 @@ Frames = list[TorqueFrame]
 
 
 class LiveElections:
-    """Takes consecutive ticks, and keeps totals and the newest cells."""
+    """An accumulator of consecutive ticks that keeps election totals and the newest cells."""
 
     def __init__(self, scenario: Scenario) -> None:
         self.cells: deque[EpochCell] = deque(maxlen=CELLS_KEPT)
@@ -59,7 +59,7 @@ class LiveElections:
         self._leader = LiveTimeToLeader(scenario)
 
     def add(self, part: SpoolPart) -> None:
-        """Take the next ticks."""
+        """Add the next ticks."""
         membership = Admission | Attach | BoardFault
         self._events += [entry for entry in part.events if isinstance(entry[1], membership)]
         if not self._answers:
@@ -87,14 +87,14 @@ class LiveElections:
         if epoch >= self._next_epoch:
             raise ValueError(f"epoch {epoch} has no completed election")
         ticks = epoch_ticks(self._scenario, epoch)
-        found = dict(tail.answers(range(ticks.start, ticks.stop + RECEIPT_TICKS)))
-        if ticks.start not in found:
+        answers_by_tick = dict(tail.answers(range(ticks.start, ticks.stop + RECEIPT_TICKS)))
+        if ticks.start not in answers_by_tick:
             raise ValueError(f"epoch {epoch} is too old; open it in the recording after the run")
-        frames = [_decoded(answers) for answers in found.values()]
+        frames = [_decoded(answers) for answers in answers_by_tick.values()]
         run = self._trajectory(ticks.start, frames, range(min(len(frames), len(ticks))))
-        held = epochs(run)
-        assert held is not None
-        return epoch_view(run, held, epoch, partial(_delivery, run, frames))
+        completed = epochs(run)
+        assert completed is not None
+        return epoch_view(run, completed, epoch, partial(_delivery, run, frames))
 
     def _completed(self) -> Trajectory | None:
         """Return the ticks of the elections that have ended since the last call.
@@ -123,7 +123,7 @@ class LiveElections:
     def _decided(self, tick: int) -> bool:
         last = self._next_epoch, self._scenario.election.rounds
         frames = _decoded(self._answers[tick - self._first_tick])
-        return all(one is NO_FRAME or (one.epoch, one.round) == last for one in frames)
+        return all(frame is NO_FRAME or (frame.epoch, frame.round) == last for frame in frames)
 
     def _trajectory(self, start: int, frames: list[Frames], rows: Sequence[int]) -> Trajectory:
         """Return a trajectory without motion in which tick `start + i` has `frames[rows[i]]`."""
@@ -131,31 +131,31 @@ class LiveElections:
         columns = frame_columns(frames, frame_sources(scenario), size)
         if scenario.realtime is not None:
             columns |= receipt_columns(frames, [NO_FRAME] * size)
-        index, still = np.array(rows), np.zeros((len(rows) + 1, size))
+        index, zeros = np.array(rows), np.zeros((len(rows) + 1, size))
         picked: dict[str, Any] = {name: column[index] for name, column in columns.items()}
         return Trajectory(
             scenario=scenario,
             events=[*self._events],
             ending="",
             wall_s=0.0,
-            angles_rad=still,
-            rates_rad_s=still,
-            torques_nm=still[1:],
+            angles_rad=zeros,
+            rates_rad_s=zeros,
+            torques_nm=zeros[1:],
             start_tick=start,
             **picked,
         )
 
     def _count(self, run: Trajectory) -> None:
-        held = epochs(run)
-        assert held is not None
-        latency, totals = election_latency(run, held), counted(held)._asdict()
+        completed = epochs(run)
+        assert completed is not None
+        latency, totals = election_latency(run, completed), counted(completed)._asdict()
         self._rounds.update(totals.pop("rounds_to_agreement"))
         self._totals.update(totals)
         self._latencies_ms.update(ms for ms in latency.agreement_ms.tolist() if not isnan(ms))
-        self._leader.add(correct_decisions(run, held))
+        self._leader.add(correct_decisions(run, completed))
         election = self._scenario.election
-        self.failed += int(held.failed(election).sum())
-        self.cells += epoch_cells(held, latency, election, slice(None), cells_max=run.ticks)
+        self.failed += int(completed.failed(election).sum())
+        self.cells += epoch_cells(completed, latency, election, slice(None), cells_max=run.ticks)
 
 
 def _decoded(answers: Answers) -> Frames:
@@ -167,7 +167,7 @@ def _delivery(
 ) -> tuple[str, int]:
     """Look a frame up in the receipts. The cause of a loss is known only after a replay."""
     row, link = tick - run.start_tick, run.scenario.near[receiver].index(sender)
-    later = [one[receiver] for one in frames[row + 1 : row + 1 + RECEIPT_TICKS]]
+    later = [tick_frames[receiver] for tick_frames in frames[row + 1 : row + 1 + RECEIPT_TICKS]]
     for late_ticks, frame in enumerate(later):
         if frame.incarnation != frames[row][receiver].incarnation:
             return (LOST if late_ticks else NO_RECEIVER), 0

@@ -20,7 +20,7 @@ class LiveTimeToLeader:
         self._exact_ms = Counter[float]()
 
     def add(self, decisions: Integers) -> None:
-        """Take the ticks of the next correct decisions."""
+        """Add the ticks of the next correct decisions."""
         if len(decisions):
             last = int(decisions[-1])
             numbers = range(self._first_waiting, last // self._scenario.election.period_ticks + 1)

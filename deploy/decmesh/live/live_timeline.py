@@ -26,13 +26,13 @@ NO_SPOOL = "Elections and MCU load are shown only for a robot that records on th
 
 
 def local_spool(rig: Rig) -> Path | None:
-    """Return the place of a robot's spool; None if the robot is on another machine."""
-    about = about_rig(rig)
-    return Path(about["run"], SPOOL) if about else None
+    """Return the path of a robot's spool, or None if the robot is on another machine."""
+    rig_info = about_rig(rig)
+    return Path(rig_info["run"], SPOOL) if rig_info else None
 
 
 class LiveTimeline:
-    """Serves any number of pages. `spool` is None if the robot has none on this machine."""
+    """A timeline shared by any number of pages. `spool` is None if there is no local spool."""
 
     def __init__(self, spool: Path | None) -> None:
         self.routes: Routes = {"GET epochs": self._news, "GET epoch": self._epoch}
@@ -103,15 +103,15 @@ class _PeakLoads:
         self.peak: float | None = None
         """The largest load of any board so far."""
         self._scenario, emulated = scenario, mcu_boards(scenario)
-        self._lines = [emulated[place] for place in drawn(len(emulated))]
+        self._lines = [emulated[index] for index in drawn(len(emulated))]
         self._bins: dict[int, dict[int, float]] = {}
 
     def add(self, part: SpoolPart) -> None:
         for board, payload in part.reports:
-            sheet, report = self._scenario.boards[board].mcu, decode_report(payload)
-            if sheet is None or not isinstance(report, Mcu):
+            spec, report = self._scenario.boards[board].mcu, decode_report(payload)
+            if spec is None or not isinstance(report, Mcu):
                 continue
-            budget = sheet.budget(self._scenario.run.tick_s)
+            budget = spec.budget(self._scenario.run.tick_s)
             for tick, instructions in enumerate(report.ticks, report.tick):
                 if tick >= 0:
                     loads = self._bins.setdefault(tick // LOAD_BIN_TICKS, {})

@@ -1,4 +1,4 @@
-"""What the page can show: nothing yet, a running robot, or recordings beside each other."""
+"""Data sources of the live page: a placeholder, a running robot, or recordings side by side."""
 
 from collections.abc import Callable, Sequence
 from threading import Event
@@ -13,71 +13,71 @@ from decmesh.live.server import Routes
 from protocol.process.exit_codes import ExitCode
 
 NEWS_WITHIN_S = 1.0
-"""So long the page waits for news of a robot that stands still."""
+"""The time that a page's request waits for an update from a paused robot."""
 STALE_ROUTES: Routes = dict.fromkeys(
     ("GET epochs", "GET epoch", "GET range", "GET figures"),
     lambda _request: {"refused": "this run is no longer shown"},
 )
-"""A timeline's request can arrive just after the exhibit has changed, which is no error."""
+"""Fallback routes: a timeline request can legitimately arrive just after the source has changed."""
 
 
 class NothingYet:
-    """A run is to begin, or its recording is being written."""
+    """A placeholder shown before a run starts, or while its recording is unavailable."""
 
-    def __init__(self, words: str) -> None:
-        self.words = words
+    def __init__(self, message: str) -> None:
+        self.words = message
         self.routes = STALE_ROUTES
 
     def about(self) -> Any:
-        """What is waited for."""
+        """Return the placeholder's message."""
         return {"kind": "nothing", "words": self.words}
 
-    def now(self, _wanted: dict[str, int]) -> Any:
-        """There is nothing to be seen."""
+    def now(self, _query: dict[str, int]) -> Any:
+        """Report that there is no run to show."""
         return {"over": True}
 
-    def obey(self, _words: str) -> str:
-        """Refuse: there is no robot."""
+    def obey(self, _command: str) -> str:
+        """Reject the command, because no robot is running."""
         raise FailedError(ExitCode.REFUSED, "no robot is running")
 
 
 class LiveSource:
-    """A running robot, to which the page may do things."""
+    """A running robot, which accepts commands from the page."""
 
-    def __init__(self, name: str, robot: RunningRobot, obey: Callable[[str], str]) -> None:
+    def __init__(self, name: str, robot: RunningRobot, interpreter: Callable[[str], str]) -> None:
         self.name = name
         self.robot = robot
-        self.obey = obey
+        self.obey = interpreter
         self.routes = {**STALE_ROUTES, **LiveTimeline(local_spool(robot.terminal.rig)).routes}
         self.seen = Event()
-        """Whether a page has shown it."""
+        """Set once a page has displayed the robot."""
 
     def about(self) -> Any:
-        """What does not change while it runs."""
+        """Return the properties that are constant during the run."""
         status = self.robot.status
-        one = {"name": self.name, "tick_s": status["tick_s"], "curves": self.robot.curves}
-        one["sockets"] = [board["joint"] for board in status["boards"] if board.get("socket")]
-        one["trunk"] = status["segments"][status["trunk"]]
-        return {"kind": "live", "realtime": "realtime" in status, "robots": [one]}
+        robot = {"name": self.name, "tick_s": status["tick_s"], "curves": self.robot.curves}
+        robot["sockets"] = [board["joint"] for board in status["boards"] if board.get("socket")]
+        robot["trunk"] = status["segments"][status["trunk"]]
+        return {"kind": "live", "realtime": "realtime" in status, "robots": [robot]}
 
-    def now(self, wanted: dict[str, int]) -> Any:
-        """What is new to the page, which has so many points and events."""
-        points, events = wanted.get("points", 0), wanted.get("events", 0)
-        found = self.robot.news(points, events, NEWS_WITHIN_S)
-        if points:  # It has drawn what it was given first.
+    def now(self, query: dict[str, int]) -> Any:
+        """Return the points and events that the page does not have yet."""
+        points, events = query.get("points", 0), query.get("events", 0)
+        update = self.robot.news(points, events, NEWS_WITHIN_S)
+        if points:  # The page has drawn its first update.
             self.seen.set()
-        return found
+        return update
 
 
 class RecordedSource:
-    """Recordings beside each other, in step by their time."""
+    """Recordings shown side by side, synchronised by simulated time."""
 
     def __init__(self, runs: Sequence[RecordedRun]) -> None:
         self.runs = runs
         self.routes: Routes = {**STALE_ROUTES, **recorded_routes(runs)}
 
     def about(self) -> Any:
-        """All that there is to be plotted and to jump to."""
+        """Return the properties, plots and events of each recording."""
         return {
             "kind": "recorded",
             "robots": [
@@ -96,13 +96,13 @@ class RecordedSource:
             ],
         }
 
-    def now(self, wanted: dict[str, int]) -> Any:
-        """Every run at the time of a tick of the first."""
-        time_s = wanted.get("tick", 0) * self.runs[0].run.tick_s
+    def now(self, query: dict[str, int]) -> Any:
+        """Return the state of every run at the requested tick of the first run."""
+        time_s = query.get("tick", 0) * self.runs[0].run.tick_s
         return {"robots": [run.at(round(time_s / run.run.tick_s)) for run in self.runs]}
 
-    def obey(self, _words: str) -> str:
-        """Refuse: what is over cannot be changed."""
+    def obey(self, _command: str) -> str:
+        """Reject the command, because a recording is read-only."""
         raise FailedError(
             ExitCode.REFUSED, "a recording is read-only; commands need a running robot"
         )

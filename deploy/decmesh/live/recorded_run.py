@@ -1,4 +1,4 @@
-"""A recorded run as the page sees it: how it was at any tick, and what there is to jump to."""
+"""Playback of a recording: the robot's state at any tick, the plots and the events."""
 
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -51,12 +51,12 @@ LOSS_TICKS_MAX = 100
 LOSS_BINS = 100
 """Shorter windows would turn random loss into a block of lines from 0 to 100 %."""
 EVENTS_MAX = 1000
-"""More events of one kind are grouped."""
+"""Events of one kind are grouped if there are more than this."""
 ABSENT = "absent"
 
 
 class RecordedRun:
-    """One recording; ticks are those since the release."""
+    """A recording prepared for playback. Ticks are counted from the release of the body."""
 
     def __init__(self, name: str, recording: Recording) -> None:
         self.name = name
@@ -68,7 +68,7 @@ class RecordedRun:
 
     @property
     def curves(self) -> list[Curves]:
-        """What is plotted of it over time."""
+        """The time plots of this run."""
         joints = self.run.joints
         links = [(joints[sender], joints[receiver]) for sender, receiver in self.pairs]
         segments = self.run.scenario.link_names
@@ -94,7 +94,7 @@ class RecordedRun:
         return decimated(part, lines)
 
     def _lost(self, rows: slice, window: int) -> list[Floats]:
-        links = [self.recording.links[self.pairs[place]] for place in drawn(len(self.pairs))]
+        links = [self.recording.links[self.pairs[index]] for index in drawn(len(self.pairs))]
         return [
             missed_share(replace(link, sent=link.sent[rows], fate=link.fate[rows]), window)
             for link in links
@@ -103,33 +103,33 @@ class RecordedRun:
     def _missed(self, rows: slice, window: int) -> list[Floats]:
         """Return each board's share of missed deadlines; a window without any repeats the last."""
         assert self.recording.realtime is not None
-        boards, run, found = self.recording.realtime.boards, self.run, []
+        boards, run, shares = self.recording.realtime.boards, self.run, []
         edges = np.append(np.arange(rows.start, rows.stop, window), rows.stop) + run.start_tick
-        for board in (boards[place] for place in drawn(len(boards))):
-            places = np.searchsorted(board.due_s, (edges - 0.5) * run.tick_s)
-            turns, counts = slice(places[0], places[-1]), np.diff(places)
-            windows, skipped = np.repeat(np.arange(len(counts)), counts), board.skipped[turns]
-            missed = np.bincount(windows, board.late[turns] + skipped, len(counts))
+        for board in (boards[index] for index in drawn(len(boards))):
+            bounds = np.searchsorted(board.due_s, (edges - 0.5) * run.tick_s)
+            iterations, counts = slice(bounds[0], bounds[-1]), np.diff(bounds)
+            windows, skipped = np.repeat(np.arange(len(counts)), counts), board.skipped[iterations]
+            missed = np.bincount(windows, board.late[iterations] + skipped, len(counts))
             periods = counts + np.bincount(windows, skipped, len(counts))
             share = np.divide(missed, periods, out=np.full(len(counts), np.nan), where=periods > 0)
-            own = np.arange(len(counts))
-            last = np.maximum.accumulate(np.where(periods > 0, own, 0))
-            within_period = (own - last) * window * run.tick_s < 1.0 / board.rate_hz
-            found.append(np.where(within_period, share[last], np.nan))
-        return found
+            indices = np.arange(len(counts))
+            last = np.maximum.accumulate(np.where(periods > 0, indices, 0))
+            within_period = (indices - last) * window * run.tick_s < 1.0 / board.rate_hz
+            shares.append(np.where(within_period, share[last], np.nan))
+        return shares
 
     def events(self) -> list[EventView]:
         """Return the run's events and its failed elections."""
-        found = [
-            EventView(max(tick, self.run.start_tick), words, TROUBLE if trouble else EVENT)
-            for tick, words, trouble in happenings(self.run)
+        events = [
+            EventView(max(tick, self.run.start_tick), text, TROUBLE if is_problem else EVENT)
+            for tick, text, is_problem in happenings(self.run)
         ]
-        found += self._wrong_elections()
-        for kind, count in Counter(event.kind for event in found).items():
+        events += self._wrong_elections()
+        for kind, count in Counter(event.kind for event in events).items():
             if count > EVENTS_MAX:
-                grouped = self._grouped([event for event in found if event.kind == kind])
-                found = [*(event for event in found if event.kind != kind), *grouped]
-        return sorted(found, key=lambda event: event.tick)
+                grouped = self._grouped([event for event in events if event.kind == kind])
+                events = [*(event for event in events if event.kind != kind), *grouped]
+        return sorted(events, key=lambda event: event.tick)
 
     def _grouped(self, events: list[EventView]) -> Iterator[EventView]:
         """Keep the first event of each bin, with a count of the others."""
@@ -142,17 +142,17 @@ class RecordedRun:
         epochs, joints = self.recording.epochs, self.run.joints
         if epochs is None:
             return
-        for place in np.flatnonzero(epochs.failed(self.run.scenario.election)).tolist():
-            who = [joints[board] for board in np.flatnonzero(epochs.enabled[place])]
-            words = election_in_words(epochs.number[place], who)
-            yield EventView(int(epochs.latch_tick[place]), words, ELECTION)
+        for row in np.flatnonzero(epochs.failed(self.run.scenario.election)).tolist():
+            winners = [joints[board] for board in np.flatnonzero(epochs.enabled[row])]
+            text = election_in_words(epochs.number[row], winners)
+            yield EventView(int(epochs.latch_tick[row]), text, ELECTION)
 
     @cached_property
     def _bodies(self) -> list[tuple[int, Boards]]:
         return list(bodies(self.run))
 
     def at(self, tick: int) -> RobotView:
-        """How it was at the start of a tick; after the last, how it ended."""
+        """Return the robot's state at the start of a tick, or its final state after the last."""
         run = self.run
         release_pages()  # Playback would otherwise make the whole recording resident.
         tick = min(max(tick, run.start_tick), run.end_tick)
@@ -207,23 +207,25 @@ class RecordedRun:
         )
 
     def _rounds(self, board: int, row: int) -> Iterator[RoundView]:
-        """What it knew after each round of the election that it is in."""
+        """Yield the board's best candidate after each round of its current election."""
         run = self.run
         if run.epoch[row, board] < 0:
             return
         since = max(0, row + 1 - run.scenario.election.period_ticks)
-        same = np.flatnonzero(run.epoch[since : row + 1, board] == run.epoch[row, board]) + since
-        numbers, first = np.unique(run.round[same, board], return_index=True)
-        for number, at in zip(numbers.tolist(), same[first].tolist(), strict=True):
-            joint = run.joints[run.candidate[at, board]]
-            yield RoundView(number, joint, degrees(run.urgency[at, board]))
+        epoch_rows = (
+            np.flatnonzero(run.epoch[since : row + 1, board] == run.epoch[row, board]) + since
+        )
+        numbers, first = np.unique(run.round[epoch_rows, board], return_index=True)
+        for number, first_row in zip(numbers.tolist(), epoch_rows[first].tolist(), strict=True):
+            joint = run.joints[run.candidate[first_row, board]]
+            yield RoundView(number, joint, degrees(run.urgency[first_row, board]))
 
     def _link(self, pair: tuple[int, int], tick: int) -> LinkView:
         sender, receiver = (self.run.joints[board] for board in pair)
         for first, end, parameters in self._faults[pair]:
             if first <= tick < end:
-                words = faults_in_words(parameters._asdict(), self.run.tick_s)
-                return LinkView(sender, receiver, "cut" if parameters.cut else "lossy", words)
+                text = faults_in_words(parameters._asdict(), self.run.tick_s)
+                return LinkView(sender, receiver, "cut" if parameters.cut else "lossy", text)
         return LinkView(sender, receiver, "flowing", "")
 
 
@@ -235,8 +237,8 @@ def decimated(part: Trajectory, lines: Callable[[slice], Floats]) -> list[Point]
     first = np.arange(part.start_tick, part.end_tick, width)
     ticks = np.column_stack([first, np.minimum(first + width, part.end_tick) - 1]).ravel()
     _rows, values = min_max(part.ticks, lines)
-    found = np.column_stack([np.round(ticks * part.tick_s, 9), np.round(values, 4)])
-    points: list[Point] = found[:: 2 if width == 1 else 1].tolist()
+    table = np.column_stack([np.round(ticks * part.tick_s, 9), np.round(values, 4)])
+    points: list[Point] = table[:: 2 if width == 1 else 1].tolist()
     return points
 
 
@@ -251,14 +253,14 @@ def _window_means(values: Floats, window: int) -> Floats:
 
 def _references_rad(run: Trajectory) -> Floats:
     """Return each board's reference in each tick, (T, N)."""
-    found = np.tile([board.reference_rad for board in run.scenario.boards], (run.ticks, 1))
+    references_rad = np.tile([board.reference_rad for board in run.scenario.boards], (run.ticks, 1))
     for tick, event in run.events:
         if isinstance(event, ReferenceChange):
-            found[max(tick - run.start_tick, 0) :, event.board] = event.reference_rad
+            references_rad[max(tick - run.start_tick, 0) :, event.board] = event.reference_rad
         elif isinstance(event, Attach):
             reference_rad = decode_module(event.module).reference_rad
-            found[max(tick - run.start_tick, 0) :, event.board] = reference_rad
-    return found
+            references_rad[max(tick - run.start_tick, 0) :, event.board] = reference_rad
+    return references_rad
 
 
 def _motion_lines(run: Trajectory) -> list[Floats]:

@@ -67,20 +67,20 @@ class RecordedTimeline:
 
     def _range(self, first: int, end: int) -> dict[str, Any]:
         rows = slice(first - self._run.start_tick, end - self._run.start_tick)
-        found = {
+        response = {
             "bin_ticks": bin_rows(end - first),
             "points": self._recorded.points(rows),
             "mcu": self._mcu_points(rows),
             "cells": self._cells(first, end),
         }
         release_pages()
-        return found
+        return response
 
     def _mcu_points(self, rows: slice) -> list[Point]:
         part, emulated = self._run.rows(rows), mcu_boards(self._run.scenario)
         if (loads := part.mcu_load) is None:
             return []
-        lines = [emulated[place] for place in drawn(len(emulated))]
+        lines = [emulated[index] for index in drawn(len(emulated))]
         return decimated(part, lambda block: 100.0 * loads[block][:, lines])
 
     def _cells(self, first: int, end: int) -> list[EpochCell]:
@@ -93,9 +93,9 @@ class RecordedTimeline:
 
     def _delivery(self, sender: int, receiver: int, tick: int) -> tuple[str, int]:
         link, row = self._recorded.recording.links[sender, receiver], tick - self._run.start_tick
-        fate = DeliveryStatus(int(link.fate[row]))
-        late_ticks = int(link.heard_tick[row]) - tick - 1 if fate is DeliveryStatus.LATE else 0
-        return delivery_label(fate), late_ticks
+        delivery = DeliveryStatus(int(link.fate[row]))
+        late_ticks = int(link.heard_tick[row]) - tick - 1 if delivery is DeliveryStatus.LATE else 0
+        return delivery_label(delivery), late_ticks
 
 
 def recorded_routes(runs: Sequence[RecordedRun]) -> Routes:

@@ -1,9 +1,10 @@
-"""A running robot as the page sees it: asked for its status again and again, the newest counts.
+"""Polling of a running robot's status for the live page.
 
-Rule 1: it costs the robot next to nothing. A page is never what the plant waits for, and the time
-        that an answer takes is a small share of the time until the next question.
-Rule 2: what nobody has fetched in time is replaced by what is newer, so a page that hangs changes
-        nothing, for nobody.
+The cost to the robot is negligible. The plant never waits for a page, and a status request takes a
+small share of the time until the next one.
+
+Newer data replaces any that has not been fetched in time, so a stalled page affects neither the
+robot nor other pages.
 """
 
 import time
@@ -35,25 +36,25 @@ from protocol.robot.hardware import FootSpec
 
 ASK_EVERY_S, ASK_UNWATCHED_EVERY_S = 1 / 30, 0.5
 WATCHED_FOR_S = 3.0
-"""So long after its last request a page may still be there."""
+"""A page is assumed to be open for this long after its last request."""
 SHARE_MAX = 0.1
-"""Of its time, that is spent on asking."""
+"""The largest share of time that is spent on status requests."""
 LAST_ANSWER_WITHIN_S = 1.0
-"""So long it waits for an answer that is under way when nobody wants to know it."""
+"""The time to wait on exit for a status request that is still in progress."""
 POINTS_KEPT = 30 * 120
 
 
 class RunningRobot:
-    """Follows one robot by a thread of its own, until its plant is gone.
+    """A background thread that polls one robot until its plant exits.
 
-    A context: on leaving it, nobody asks any more, and the connection can be closed.
+    Use it as a context manager. Polling stops on exit, after which the connection can be closed.
     """
 
-    def __init__(self, terminal: ControlClient) -> None:
-        self.terminal = terminal
+    def __init__(self, client: ControlClient) -> None:
+        self.terminal = client
         self.over = False
-        """The plant is gone, or nobody wants to know."""
-        self.status = terminal.status()
+        """Whether the plant has exited or polling has been stopped."""
+        self.status = client.status()
         self.wording = EventFormatter(
             [board["joint"] for board in self.status["boards"]],
             self.status["segments"],
@@ -64,9 +65,9 @@ class RunningRobot:
         self._points: deque[Point] = deque(maxlen=POINTS_KEPT)
         self._events: list[EventView] = []
         self._events_seen = 0
-        """How many the plant had recorded when it was asked for them last."""
+        """The number of events that the plant had recorded at the last request for them."""
         self._number = 0
-        """How many points there have been."""
+        """The total number of points so far, including those that have been discarded."""
         self._watched_s = 0.0
         self._take(self.status)
         self._thread = Thread(target=self._follow, name="status", daemon=True)
@@ -89,11 +90,14 @@ class RunningRobot:
             self.over = True
             self._news.notify_all()
 
-    def news(self, after: int, events_after: int, patience_s: float) -> dict[str, Any]:
-        """What has come after so many points and events; waits until there is something."""
+    def news(self, after: int, events_after: int, timeout_s: float) -> dict[str, Any]:
+        """Return the data after the first `after` points and `events_after` events.
+
+        Blocks until there is a new point, the run is over or the timeout expires.
+        """
         with self._news:
             self._watched_s = time.monotonic()
-            self._news.wait_for(lambda: self._number > after or self.over, patience_s)
+            self._news.wait_for(lambda: self._number > after or self.over, timeout_s)
             new = min(max(self._number - after, 0), len(self._points))
             return {
                 "over": self.over,
@@ -105,7 +109,7 @@ class RunningRobot:
 
     def _follow(self) -> None:
         while not self.over:
-            began_s = time.monotonic()
+            start_s = time.monotonic()
             try:
                 status = self.terminal.status()
                 events = self._newest_events(status)
@@ -118,40 +122,40 @@ class RunningRobot:
                 self._news.notify_all()
             now_s = time.monotonic()
             watched = now_s - self._watched_s < WATCHED_FOR_S
-            every_s = ASK_EVERY_S if watched else ASK_UNWATCHED_EVERY_S
-            pause_s = max(every_s - (now_s - began_s), (now_s - began_s) / SHARE_MAX)
+            interval_s = ASK_EVERY_S if watched else ASK_UNWATCHED_EVERY_S
+            pause_s = max(interval_s - (now_s - start_s), (now_s - start_s) / SHARE_MAX)
             with self._news:
                 self._news.wait_for(lambda: self.over, pause_s)
 
     def _newest_events(self, status: dict[str, Any]) -> list[EventView]:
-        """Events that have come since; a line for those that came too fast to be seen.
+        """Fetch the events since the last call, with one entry that counts any that were missed.
 
-        That boards were there from the start is no news.
+        Admissions before tick 0 are omitted.
         """
         if status["events"] == self._events_seen:
             return []
-        told = self.terminal.newest_events()
-        new, self._events_seen = told["recorded"] - self._events_seen, told["recorded"]
-        newest = [(tick, event_of(values, strict=False)) for tick, values in told["newest"][-new:]]
-        found = [
+        reply = self.terminal.newest_events()
+        new, self._events_seen = reply["recorded"] - self._events_seen, reply["recorded"]
+        newest = [(tick, event_of(values, strict=False)) for tick, values in reply["newest"][-new:]]
+        events = [
             EventView(tick, self.wording.event(event), kind)
             for tick, event in newest
             if tick >= 0 or not isinstance(event, Admission)
             for kind in [TROUBLE if isinstance(event, Trouble) else EVENT]
         ]
         if new > len(newest):
-            found.insert(0, EventView(newest[0][0], f"{new - len(newest)} more events"))
-        return found
+            events.insert(0, EventView(newest[0][0], f"{new - len(newest)} more events"))
+        return events
 
     def _take(self, status: dict[str, Any]) -> None:
-        before, self.status = self.status, status
-        if status["tick"] != before["tick"] or self._number == 0:
-            self._points.append(point_of(status, before))
+        previous, self.status = self.status, status
+        if status["tick"] != previous["tick"] or self._number == 0:
+            self._points.append(point_of(status, previous))
             self._number += 1
 
 
 def curves_of(status: dict[str, Any]) -> list[Curves]:
-    """What is plotted of a robot over time."""
+    """Return the time plots of a robot."""
     return curves(
         status["segments"],
         [board["joint"] for board in status["boards"]],
@@ -167,65 +171,65 @@ def _links(status: dict[str, Any]) -> list[dict[str, Any]]:
     return sorted(status["links"], key=lambda link: (index[link["from"]], index[link["to"]]))
 
 
-def point_of(status: dict[str, Any], before: dict[str, Any]) -> Point:
-    """The time, and the values of all curves at it."""
-    boards = [status["boards"][place] for place in drawn(len(status["boards"]))]
+def point_of(status: dict[str, Any], previous: dict[str, Any]) -> Point:
+    """Return the time of a status and the values of all curves at that time."""
+    boards = [status["boards"][index] for index in drawn(len(status["boards"]))]
     return [
         status["tick"] * status["tick_s"],
-        *[degrees(status["orientations_rad"][place]) for place in drawn(len(status["segments"]))],
+        *[degrees(status["orientations_rad"][index]) for index in drawn(len(status["segments"]))],
         *[_error_deg(board) for board in boards],
         *[board.get("torque_nm") for board in boards],
-        *(_missed(status, before) if "realtime" in status else _lost(status, before)),
-        *([_bus_load(status["bus"], before["bus"])] if "bus" in status else []),
+        *(_missed(status, previous) if "realtime" in status else _lost(status, previous)),
+        *([_bus_load(status["bus"], previous["bus"])] if "bus" in status else []),
     ]
 
 
-def _bus_load(now: dict[str, Any], before: dict[str, Any]) -> float | None:
+def _bus_load(current: dict[str, Any], previous: dict[str, Any]) -> float | None:
     """Return the mean load since the previous status, in percent."""
-    elapsed_s = now["elapsed_s"] - before["elapsed_s"]
-    return 100.0 * (now["busy_s"] - before["busy_s"]) / elapsed_s if elapsed_s > 0.0 else None
+    elapsed_s = current["elapsed_s"] - previous["elapsed_s"]
+    return 100.0 * (current["busy_s"] - previous["busy_s"]) / elapsed_s if elapsed_s > 0.0 else None
 
 
 def _error_deg(board: dict[str, Any]) -> float | None:
-    """What the election compares: how far the controlled variable is from its reference."""
+    """Return the control error that elections compare: |controlled variable - reference|."""
     if "controlled_rad" not in board:
         return None
     return abs(degrees(board["controlled_rad"] - board["reference_rad"]))
 
 
-def _lost(status: dict[str, Any], before: dict[str, Any]) -> list[float | None]:
+def _lost(status: dict[str, Any], previous: dict[str, Any]) -> list[float | None]:
     """Return each link's loss since the previous status in percent; None if a board is absent."""
-    now, then = (
-        {board["joint"]: board.get("answered_tick") for board in one["boards"]}
-        for one in (status, before)
+    answered, previous_answered = (
+        {board["joint"]: board.get("answered_tick") for board in snapshot["boards"]}
+        for snapshot in (status, previous)
     )
-    found: list[float | None] = []
-    links, earlier = _links(status), _links(before)
-    for place in drawn(len(links)):
-        link = links[place]
-        last, first = now[link["to"]], then[link["to"]]
-        sending = now[link["from"]] is not None and then[link["from"]] is not None
+    losses: list[float | None] = []
+    links, previous_links = _links(status), _links(previous)
+    for index in drawn(len(links)):
+        link = links[index]
+        last, first = answered[link["to"]], previous_answered[link["to"]]
+        sending = answered[link["from"]] is not None and previous_answered[link["from"]] is not None
         if not sending or last is None or first is None or last <= first:
-            found.append(None)
+            losses.append(None)
             continue
-        heard = link["heard"] - earlier[place]["heard"]
-        found.append(100.0 * min(max(1.0 - heard / (last - first), 0.0), 1.0))
-    return found
+        received = link["heard"] - previous_links[index]["heard"]
+        losses.append(100.0 * min(max(1.0 - received / (last - first), 0.0), 1.0))
+    return losses
 
 
-def _missed(status: dict[str, Any], before: dict[str, Any]) -> list[float | None]:
-    """Of the deadlines that each board had since the status before, the share that it missed."""
-    found: list[float | None] = []
-    for place in drawn(len(status["boards"])):
-        now, then = status["realtime"][place], before["realtime"][place]
-        periods = now["periods"] - then["periods"]
-        missed = now["missed"] - then["missed"]
-        found.append(100.0 * missed / periods if periods > 0 else None)
-    return found
+def _missed(status: dict[str, Any], previous: dict[str, Any]) -> list[float | None]:
+    """Return each board's share of missed deadlines since the previous status, in percent."""
+    shares: list[float | None] = []
+    for index in drawn(len(status["boards"])):
+        counters, previous_counters = status["realtime"][index], previous["realtime"][index]
+        periods = counters["periods"] - previous_counters["periods"]
+        missed = counters["missed"] - previous_counters["missed"]
+        shares.append(100.0 * missed / periods if periods > 0 else None)
+    return shares
 
 
 def view_of(status: dict[str, Any], tick_s: float) -> RobotView:
-    """A robot as its plant sees it."""
+    """Convert the plant's status to a view of the robot."""
     notes = [*status["to_do"]]
     if status["waits_for"] and status["late"]:
         notes.append(f"tick {status['tick']} is waiting for {', '.join(status['late'])}")
@@ -263,9 +267,9 @@ def _foot(status: dict[str, Any]) -> FootView | None:
 def _board(status: dict[str, Any], board: dict[str, Any]) -> BoardView:
     joint, election = board["joint"], board["election"]
     notes = [
-        f"{broken['sensor']} {broken['fault']}"
-        for broken in status["sensor_faults"]
-        if broken["joint"] == joint
+        f"{fault['sensor']} {fault['fault']}"
+        for fault in status["sensor_faults"]
+        if fault["joint"] == joint
     ]
     if board["fault"]:
         notes.append(f"fault {board['fault']['code']}: {board['fault']['name']}")
@@ -293,8 +297,8 @@ def _board(status: dict[str, Any], board: dict[str, Any]) -> BoardView:
 
 def _link(link: dict[str, Any], tick_s: float) -> LinkView:
     faults = link["faults"]
-    words = faults_in_words(faults, tick_s) if faults else ""
-    if link["one_way"] and not words:
-        words = "no frames received"
-    look = "cut" if faults.get("cut") else "lossy" if words else "flowing"
-    return LinkView(link["from"], link["to"], look, words)
+    text = faults_in_words(faults, tick_s) if faults else ""
+    if link["one_way"] and not text:
+        text = "no frames received"
+    look = "cut" if faults.get("cut") else "lossy" if text else "flowing"
+    return LinkView(link["from"], link["to"], look, text)

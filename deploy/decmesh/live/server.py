@@ -1,9 +1,9 @@
-"""The page's server: on this machine alone, for whoever has the token in its address.
+"""The HTTP server of the live page. It listens on loopback and requires a token in the URL.
 
-Rule 1: every request says the token. Other users of this machine, and other pages in the same
-        browser, do not know it, and learn nothing, not even whether there is a robot.
-Rule 2: the page asks, and is never sent anything unasked: one that hangs asks for nothing.
-Rule 3: what the page may do to a robot are the commands of the command line, in their own words.
+1. Every request must contain the token. Other users of the machine and other pages in the same
+   browser do not know it, so they cannot even find out whether a robot is running.
+2. The page polls and the server never pushes, so a stalled page causes no traffic.
+3. The page controls a robot only through the commands of the command line, in the same syntax.
 """
 
 import secrets
@@ -51,64 +51,67 @@ send as JSON. `FailedError` and ValueError are sent as `{"refused": reason}` wit
 
 
 class PageSource(Protocol):
-    """What is shown: a running robot, or recordings. An attribute `routes` adds `Routes`."""
+    """The data behind the page: a running robot, or recordings.
+
+    An optional attribute `routes` provides additional `Routes`.
+    """
 
     def about(self) -> Any:
-        """What does not change while it is shown."""
+        """Return the properties that are constant while the source is shown."""
 
-    def now(self, wanted: dict[str, int]) -> Any:
-        """What the page wants to show next; the numbers are the page's own words."""
+    def now(self, query: dict[str, int]) -> Any:
+        """Return the next state to display, given the page's integer query parameters."""
 
-    def obey(self, words: str) -> str:
-        """Carry out a command; what came of it. Raises `FailedError` or ValueError."""
+    def obey(self, command: str) -> str:
+        """Execute a command and return its output. Raises `FailedError` or ValueError."""
 
 
 class PageServer(ThreadingHTTPServer):
-    """Serves one exhibit at a time; a thread for each connection."""
+    """A server for one page source at a time, with one thread per connection."""
 
     daemon_threads = True
 
-    def __init__(self, exhibit: PageSource, port: int = 0) -> None:
-        """`port`: 0 is any that is free. Raises `FailedError`."""
-        self.exhibit = exhibit
+    def __init__(self, page_source: PageSource, port: int = 0) -> None:
+        """Bind the server. Port 0 selects a free port. Raises `FailedError`."""
+        self.exhibit = page_source
         self.token = secrets.token_urlsafe(18)
         try:
             super().__init__((LOOPBACK, port), PageRequest)
         except OSError as error:
-            line = f"cannot serve a page on port {port}: {error.strerror}; choose another --port"
-            raise FailedError(ExitCode.NO_NETWORK, line) from error
+            message = f"cannot serve a page on port {port}: {error.strerror}; choose another --port"
+            raise FailedError(ExitCode.NO_NETWORK, message) from error
 
     @property
     def address(self) -> str:
-        """What to open in a browser."""
+        """The URL to open in a browser."""
         return f"http://{LOOPBACK}:{self.server_port}/{self.token}/"
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """Tell of what goes wrong here; a page that goes away while it is answered does not."""
+        """Report an error in a handler, except an OSError, such as from a page that was closed."""
         if not isinstance(sys.exception(), OSError):
             super().handle_error(request, client_address)
 
 
 class PageRequest(BaseHTTPRequestHandler):
-    """One connection of a page."""
+    """The handler for one connection from a page."""
 
     server: PageServer
     protocol_version = "HTTP/1.1"
     timeout = 60.0
-    """Seconds that a connection may be silent."""
+    """Idle timeout of a connection, in seconds."""
 
-    def log_message(self, *_said: Any) -> None:
-        """Nobody reads it."""
+    def log_message(self, *_args: Any) -> None:
+        """Suppress the access log."""
 
     def do_GET(self) -> None:
-        """Give a file of the page, or what it wants to show."""
+        """Serve a static file or data from the page source."""
         address = urlsplit(self.path)
         name = self._name(address.path)
         if name is None:
             return self._refuse()
-        show, request = self.server.exhibit, Request(_numbers(address.query))
+        source, request = self.server.exhibit, Request(_numbers(address.query))
         if name in ("about", "now"):
-            return self._answer(show.about() if name == "about" else show.now(request.numbers))
+            return self._answer(source.about() if name == "about" else source.now(request.numbers))
         if handler := self._route(name):
             return self._handle(handler, request)
         file = PAGE / (name or "index.html")
@@ -117,7 +120,7 @@ class PageRequest(BaseHTTPRequestHandler):
         return self._send(file.read_bytes(), KINDS[file.suffix])
 
     def do_POST(self) -> None:
-        """Execute a command, or call a handler of the exhibit."""
+        """Execute a command, or call a handler of the page source."""
         length, address = int(self.headers.get("Content-Length", 0)), urlsplit(self.path)
         name = self._name(address.path)
         handler = self._route(name) if name else None
@@ -134,35 +137,39 @@ class PageRequest(BaseHTTPRequestHandler):
 
     def _handle(self, handler: Callable[[Request], Any], request: Request) -> None:
         try:
-            found = handler(request)
+            response = handler(request)
         except (FailedError, ValueError) as error:
             return self._answer({"refused": str(error)}, HTTPStatus.BAD_REQUEST)
-        if isinstance(found, Download):
-            return self._send(found.text.encode(), "text/plain", save_as=found.name)
-        return self._answer(found)
+        if isinstance(response, Download):
+            return self._send(response.text.encode(), "text/plain", save_as=response.name)
+        return self._answer(response)
 
     def _name(self, path: str) -> str | None:
-        """What is asked for; None: whoever asks does not know the token."""
+        """Return the requested resource name, or None if the token is wrong or missing."""
         _, token, *names = path.split("/") if path.count("/") > 1 else ("", "", "")
-        known = secrets.compare_digest(token.encode(), self.server.token.encode())
-        return "/".join(names) if known else None
+        authorised = secrets.compare_digest(token.encode(), self.server.token.encode())
+        return "/".join(names) if authorised else None
 
     def _refuse(self) -> None:
         self.close_connection = True
         self._send(b"Not found.", "text/plain", HTTPStatus.NOT_FOUND)
 
-    def _answer(self, found: Any, status: HTTPStatus = HTTPStatus.OK) -> None:
-        self._send(msgspec.json.encode(found), "application/json", status)
+    def _answer(self, value: Any, status: HTTPStatus = HTTPStatus.OK) -> None:
+        self._send(msgspec.json.encode(value), "application/json", status)
 
     def _send(
-        self, content: bytes, kind: str, status: HTTPStatus = HTTPStatus.OK, save_as: str = ""
+        self,
+        content: bytes,
+        content_type: str,
+        status: HTTPStatus = HTTPStatus.OK,
+        save_as: str = "",
     ) -> None:
         self.send_response(status)
         if save_as:
             file = quote(save_as, safe="", errors="replace")
             self.send_header("Content-Disposition", f"attachment; filename*=UTF-8''{file}")
         for name, value in (
-            ("Content-Type", f"{kind}; charset=utf-8"),
+            ("Content-Type", f"{content_type}; charset=utf-8"),
             ("Content-Length", str(len(content))),
             ("Content-Security-Policy", POLICY),
             ("Cache-Control", "no-store"),
@@ -182,9 +189,9 @@ def _numbers(query: str) -> dict[str, int]:
     }
 
 
-def answered(obey: Callable[[str], str], words: str) -> dict[str, str]:
-    """What the page is told of a command."""
+def answered(interpreter: Callable[[str], str], command: str) -> dict[str, str]:
+    """Execute a command and return the JSON response: its output, or the reason for rejection."""
     try:
-        return {"said": obey(words)}
+        return {"said": interpreter(command)}
     except (FailedError, ValueError) as error:
         return {"refused": str(error)}

@@ -1,4 +1,4 @@
-"""Reads the spool of a running robot as it grows. This costs the plant nothing."""
+"""Incremental reading of a running robot's spool, which puts no load on the plant."""
 
 from collections import deque
 from collections.abc import Iterator
@@ -20,7 +20,7 @@ from protocol.robot.scenario import Scenario
 from protocol.wire.frames import VERSION
 
 CHUNKS_INDEXED = 4096
-"""A chunk holds up to a second; older ticks cannot be read again."""
+"""The number of chunks, of up to a second each, that can be read again."""
 Answers = tuple[bytes, ...]
 """The torque frames of a tick; empty where there was no board."""
 
@@ -35,7 +35,7 @@ class SpoolPart(NamedTuple):
 
 
 class SpoolTail:
-    """Follows an open spool. Methods raise OSError, or ValueError for invalid content."""
+    """A reader of a growing spool. Methods raise OSError, or ValueError for invalid content."""
 
     def __init__(self, file: IO[bytes]) -> None:
         self.scenario: Scenario | None = None
@@ -53,12 +53,14 @@ class SpoolTail:
                 self._index.append((ticks, offset))
         return part
 
-    def answers(self, wanted: range) -> Iterator[tuple[int, Answers]]:
-        """Read some ticks again, as far as they are indexed."""
+    def answers(self, requested: range) -> Iterator[tuple[int, Answers]]:
+        """Yield the torque frames of the requested ticks that are still in the index."""
         for ticks, offset in self._index:
-            overlaps = ticks.start < wanted.stop and wanted.start < ticks.stop
+            overlaps = ticks.start < requested.stop and requested.start < ticks.stop
             if overlaps and (part := self._part_at(offset)):
-                yield from (one for one in enumerate(part.answers, ticks.start) if one[0] in wanted)
+                yield from (
+                    entry for entry in enumerate(part.answers, ticks.start) if entry[0] in requested
+                )
 
     def _part_at(self, offset: int) -> SpoolPart | None:
         self._file.seek(offset)

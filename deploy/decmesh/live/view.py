@@ -1,8 +1,9 @@
-"""What the page shows of a robot at one moment, whether it runs or was recorded.
+"""The state of a running or recorded robot at one moment, as sent to the live page.
 
-Rule 1: these classes are the page's JSON, field by field. A number that is none becomes null.
-Rule 2: positions are in metres, forward and up from where the ankle was at first; angles are in
-        degrees, for people read them.
+These classes define the page's JSON field by field. Non-finite numbers become null.
+
+Positions are in metres, forward and up from the initial position of the ankle. Angles are in
+degrees, because they are displayed.
 """
 
 import numpy as np
@@ -15,17 +16,17 @@ from protocol.robot.states import State
 
 PointM = tuple[float, float]
 STATES = {state.name.lower(): int(state) for state in State}
-"""What a view calls the states of boards; `absent` is none of them."""
+"""Board states by their names in a view. `absent` is not a state."""
 EVENT, TROUBLE, ELECTION = "event", "trouble", "election"
 """Kinds of events."""
 
 
 class SegmentView(Struct, frozen=True):
-    """A link of the body."""
+    """A segment of the body."""
 
     name: str
     start_m: PointM
-    """Its joint."""
+    """The position of its joint."""
     end_m: PointM
 
 
@@ -46,11 +47,11 @@ def foot_view(sole: FootSpec, foot: FootState, translation_m: float) -> FootView
 
 
 class RoundView(Struct, frozen=True):
-    """What a board knew after a round of an election."""
+    """A board's best candidate after one round of an election."""
 
     round: int
     joint: str
-    """The candidate: whose error was the largest that it knew."""
+    """The candidate: the joint with the largest error known to the board."""
     error_deg: float | None
 
 
@@ -65,11 +66,11 @@ class BoardView(Struct, frozen=True):
     controlled_deg: float | None
     reference_deg: float
     epoch: int | None
-    """The election that it is in."""
+    """The board's current election."""
     rounds: list[RoundView]
-    """Round by round; the first is its own error, with which it went into the election."""
+    """One entry per round. The first is the board's own error at the start of the election."""
     notes: list[str]
-    """What is wrong with it, in words."""
+    """Descriptions of the board's faults and other conditions."""
 
 
 class LinkView(Struct, frozen=True):
@@ -80,7 +81,7 @@ class LinkView(Struct, frozen=True):
     look: str
     """`flowing`, `lossy` or `cut`."""
     faults: str
-    """In words; empty: none."""
+    """A description of the link's faults; empty if there are none."""
 
 
 class RobotView(Struct, frozen=True):
@@ -91,11 +92,11 @@ class RobotView(Struct, frozen=True):
     segments: list[SegmentView]
     com_m: PointM
     tilt_deg: float
-    """Of the support."""
+    """The tilt of the support."""
     boards: list[BoardView]
     links: list[LinkView]
     notes: list[str]
-    """What somebody is to know at once, such as who is waited for."""
+    """Notices for the user, such as the boards that the plant is waiting for."""
     held: bool = False
     pace: float | None = None
     foot: FootView | None = None
@@ -108,13 +109,14 @@ class Curves(Struct, frozen=True):
     title: str
     unit: str
     names: list[str]
-    """Of its lines."""
+    """The names of the lines."""
 
 
 class EventView(Struct, frozen=True):
-    """Something that happened."""
+    """An entry in the page's event list."""
 
     tick: int
     words: str
     kind: str = EVENT
-    """`trouble`: nobody has ordered it; `election`: one that did not elect one board."""
+    """`event` by default, `trouble` for an unplanned problem, or `election` for a failed election.
+    """

@@ -22,7 +22,7 @@ SLOW = ["--pace", "0.001"]
 
 
 class Page:
-    """Each wait is for a state of the page, never for a duration."""
+    """A driver for the live page. It waits for page states, never for fixed durations."""
 
     def __init__(self, browser: Browser) -> None:
         self.browser = browser
@@ -50,11 +50,11 @@ class Page:
 
     def boxes(self, selector):
         """Return the bounding boxes of the matching elements that are displayed."""
-        found = self.each(selector, "e.checkVisibility() && e.getBoundingClientRect().toJSON()")
-        return [box for box in found if box]
+        boxes = self.each(selector, "e.checkVisibility() && e.getBoundingClientRect().toJSON()")
+        return [box for box in boxes if box]
 
     def click(self, selector, result=None):
-        """Click with the mouse; wait for the result of the command that this sends."""
+        """Click with the mouse and, if `result` is given, wait for that command result."""
         self.browser.click(selector)
         if result is not None:
             self.wait_for("#result", f"decmesh {result}")
@@ -81,11 +81,13 @@ class Page:
         self.command("pace 1000", "paused")
 
     def check_console_and_requests(self, address):
-        """No errors, and no request to another server."""
+        """Assert that there were no console messages and no requests to another server."""
         events = self.browser.events
         assert [event for event in events if event["method"] in CONSOLE] == []
-        sent = [one["params"] for one in events if one["method"] == "Network.requestWillBeSent"]
-        urls = {one["request"]["url"] for one in sent}
+        sent = [
+            event["params"] for event in events if event["method"] == "Network.requestWillBeSent"
+        ]
+        urls = {params["request"]["url"] for params in sent}
         assert [url for url in urls if not url.startswith((address, "data:", "blob:"))] == []
 
     @staticmethod
@@ -107,9 +109,9 @@ def opened(browser, address):
 
 
 @contextmanager
-def shown(browser, exhibit):
-    """Serve an exhibit from this process, and open its page."""
-    with PageServer(exhibit) as server:
+def shown(browser, page_source):
+    """Serve a page source from this process, and open its page."""
+    with PageServer(page_source) as server:
         Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         try:
             with opened(browser, server.address) as page:
@@ -122,8 +124,8 @@ def shown(browser, exhibit):
 def live_run(browser, scenario, folder, *options, codes=(0,), realtime=False):
     """Start `decmesh run --live`, open its page and pause a lockstep run."""
     clock = ["--realtime"] if realtime else SLOW
-    words = ["run", scenario, "--live", "--out", str(folder), *clock, *options]
-    command = [sys.executable, "-m", "decmesh", *words]
+    argv = ["run", scenario, "--live", "--out", str(folder), *clock, *options]
+    command = [sys.executable, "-m", "decmesh", *argv]
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as launcher:
         try:
             with opened(browser, launcher.stderr.readline().strip()) as page:

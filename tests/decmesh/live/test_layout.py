@@ -32,8 +32,8 @@ RUNS = {
 
 @pytest.fixture(scope="module")
 def browser(tmp_path_factory):
-    with Browser(tmp_path_factory.mktemp("profile")) as opened:
-        yield opened
+    with Browser(tmp_path_factory.mktemp("profile")) as instance:
+        yield instance
 
 
 @pytest.fixture(scope="module")
@@ -46,8 +46,8 @@ def recorded(tmp_path_factory):
     def folder(name):
         if not (root / name).exists():
             short = ["--twin", "--set", "run.duration_s=0.2", "--out", name]
-            ran = decmesh("run", *short, *RUNS[name], cwd=root)
-            assert (root / name / "run.mcap").exists(), ran.stderr
+            result = decmesh("run", *short, *RUNS[name], cwd=root)
+            assert (root / name / "run.mcap").exists(), result.stderr
         return root / name
 
     return folder
@@ -72,7 +72,7 @@ def check_inside(boxes, outer):
 
 
 def check_fits(page, selector):
-    """The elements are inside a window of 1280 by 800 pixels, which does not scroll."""
+    """Assert that the elements fit into a window of 1280 by 800 pixels without scrolling."""
     assert page.each("html, #robots", "e.scrollWidth > e.clientWidth") == [False, False]
     assert page.each("html, #robots", "e.scrollHeight > e.clientHeight") == [False, False]
     check_inside(page.boxes(selector), {"left": 0, "top": 0, "right": 1280, "bottom": 800})
@@ -124,8 +124,8 @@ def test_every_board_is_visible_and_clickable(browser, recorded, name):
 
 
 def test_two_recordings_are_side_by_side_with_their_outcomes(browser, recorded, tmp_path):
-    odd = shutil.copytree(recorded("fall"), tmp_path / "<i>fall")
-    with shown(browser, recorded_exhibit([recorded("paper"), odd])) as page:
+    markup_folder = shutil.copytree(recorded("fall"), tmp_path / "<i>fall")
+    with shown(browser, recorded_exhibit([recorded("paper"), markup_folder])) as page:
         page.wait_for(".robot:first-child .headline", "completed after 0.200 s")
         page.wait_for(".robot:last-child .bad .headline", "fell")
         check_fits(page, REGIONS)

@@ -25,7 +25,7 @@ from tests.system.rig import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.processes, NEEDS_BROWSER]
 MESSAGE_DATA = 1
-"""Opcode of a binary Foxglove message, followed by subscription, log time and payload."""
+"""The opcode of a binary Foxglove message, followed by subscription, log time and payload."""
 COUNT_ROBOTS = """window.robotsMax = 0;
 new MutationObserver(() => { robotsMax = Math.max(robotsMax, robots.children.length); })
   .observe(robots, {childList: true}); 0"""
@@ -33,15 +33,15 @@ new MutationObserver(() => { robotsMax = Math.max(robotsMax, robots.children.len
 
 @pytest.fixture(scope="module")
 def browser(tmp_path_factory):
-    with Browser(tmp_path_factory.mktemp("profile")) as opened:
-        yield opened
+    with Browser(tmp_path_factory.mktemp("profile")) as instance:
+        yield instance
 
 
 def button(command):
     return f"button[data-command^='{command}']"
 
 
-def test_a_run_is_controlled_played_back_saved_and_replayed(browser, tmp_path):
+def test_run_control_playback_saving_and_replay(browser, tmp_path):
     folder = tmp_path / "run"
     with live_run(browser, "paper", folder, "--set", "run.duration_s=0.4") as page:
         check_selection_changes_nothing(page)
@@ -58,12 +58,12 @@ def test_a_run_is_controlled_played_back_saved_and_replayed(browser, tmp_path):
         page.click("[data-action=save]")
         eventually((tmp_path / "run-saved.toml").exists)
     assert decmesh("replay", folder).stdout.startswith("identical")
-    again = decmesh("run", "run-saved.toml", "--twin", "--json", "--out", "saved", cwd=tmp_path)
+    rerun = decmesh("run", "run-saved.toml", "--twin", "--json", "--out", "saved", cwd=tmp_path)
     first = json.loads((folder / "summary.json").read_text())
-    assert json.loads(again.stdout)["state_sha256"] == first["state_sha256"]
+    assert json.loads(rerun.stdout)["state_sha256"] == first["state_sha256"]
 
 
-def test_a_socket_takes_a_module_and_a_stopped_run_is_repeated(browser, tmp_path):
+def test_module_is_plugged_into_a_socket_and_a_stopped_run_is_repeated(browser, tmp_path):
     with live_run(browser, "add-module", tmp_path / "run", codes=[130]) as page:
         assert page.each("[name=segment] option", "e.value") == ["shank", "thigh", "trunk"]
         assert page.each("[name=segment]", "e.value") == ["trunk"]
@@ -136,17 +136,17 @@ def check_faults(page):
 
 
 def check_top(folder):
-    ours, its = pty.openpty()
+    master, slave = pty.openpty()
     command = [sys.executable, "-m", "decmesh", "top", "--rig", str(folder.resolve())]
     environment = {**os.environ, "TERM": "xterm", "COLUMNS": "100", "LINES": "40"}
-    with subprocess.Popen(command, stdin=its, stdout=its, stderr=its, env=environment) as top:
-        os.close(its)
-        shown = b""
-        while not all(word in shown for word in (b"paused;", b"ankle", b"knee to hip")):
-            shown += os.read(ours, 1 << 16)
-        os.write(ours, b"q")
+    with subprocess.Popen(command, stdin=slave, stdout=slave, stderr=slave, env=environment) as top:
+        os.close(slave)
+        output = b""
+        while not all(word in output for word in (b"paused;", b"ankle", b"knee to hip")):
+            output += os.read(master, 1 << 16)
+        os.write(master, b"q")
         assert top.wait(60.0) == 0
-    os.close(ours)
+    os.close(master)
 
 
 def check_foxglove(page, folder):
@@ -158,40 +158,40 @@ def check_foxglove(page, folder):
         address = server.stdout.readline().strip()
         try:
             with connect(address, subprotocols=[Subprotocol("foxglove.sdk.v1")]) as viewer:
-                found = told(viewer)
+                messages = told(viewer)
         finally:
             server.terminate()
-    assert set(found) == set(FOR_VIEWERS)
+    assert set(messages) == set(FOR_VIEWERS)
     for topic, name in FOR_VIEWERS.items():
-        for message in found[topic]:
+        for message in messages[topic]:
             assert list(problems(message, PUBLISHED[name], topic)) == []
-    log = [message["message"] for message in found["/log"]]
+    log = [message["message"] for message in messages["/log"]]
     assert log.count("trunk: pushed with +40 N for 100 ms") == 1
-    hip_m = placed(found["/tf"][-1]["transforms"])["trunk"][:3, 3]
-    now = "fetch('now').then((response) => response.json())"
-    news = page.browser.ask(
-        "Runtime.evaluate", expression=now, awaitPromise=True, returnByValue=True
+    hip_m = placed(messages["/tf"][-1]["transforms"])["trunk"][:3, 3]
+    fetch_script = "fetch('now').then((response) => response.json())"
+    update = page.browser.ask(
+        "Runtime.evaluate", expression=fetch_script, awaitPromise=True, returnByValue=True
     )
     assert hip_m[0] == pytest.approx(
-        news["result"]["value"]["robots"][0]["segments"][1]["end_m"][0]
+        update["result"]["value"]["robots"][0]["segments"][1]["end_m"][0]
     )
 
 
 def told(viewer: ClientConnection) -> dict[str, list[Any]]:
-    """Subscribe to all channels; what comes until the body has been shown three times."""
+    """Subscribe to all channels and collect messages by topic until three poses have arrived."""
     topics: dict[int, str] = {}
-    found: defaultdict[str, list[Any]] = defaultdict(list)
-    while len(found["/tf"]) < 3:
+    messages: defaultdict[str, list[Any]] = defaultdict(list)
+    while len(messages["/tf"]) < 3:
         message = viewer.recv(60.0)
         if isinstance(message, bytes):
             if message[0] == MESSAGE_DATA:
                 number = int.from_bytes(message[1:5], "little")
-                found[topics[number]].append(json.loads(message[13:]))
-        elif (said := json.loads(message))["op"] == "advertise":
-            topics |= {channel["id"]: channel["topic"] for channel in said["channels"]}
-            wanted = [{"id": number, "channelId": number} for number in topics]
-            viewer.send(json.dumps({"op": "subscribe", "subscriptions": wanted}))
-    return found
+                messages[topics[number]].append(json.loads(message[13:]))
+        elif (announcement := json.loads(message))["op"] == "advertise":
+            topics |= {channel["id"]: channel["topic"] for channel in announcement["channels"]}
+            subscriptions = [{"id": number, "channelId": number} for number in topics]
+            viewer.send(json.dumps({"op": "subscribe", "subscriptions": subscriptions}))
+    return messages
 
 
 def check_playback(page):

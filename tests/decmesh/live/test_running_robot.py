@@ -3,8 +3,8 @@
 from decmesh.live.running_robot import curves_of, point_of
 
 
-def status(tick, heard):
-    """Ankle and knee run; the hip is absent. The plant lists links by receiver."""
+def status(tick, received):
+    """Return a status in which ankle and knee run and the hip is absent; links are by receiver."""
     pairs = [("knee", "ankle"), ("ankle", "knee"), ("hip", "knee"), ("knee", "hip")]
     running = [{"joint": joint, "answered_tick": tick} for joint in ("ankle", "knee")]
     return {
@@ -12,13 +12,15 @@ def status(tick, heard):
         "tick_s": 0.001,
         "segments": [],
         "boards": [*running, {"joint": "hip"}],
-        "links": [{"from": a, "to": b, "heard": n} for (a, b), n in zip(pairs, heard, strict=True)],
+        "links": [
+            {"from": a, "to": b, "heard": n} for (a, b), n in zip(pairs, received, strict=True)
+        ],
     }
 
 
 def test_loss_is_ordered_as_in_playback_and_unknown_without_a_board():
-    before, now = status(0, [0, 0, 0, 0]), status(8, [8, 6, 0, 0])
-    loss = zip(curves_of(now)[-1].names, point_of(now, before)[-4:], strict=True)
+    previous, current = status(0, [0, 0, 0, 0]), status(8, [8, 6, 0, 0])
+    loss = zip(curves_of(current)[-1].names, point_of(current, previous)[-4:], strict=True)
     assert list(loss) == [
         ("ankle → knee", 25.0),
         ("knee → ankle", 0.0),

@@ -1,4 +1,4 @@
-"""The page's server: who may ask it, and for what."""
+"""Access control and routes of the live page's server."""
 
 import http.client
 import json
@@ -16,19 +16,19 @@ from decmesh.live.server import PAGE, Download, PageServer, Request, answered
 
 
 class Client:
-    """Asks as a browser does, by a connection of its own each time."""
+    """An HTTP client that opens a new connection for each request."""
 
     def __init__(self, server: PageServer) -> None:
         self.server = server
         self.token = server.token
 
     def ask(self, method: str, path: str, body: str | None = None) -> tuple[int, bytes]:
-        link = http.client.HTTPConnection("127.0.0.1", self.server.server_port, timeout=30.0)
-        link.request(method, path, body)
-        answer = link.getresponse()
-        found = answer.status, answer.read()
-        link.close()
-        return found
+        connection = http.client.HTTPConnection("127.0.0.1", self.server.server_port, timeout=30.0)
+        connection.request(method, path, body)
+        response = connection.getresponse()
+        result = response.status, response.read()
+        connection.close()
+        return result
 
 
 @pytest.fixture(scope="module")
@@ -39,44 +39,44 @@ def client() -> Iterator[Client]:
         server.shutdown()
 
 
-def test_without_the_token_there_is_nothing(client: Client) -> None:
-    """Whatever is asked for, the answer is the same, so that nothing can be learnt from it."""
+def test_requests_without_the_token_get_404(client: Client) -> None:
+    """All requests get the same response, so that it reveals no information."""
     wrong = "x" * len(client.token)
     paths = ["/", "/about", f"/{wrong}/", f"/{wrong}/about", f"/{client.token}"]
-    answers = {client.ask("GET", path) for path in paths}
+    responses = {client.ask("GET", path) for path in paths}
     commands = ["/command", f"/{wrong}/command"]
-    answers |= {client.ask("POST", path, "unplug knee") for path in commands}
-    assert answers == {(404, b"Not found.")}
+    responses |= {client.ask("POST", path, "unplug knee") for path in commands}
+    assert responses == {(404, b"Not found.")}
 
 
 @pytest.mark.parametrize("name", ["../server.py", "page/../../server.py", "none.js", "%2e%2e/a.js"])
-def test_no_other_file_is_served(client: Client, name: str) -> None:
+def test_only_page_files_are_served(client: Client, name: str) -> None:
     assert client.ask("GET", f"/{client.token}/{name}")[0] == 404
 
 
-def test_the_page_and_its_parts_are_served(client: Client) -> None:
+def test_the_page_and_its_files_are_served(client: Client) -> None:
     page = client.ask("GET", f"/{client.token}/")
     assert page[0] == 200
     for part in PAGE.iterdir():
         assert client.ask("GET", f"/{client.token}/{part.name}") == (200, part.read_bytes())
 
 
-def test_ten_pages_at_once_are_answered_and_one_that_hangs_holds_up_nobody(client: Client) -> None:
+def test_stalled_request_does_not_block_ten_concurrent_pages(client: Client) -> None:
     hanging = http.client.HTTPConnection("127.0.0.1", client.server.server_port)
     hanging.putrequest("POST", f"/{client.token}/command")
     hanging.putheader("Content-Length", "100")
-    hanging.endheaders()  # And nothing comes after.
+    hanging.endheaders()  # The announced body is never sent.
 
-    def about(_page: int) -> Any:
+    def describe(_page: int) -> Any:
         return json.loads(client.ask("GET", f"/{client.token}/about")[1])
 
     with ThreadPoolExecutor(10) as pages:
-        answers = list(pages.map(about, range(10)))
-    assert answers == [{"kind": "nothing", "words": "soon"}] * 10
+        responses = list(pages.map(describe, range(10)))
+    assert responses == [{"kind": "nothing", "words": "soon"}] * 10
     hanging.close()
 
 
-def test_an_exhibit_adds_routes(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_page_source_adds_routes(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
     def reject(request: Request) -> None:
         raise ValueError(request.body)
 
@@ -94,14 +94,14 @@ def test_an_exhibit_adds_routes(client: Client, monkeypatch: pytest.MonkeyPatch)
         assert client.ask(method, path)[0] == 404
 
 
-def test_a_port_that_is_taken_is_told_in_one_line(client: Client) -> None:
+def test_port_in_use_is_reported_with_a_fix(client: Client) -> None:
     port = client.server.server_port
     with pytest.raises(FailedError, match=f"cannot serve a page on port {port}: .*another --port"):
         PageServer(NothingYet(""), port)
 
 
 @pytest.mark.parametrize(
-    ("words", "line"),
+    ("command", "message"),
     [
         ("", "empty command"),
         ("decmesh push 40", "Invalid value: '40'"),
@@ -112,7 +112,7 @@ def test_a_port_that_is_taken_is_told_in_one_line(client: Client) -> None:
         ("push '40N", "No closing quotation"),
     ],
 )
-def test_a_slip_is_told_as_on_the_command_line(words: str, line: str) -> None:
-    """And what is no command on a running robot cannot be given in a page."""
-    commands = TypedCommands(None)  # type: ignore[arg-type] # None of these gets as far as a robot.
-    assert answered(commands, words)["refused"].startswith(line)
+def test_invalid_command_gets_the_command_line_error(command: str, message: str) -> None:
+    """Commands that do not control a running robot are also rejected."""
+    commands = TypedCommands(None)  # type: ignore[arg-type] # These fail before reaching a robot.
+    assert answered(commands, command)["refused"].startswith(message)

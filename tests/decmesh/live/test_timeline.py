@@ -1,4 +1,4 @@
-"""The timeline's figures, cells and messages, of a growing spool and of its recording."""
+"""The timeline's figures, cells and messages, for a growing spool and for its recording."""
 
 import json
 import math
@@ -47,7 +47,7 @@ RUNS = {
 }
 ELECTING = pytest.mark.parametrize("name", [name for name in RUNS if name != "off"])
 CAUSES = {"cut", "corrupt", "dropped", "void", "no receiver"}
-"""A running robot may show these as lost."""
+"""Delivery statuses that a running robot may show as lost."""
 
 
 @cache
@@ -65,11 +65,11 @@ def get(routes, name, **numbers):
     return json.loads(msgspec.json.encode(routes[f"GET {name}"](request)))
 
 
-def followed(of, folder, monkeypatch):
-    """Return the routes of a running robot and all its cells, as its spool grows in odd steps."""
+def followed(source, folder, monkeypatch):
+    """Grow a spool in unaligned steps; return the live routes and all cells received."""
     monkeypatch.setattr(spool_module, "CHUNK_BYTES", 6000)
-    with SpoolWriter(folder / "whole", of.scenario) as writer:
-        for record in of.ticks:
+    with SpoolWriter(folder / "whole", source.scenario) as writer:
+        for record in source.ticks:
             writer.append(record, None)
     data, path, cells = (folder / "whole").read_bytes(), folder / "run.spool", []
     routes = LiveTimeline(path).routes
@@ -77,8 +77,8 @@ def followed(of, folder, monkeypatch):
     with path.open("wb", buffering=0) as file:
         for start in range(0, len(data), 5001):
             file.write(data[start : start + 5001])
-            news = get(routes, "epochs", from_=cells[-1]["end_tick"] if cells else 0)
-            cells += news.get("cells", [])
+            update = get(routes, "epochs", from_=cells[-1]["end_tick"] if cells else 0)
+            cells += update.get("cells", [])
     return routes, cells
 
 
@@ -92,7 +92,11 @@ def test_figures_cells_and_messages_agree_with_the_summary(name):
     cells = get(routes, "range")["cells"]
     assert len(cells) == consensus["epochs"] > 5
     assert sum(cell["failed"] for cell in cells) == figures["failed"]
-    warned = [one["message"] for one in expected["verdicts"] if one["kind"] == "failed-elections"]
+    warned = [
+        verdict["message"]
+        for verdict in expected["verdicts"]
+        if verdict["kind"] == "failed-elections"
+    ]
     assert figures["failed"] == (int(warned[0].split()[0]) if warned else 0)
     rounds = Counter("never" if cell["never"] else f"{cell['rounds']:.0f}" for cell in cells)
     assert rounds == +Counter(consensus["rounds_to_agreement"])
@@ -113,10 +117,10 @@ def test_a_running_robot_shows_the_same_as_its_recording(name, tmp_path, monkeyp
     assert get(live, "epochs")["consensus"].items() <= get(routes, "figures")["consensus"].items()
     assert get(live, "epochs")["failed"] == get(routes, "figures")["failed"]
     for cell in cells[:-1]:  # The last may have pending messages.
-        found, expected = (get(one, "epoch", number=cell["epoch"]) for one in (live, routes))
-        for message in found["messages"] + expected["messages"]:
+        actual, expected = (get(source, "epoch", number=cell["epoch"]) for source in (live, routes))
+        for message in actual["messages"] + expected["messages"]:
             message["status"] = "lost" if message["status"] in CAUSES else message["status"]
-        assert found == expected
+        assert actual == expected
     with pytest.raises(ValueError, match="epoch 99"):
         get(live, "epoch", number=99)
 
@@ -129,15 +133,18 @@ def test_exactly_the_messages_on_a_cut_link_are_missing(name, status):
     for number, cut in ((1, set()), (4, {(0, 1), (1, 0)})):
         messages = get(routes, "epoch", number=number)["messages"]
         assert messages
-        for one in messages:
-            if (link := (one["sender"], one["receiver"])) != (1, 2):  # Lossy in the realtime run.
-                assert (one["status"] == status) == (link in cut)
+        for message in messages:
+            if (link := (message["sender"], message["receiver"])) != (
+                1,
+                2,
+            ):  # Lossy in the realtime run.
+                assert (message["status"] == status) == (link in cut)
 
 
-def test_late_and_lost_messages_are_told_apart():
+def test_late_and_lost_messages_are_distinguished():
     messages = get(recorded_routes([recorded("faults")]), "epoch", number=1)["messages"]
-    found = {(one["status"], one["late_ticks"]) for one in messages}
-    assert found == {("on time", 0), ("late", 2), ("lost", 0)}
+    statuses = {(message["status"], message["late_ticks"]) for message in messages}
+    assert statuses == {("on time", 0), ("late", 2), ("lost", 0)}
 
 
 def test_without_elections_there_are_plots_but_no_epochs(tmp_path, monkeypatch):
@@ -164,7 +171,7 @@ def test_the_deadline_plot_has_values_in_realtime():
     assert np.nanmin(shares) == 0 < np.nanmax(shares) <= 100
 
 
-def test_arguments_outside_the_recording():
+def test_out_of_range_requests_are_empty_or_rejected():
     routes = recorded_routes([recorded("faults")])
     for first, end in ((10**17, 10**17 + 1), (300, 200)):
         assert get(routes, "range", from_=first, to=end)["points"] == []
@@ -174,7 +181,7 @@ def test_arguments_outside_the_recording():
 
 
 class Column:
-    """Repeats a short array to any length, and logs the rows that are read."""
+    """A column that repeats a short array to any length and logs the rows that are read."""
 
     def __init__(self, values, rows, log):
         self.values, self.rows, self.log = values, rows, log
@@ -204,15 +211,15 @@ def test_a_range_of_an_hour_reads_only_its_own_rows_and_zoom_adds_detail():
         pair: replace(link, **{name: Column(getattr(link, name), hour, log) for name in columns})
         for pair, link in short.links.items()
     }
-    shown = RecordedRun("hour", short)
-    shown.run, shown.recording = run, replace(short, trajectory=run, links=links, epochs=None)
-    routes, first = recorded_routes([shown]), 1_800_000
+    playback = RecordedRun("hour", short)
+    playback.run, playback.recording = run, replace(short, trajectory=run, links=links, epochs=None)
+    routes, first = recorded_routes([playback]), 1_800_000
     for ticks, bin_ticks, points in ((60_000, 60, 2000), (400, 1, 400)):
         log.clear()
-        found = get(routes, "range", from_=first, to=first + ticks)
+        response = get(routes, "range", from_=first, to=first + ticks)
         assert (min(log), max(log)) == (first, first + ticks)
-        assert (found["bin_ticks"], len(found["points"])) == (bin_ticks, points)
-    assert found["points"][7][:2] == [
+        assert (response["bin_ticks"], len(response["points"])) == (bin_ticks, points)
+    assert response["points"][7][:2] == [
         1800.007,
         round(math.degrees(short.trajectory.orientations_rad[7, 0]), 4),
     ]
@@ -220,10 +227,10 @@ def test_a_range_of_an_hour_reads_only_its_own_rows_and_zoom_adds_detail():
 
 def test_grouped_cells_keep_every_failure():
     run = recorded("faults")
-    held = epochs(run.run)
-    latency = election_latency(run.run, held)
-    single = epoch_cells(held, latency, run.run.scenario.election, slice(None))
-    grouped = epoch_cells(held, latency, run.run.scenario.election, slice(None), cells_max=3)
+    completed = epochs(run.run)
+    latency = election_latency(run.run, completed)
+    single = epoch_cells(completed, latency, run.run.scenario.election, slice(None))
+    grouped = epoch_cells(completed, latency, run.run.scenario.election, slice(None), cells_max=3)
     assert len(grouped) == 3
     for name in ("count", "failed", "never"):
         assert sum(getattr(c, name) for c in grouped) == sum(getattr(c, name) for c in single) > 0

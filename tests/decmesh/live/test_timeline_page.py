@@ -21,13 +21,13 @@ FAILED_RGB = (0xC0, 0x34, 0x1D)
 
 @pytest.fixture(scope="module")
 def browser(tmp_path_factory):
-    with Browser(tmp_path_factory.mktemp("profile")) as opened:
-        yield opened
+    with Browser(tmp_path_factory.mktemp("profile")) as instance:
+        yield instance
 
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
-    """Two seconds, in which the elections of epochs 10, 11 and 12 fail."""
+    """A two-second run in which the elections of epochs 10, 11 and 12 fail."""
     out = tmp_path_factory.mktemp("runs") / "cut"
     decmesh("run", "paper", "--twin", "--out", str(out), "--set", "run.duration_s=2", "--set", CUT)
     return out
@@ -65,8 +65,8 @@ def test_failed_elections_are_marked_and_show_their_messages(browser, folder, ex
             "2 ms p99 302, max 302",
         ]
         pixels = browser.pixels()
-        places = np.array([place(page, STRIP, 0.1 * epoch + 0.07) for epoch in range(20)], int)
-        marked = (pixels[places[:, 1], places[:, 0]] == FAILED_RGB).all(axis=1)
+        positions = np.array([place(page, STRIP, 0.1 * epoch + 0.07) for epoch in range(20)], int)
+        marked = (pixels[positions[:, 1], positions[:, 0]] == FAILED_RGB).all(axis=1)
         assert np.flatnonzero(marked).tolist() == [10, 11, 12]
 
         click(page, STRIP, 1.25)
@@ -94,7 +94,7 @@ def test_zoom_pan_cursor_and_seeking(browser, exhibit):
         before = view(page)[0]
         browser.drag(PLOT, -100)
         eventually(lambda: view(page)[0] > before + 0.03)
-        assert page.tick() == 0, "a drag is no click"
+        assert page.tick() == 0, "a drag must not seek"
 
         click(page, PLOT, 1.1)
         eventually(lambda: abs(page.tick() - 1100) <= 1)
@@ -108,17 +108,17 @@ def test_zoom_pan_cursor_and_seeking(browser, exhibit):
         eventually(torques_match)
 
 
-def test_names_stay_text(browser, exhibit, monkeypatch):
+def test_markup_in_names_is_escaped(browser, exhibit, monkeypatch):
     name = "<i>a</i>"
     marked_up = RecordedSource(exhibit.runs)
-    figures, about = marked_up.routes["GET figures"], marked_up.about()
+    figures, description = marked_up.routes["GET figures"], marked_up.about()
 
     def renamed(request):
-        found = figures(request)
-        return {**found, "setup": {**found["setup"], "joints": [name] * 3}}
+        response = figures(request)
+        return {**response, "setup": {**response["setup"], "joints": [name] * 3}}
 
-    about["robots"][0]["curves"][0].names[0] = name
-    monkeypatch.setattr(marked_up, "about", lambda: about)
+    description["robots"][0]["curves"][0].names[0] = name
+    monkeypatch.setattr(marked_up, "about", lambda: description)
     marked_up.routes = {**exhibit.routes, "GET figures": renamed}
     with shown(browser, marked_up) as page:
         page.wait_for(".tl-strip .tl-readout", name)
