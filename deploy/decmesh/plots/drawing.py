@@ -1,7 +1,8 @@
-"""How one panel of a figure is drawn, into axes that `decmesh.plots.figures` has placed.
+"""Drawing of single panels into axes that `decmesh.plots.figures` has placed.
 
-Rule 1: limits are given (`Frame`), so that motions that are drawn beside each other compare.
-Rule 2: a panel reads without colour: lines differ in style too, and time runs from light to dark.
+The caller supplies the axis limits (`Frame`), so that runs drawn side by side are comparable.
+
+Panels are readable without colour: lines also differ in style, and time runs from light to dark.
 """
 
 from typing import Any, NamedTuple
@@ -35,24 +36,24 @@ EXACT_BARS_TICKS_MAX = 20_000
 VECTOR_DOTS_MAX = 2000
 """A path with more dots is rasterised, to keep vector files small."""
 FOOT_M = (-0.06, 0.18)
-"""Heel and toe, forward of the ankle: a drawing, the model has no foot."""
+"""Heel and toe, forward of the ankle. Only for drawing a fixed foot, which has no geometry."""
 LABELS_MAX, STRIP_LABELS_MAX = 6, 4
 STRIP_LABEL_SIZE = 6.0
 TIME_TICKS_S = (0.1, 0.3, 1.0, 3.0, 10.0, 30.0, 100.0, 300.0, 1000.0)
-"""On the scale of colours, beside both its ends."""
+"""Tick positions on the time colour bar, in addition to its two ends."""
 WHOLE_S = 100.0
-"""Later times on that scale are written in whole seconds."""
+"""Times from this value on are labelled in whole seconds on the colour bar."""
 
 INK, PALE = "0.25", "0.8"
 LINK_COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9")
-"""Okabe and Ito: distinct for every common kind of colour vision."""
+"""The Okabe-Ito palette, which is distinguishable with all common colour vision deficiencies."""
 MARKERS = "osD^vP"
 LINK_STYLES = ("-", (0, (4, 1.2)), (0, (6, 1, 1.2, 1)), (0, (1, 1)), (0, (8, 2)), (0, (2, 1)))
 TIME_COLOURS = ListedColormap(mpl.colormaps["viridis_r"](np.linspace(0.12, 1.0, 256)))
 
 
 def series_look(order: int) -> dict[str, Any]:
-    """How one of several lines of measured values differs from the others."""
+    """Return the colour, line style and marker of the data series with index `order`."""
     return {
         "color": LINK_COLOURS[order % len(LINK_COLOURS)],
         "linestyle": LINK_STYLES[order % len(LINK_STYLES)],
@@ -61,19 +62,19 @@ def series_look(order: int) -> dict[str, Any]:
 
 
 class Motion(NamedTuple):
-    """A run as it is drawn, S samples of N links."""
+    """The plot data of a run: S samples of N segments."""
 
     trajectory: Trajectory
     times_s: Floats
-    """(S,)."""
+    """Sample times, (S,)."""
     curve_times_s: Floats
     """Times of `orientations_deg`, (P, N)."""
     orientations_deg: Floats
     """Decimated from every tick, (P, N)."""
     com_m: Floats
-    """(S, 2), forward and up from the ankle."""
+    """The centre of mass, forward and up from the ankle, (S, 2)."""
     joints_m: Floats
-    """(S, N + 1, 2): the ankle, then the upper end of each link."""
+    """The ankle, then the upper end of each segment, (S, N + 1, 2)."""
     soles_m: Floats | None = None
     """Heel and toes of a free foot, (S, 2, 2). With them, `joints_m` are positions in space."""
 
@@ -86,7 +87,7 @@ class Window(NamedTuple):
 
 
 class Frame(NamedTuple):
-    """What the panels of all motions in one figure have in common."""
+    """The limits and time scale shared by the panels of all runs in one figure."""
 
     start_s: float
     end_s: float
@@ -94,17 +95,17 @@ class Frame(NamedTuple):
     com: Window
     body: Window
     time_norm: AsinhNorm
-    """Maps the time since `start_s` to a colour."""
+    """The mapping from the time since `start_s` to a colour."""
 
 
 class LegendPlace(NamedTuple):
-    """Where the names of lines are, above a panel."""
+    """The placement of a legend above a panel."""
 
     columns: int
     height_in: float
-    """What it takes from the panel; 0: it stands beside the title."""
+    """The height taken from the panel; 0 if the legend is beside the title."""
     left: float
-    """Of its left edge, as a share of the panel's width."""
+    """The position of the left edge, as a share of the panel's width."""
 
 
 def _title(axes: Axes, letter: str, text: str, *, raised_in: float = 0.0) -> None:
@@ -115,11 +116,11 @@ def _title(axes: Axes, letter: str, text: str, *, raised_in: float = 0.0) -> Non
     axes.annotate(text, (0.0, 1.0), (1.4 * size, pad), "axes fraction", "offset points", size=size)
 
 
-def board_colour(link: int, links: int) -> Any:
-    """The colour of a board, and of the link above its joint, in every figure."""
-    if links <= len(LINK_COLOURS):
-        return LINK_COLOURS[link]
-    return mpl.colormaps["viridis"](0.9 * link / (links - 1))
+def board_colour(segment: int, segments: int) -> Any:
+    """Return the colour of a board, and of the segment above its joint, in every figure."""
+    if segments <= len(LINK_COLOURS):
+        return LINK_COLOURS[segment]
+    return mpl.colormaps["viridis"](0.9 * segment / (segments - 1))
 
 
 def time_limits_s(*runs: Trajectory) -> tuple[float, float]:
@@ -131,7 +132,7 @@ def time_limits_s(*runs: Trajectory) -> tuple[float, float]:
 
 
 def draw_bars(
-    axes: Axes, run: Trajectory, flags: Flags, band: tuple[float, float], **look: Any
+    axes: Axes, run: Trajectory, flags: Flags, band: tuple[float, float], **style: Any
 ) -> Collection:
     """Fill a band (bottom, height) in the ticks whose flag is set.
 
@@ -143,38 +144,40 @@ def draw_bars(
         return [(start_s + first * bin_s, (end - first) * bin_s) for first, end in spans(filled)]
 
     if run.ticks <= EXACT_BARS_TICKS_MAX:
-        return axes.broken_barh(bars(flags, 1), band, linewidth=0, **look)
+        return axes.broken_barh(bars(flags, 1), band, linewidth=0, **style)
     width = bin_rows(run.ticks)
     extremes = min_max(run.ticks, lambda block: flags[block, None])[1].reshape(-1, 2)
-    axes.broken_barh(bars(extremes.max(axis=1) > 0, width), band, linewidth=0, alpha=0.5, **look)
-    return axes.broken_barh(bars(extremes.min(axis=1) > 0, width), band, linewidth=0, **look)
+    axes.broken_barh(bars(extremes.max(axis=1) > 0, width), band, linewidth=0, alpha=0.5, **style)
+    return axes.broken_barh(bars(extremes.min(axis=1) > 0, width), band, linewidth=0, **style)
 
 
-def labelled_rows(links: int, most: int) -> list[int]:
-    """Rows or links that get a label: all, or as many as can be read."""
-    return sorted({round(i) for i in np.linspace(0, links - 1, min(links, most))})
+def labelled_rows(segments: int, limit: int) -> list[int]:
+    """Return the indices that get a label: all, or at most `limit` evenly spaced ones."""
+    return sorted({round(i) for i in np.linspace(0, segments - 1, min(segments, limit))})
 
 
 def labelled_links(trajectory: Trajectory) -> dict[int, str]:
-    """Links that are named beside their lines, and how."""
+    """Return the legend labels of the segments that get one, by index."""
     names = trajectory.scenario.link_names
     return {
-        link: ABBREVIATIONS.get(names[link], names[link])
-        for link in labelled_rows(len(names), LABELS_MAX)
+        segment: ABBREVIATIONS.get(names[segment], names[segment])
+        for segment in labelled_rows(len(names), LABELS_MAX)
     }
 
 
 def draw_orientations(axes: Axes, motion: Motion, frame: Frame, legend: LegendPlace) -> None:
-    """Draw the links in space over time (A), their names above."""
-    links, labels = len(motion.trajectory.scenario.link_names), labelled_links(motion.trajectory)
+    """Draw the segment angles over time (panel A), with the legend above."""
+    segments, labels = len(motion.trajectory.scenario.link_names), labelled_links(motion.trajectory)
     axes.axhline(0.0, color=PALE, linewidth=0.6, zorder=0)
-    for link in range(links):
+    for segment in range(segments):
         axes.plot(
-            motion.curve_times_s[:, link],
-            motion.orientations_deg[:, link],
-            color=board_colour(link, links),
-            linestyle=LINK_STYLES[link % len(LINK_STYLES)] if links <= len(LINK_STYLES) else "-",
-            label=labels.get(link),
+            motion.curve_times_s[:, segment],
+            motion.orientations_deg[:, segment],
+            color=board_colour(segment, segments),
+            linestyle=LINK_STYLES[segment % len(LINK_STYLES)]
+            if segments <= len(LINK_STYLES)
+            else "-",
+            label=labels.get(segment),
         )
     axes.set(
         xlim=(frame.start_s, frame.end_s),
@@ -210,7 +213,7 @@ def draw_enabled(axes: Axes, motion: Motion, frame: Frame) -> None:
 
 
 def draw_centre_of_mass(axes: Axes, motion: Motion, frame: Frame) -> None:
-    """Draw the centre of mass in the sagittal plane, a dot each 10 ms (B)."""
+    """Draw the centre of mass in the sagittal plane, one dot per 10 ms (panel B)."""
     x_cm, y_cm = 100.0 * motion.com_m.T
     axes.scatter(
         x_cm,
@@ -240,14 +243,14 @@ def draw_centre_of_mass(axes: Axes, motion: Motion, frame: Frame) -> None:
         xlabel="Forward (cm)",
         ylabel="Height (cm)",
     )
-    # In the corner that the fewest samples come near: a thin line leaves one of them empty.
+    # A thin path leaves at least one corner empty, so let Matplotlib choose the corner.
     add_legend(axes, loc="best", handletextpad=0.1, borderaxespad=0.0, handlelength=1.2)
     axes.xaxis.set_major_locator(MaxNLocator(4))
     _title(axes, "B", "Centre of mass")
 
 
 def draw_poses(axes: Axes, motion: Motion, frame: Frame) -> None:
-    """Draw the body at even distances along its way (C)."""
+    """Draw poses of the body at equal distances along its motion (panel C)."""
     axes.axhline(0.0, color=PALE, linewidth=0.6, zorder=0)
     if motion.soles_m is None:
         axes.plot(FOOT_M, (0.0, 0.0), color=INK, linewidth=2.2, solid_capstyle="round", zorder=1)
@@ -256,7 +259,7 @@ def draw_poses(axes: Axes, motion: Motion, frame: Frame) -> None:
         if motion.soles_m is not None:
             axes.plot(*motion.soles_m[sample].T, color=colour, linewidth=1.6, zorder=2 + order)
         for line in motion.trajectory.scenario.structure.lines():
-            x_m, y_m = motion.joints_m[sample, [link + 1 for link in line]].T
+            x_m, y_m = motion.joints_m[sample, [segment + 1 for segment in line]].T
             axes.plot(
                 x_m, y_m, color=colour, linewidth=1.0, marker="o", markersize=2.0, zorder=2 + order
             )
@@ -266,15 +269,15 @@ def draw_poses(axes: Axes, motion: Motion, frame: Frame) -> None:
 
 
 def evenly_apart(joints_m: Floats, count: int = POSES) -> list[int]:
-    """Pick the first sample, the last, and more so that the body moves equally far between."""
+    """Return the first and last samples, and others between them at equal distances of motion."""
     steps_m = np.linalg.norm(np.diff(joints_m, axis=0), axis=(1, 2))
-    way_m = np.concatenate([[0.0], np.cumsum(steps_m)])
-    picked = np.searchsorted(way_m, np.linspace(0.0, way_m[-1], count))
-    return sorted({0, *np.minimum(picked, len(way_m) - 1).tolist(), len(way_m) - 1})
+    distance_m = np.concatenate([[0.0], np.cumsum(steps_m)])
+    picked = np.searchsorted(distance_m, np.linspace(0.0, distance_m[-1], count))
+    return sorted({0, *np.minimum(picked, len(distance_m) - 1).tolist(), len(distance_m) - 1})
 
 
 def draw_time_scale(figure: Figure, axes: Axes, frame: Frame) -> None:
-    """Draw the colours of time, for B and C."""
+    """Draw the time colour bar for panels B and C."""
     bar = figure.colorbar(ScalarMappable(frame.time_norm, TIME_COLOURS), cax=axes)
     end_s = frame.end_s - frame.start_s
     ticks_s = [0.0, *(tick_s for tick_s in TIME_TICKS_S if tick_s < 0.7 * end_s), end_s]

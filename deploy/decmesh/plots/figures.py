@@ -1,10 +1,10 @@
 """The paper's figures of a run: (A) segment angles, (B) centre of mass, (C) body poses.
 
-Rule 1: nothing here decides what is true. Samples and geometry come from `decmesh.metrics.indices`.
-Rule 2: the same trajectory gives the same file, byte for byte: no dates, no random ids, only the
-        fonts that come with matplotlib, no global state (pyplot).
-Rule 3: a figure fits the page it is for, the text width of two columns.
-Rule 4: this file says what a picture is made of, and where; `drawing` draws its panels.
+This module lays out the panels, and `drawing` draws them. Samples and geometry come from
+`decmesh.metrics.indices`. A figure has the text width of a two-column page.
+
+The same trajectory gives a byte-identical file: there are no dates, random IDs or global state
+(pyplot), and only Matplotlib's bundled fonts are used.
 """
 
 from collections.abc import Sequence
@@ -47,18 +47,19 @@ ROW_IN = 2.54
 HEADING_IN = 0.2
 BOTTOM_IN, PANEL_IN = 0.42, 1.88
 STRIP_IN, STRIP_GAP_IN = 0.42, 0.07
-"""Boxes in inches: every panel of a row is as high, so that B and C keep their scales."""
+"""Layout sizes in inches. All panels of a row have the same height, so B and C keep their scales.
+"""
 LABEL_IN, TICKS_IN = 0.2, 0.3
-"""What the label of an upright axis takes, and the numbers beside it."""
+"""The widths of a y-axis label and of its tick labels."""
 TITLE_IN = 1.0
-"""Of panel A, with its letter."""
+"""The width of the title of panel A, including its letter."""
 LEGEND_ROW_IN = 0.13
 HEADING_SIZE = 8.5
 DOTS_PER_INCH = 300
 FORMATS = {"svg": {"Date": None}, "png": {}, "pdf": {"CreationDate": None}}
-"""Endings that are written, and metadata that is left out."""
+"""Output file extensions, each with the metadata to omit."""
 PNG_OPTIONS: dict[str, Any] = {"pil_kwargs": {"compress_level": 3}}
-"""Halves the time to compress, for files that are a tenth larger."""
+"""Options that halve the compression time and make the files 10 % larger."""
 
 DOTS_MAX = 6000
 COM_SPAN_MIN_M = 0.01
@@ -68,14 +69,14 @@ CONTROLLERS = (
 )
 
 STYLE: dict[Any, Any] = {
-    "text.parse_math": False,  # Names may contain dollar signs; our formulas opt in.
+    "text.parse_math": False,  # Names may contain dollar signs; formulas opt in.
     "font.family": "DejaVu Sans",
     "font.size": 7.0,
     "axes.labelsize": 7.0,
     "axes.labelpad": 3.0,
     "axes.titlesize": 7.5,
     "axes.titlepad": 5.0,
-    "axes.titley": 1.0,  # Else all ticks are laid out twice, to see whether a title is in the way.
+    "axes.titley": 1.0,  # Avoids a second layout of all ticks to check for overlap with the title.
     "xtick.labelsize": 6.5,
     "ytick.labelsize": 6.5,
     "legend.fontsize": 6.5,
@@ -117,11 +118,17 @@ def of_experiment(original: Trajectory, distributed: Trajectory, folder: Path) -
         [("", original)],
         [("", distributed)],
     ]
-    both, first, second = divided(lambda i: _rendered(contents[i]), len(contents), cores())
+    comparison_files, original_files, distributed_files = divided(
+        lambda i: _rendered(contents[i]), len(contents), cores()
+    )
     paths = []
-    for name, files in (("original", first), ("distributed", second), ("comparison", both)):
-        for ending, content in files.items():
-            paths.append(folder / f"{name}.{ending}")
+    for name, files in (
+        ("original", original_files),
+        ("distributed", distributed_files),
+        ("comparison", comparison_files),
+    ):
+        for extension, content in files.items():
+            paths.append(folder / f"{name}.{extension}")
             with atomic_file(paths[-1]) as file:
                 file.write(content)
     return paths
@@ -131,13 +138,14 @@ def _rendered(runs: Sequence[tuple[str, Trajectory]]) -> dict[str, bytes]:
     """Render the panels of titled runs in each of `FORMATS`."""
     with style.context(["default", STYLE]):
         figure = stacked(runs, strip=any(run.scenario.election.enabled for _title, run in runs))
-        return {ending: encoded(figure, ending) for ending in FORMATS}
+        return {extension: encoded(figure, extension) for extension in FORMATS}
 
 
 def stacked(runs: Sequence[tuple[str, Trajectory]], *, strip: bool) -> Figure:
-    """Draw runs above each other, to the same scales, each below its title unless that is empty.
+    """Draw runs one above the other on the same scales, each below its title if it has one.
 
-    `strip` shows which board was enabled when. To be called, as all that draws, in the style.
+    `strip` adds a strip that shows when each board was enabled. Like all drawing functions, this
+    must be called with `STYLE` in effect.
     """
     motions = [_motion(trajectory) for _title, trajectory in runs]
     heading_in = HEADING_IN if any(title for title, _trajectory in runs) else 0.0
@@ -149,8 +157,9 @@ def stacked(runs: Sequence[tuple[str, Trajectory]], *, strip: bool) -> Figure:
         _row(figure, bottom_in, motions[row], frame, left_in=left_in, strip=strip)
         if title:
             top = (bottom_in + ROW_IN + 0.02) / (len(runs) * height_in)
-            shown = shortened(title, HEADING_SIZE, 0.9 * WIDTH_IN, letters_min=1)  # It is bold.
-            figure.text(0.01, top, shown, weight="bold", size=HEADING_SIZE, va="bottom")
+            # The factor 0.9 allows for the bold font.
+            heading = shortened(title, HEADING_SIZE, 0.9 * WIDTH_IN, letters_min=1)
+            figure.text(0.01, top, heading, weight="bold", size=HEADING_SIZE, va="bottom")
     return figure
 
 
@@ -163,8 +172,8 @@ def _motion(run: Trajectory) -> Motion:
     states = _dotted_states(run, orientations_rad)
     if run.foot is not None:  # A foot can overturn between two samples.
         states = np.union1d(states, [len(orientations_rad) - 1])
-    known = run, states, take(orientations_rad, states)
-    joints_m, soles_m = as_it_was(*known, joint_positions_m), None
+    sampled = run, states, take(orientations_rad, states)
+    joints_m, soles_m = as_it_was(*sampled, joint_positions_m), None
     if run.foot is not None and (sole := run.scenario.boards[0].foot) is not None:
         foot = dict(zip(FootState._fields, take(run.foot, states).T, strict=True))
         ankles_m = np.stack([foot["forward_m"], foot["up_m"]], axis=-1)[:, None]
@@ -174,7 +183,7 @@ def _motion(run: Trajectory) -> Motion:
         (run.start_tick + states).astype(np.float64) * run.tick_s,
         (run.start_tick + rows).astype(np.float64) * run.tick_s,
         np.degrees(curves_rad),
-        as_it_was(*known, com_m),
+        as_it_was(*sampled, com_m),
         joints_m,
         soles_m,
     )
@@ -185,26 +194,26 @@ def _dotted_states(run: Trajectory, orientations_rad: Floats) -> Integers:
 
     A long run keeps samples evenly spaced along the path, and the extremes of all ticks.
     """
-    found = samples(run)
-    if len(found.states) <= DOTS_MAX:
-        return found.states
+    sampled = samples(run)
+    if len(sampled.states) <= DOTS_MAX:
+        return sampled.states
 
     def path_m(block: slice) -> Floats:
         return as_it_was(run, np.arange(block.start, block.stop), orientations_rad[block], com_m)
 
-    sampled_m = as_it_was(run, found.states, found.orientations_rad, com_m)
-    spaced = found.states[drawing.evenly_apart(sampled_m[:, None], DOTS_MAX)]
+    sampled_m = as_it_was(run, sampled.states, sampled.orientations_rad, com_m)
+    spaced = sampled.states[drawing.evenly_apart(sampled_m[:, None], DOTS_MAX)]
     return np.union1d(spaced, min_max(len(orientations_rad), path_m)[0])
 
 
 def _frame(motions: Sequence[Motion]) -> Frame:
-    """Find limits that hold everything in all motions."""
+    """Return limits that contain the data of all motions."""
     start_s, end_s = drawing.time_limits_s(*(motion.trajectory for motion in motions))
     degrees = np.concatenate([motion.orientations_deg.ravel() for motion in motions])
     margin_deg = 0.05 * max(float(np.ptp(degrees)), 1.0)
     ground_m = np.array([[x_m, y_m] for x_m in FOOT_M for y_m in (-0.04, 0.0)])
     bodies_m = [ground_m, *(motion.joints_m.reshape(-1, 2) for motion in motions)]
-    bodies_m += [one.soles_m.reshape(-1, 2) for one in motions if one.soles_m is not None]
+    bodies_m += [motion.soles_m.reshape(-1, 2) for motion in motions if motion.soles_m is not None]
     return Frame(
         start_s,
         end_s,
@@ -226,21 +235,25 @@ def _window(points_m: Sequence[Floats], width_in: float, span_min_m: float) -> W
     return Window((float(x0), float(x1)), (float(y0), float(y1)))
 
 
-def _axes(figure: Figure, left_width_in: tuple[float, float], bottom_in: float, in_: float) -> Axes:
-    """Add axes whose place is given in inches; `in_` is the height."""
+def _axes(
+    figure: Figure, left_width_in: tuple[float, float], bottom_in: float, height_in: float
+) -> Axes:
+    """Add axes whose position and size are given in inches."""
     width, height = figure.get_size_inches()
     left_in, width_in = left_width_in
-    return figure.add_axes((left_in / width, bottom_in / height, width_in / width, in_ / height))
+    return figure.add_axes(
+        (left_in / width, bottom_in / height, width_in / width, height_in / height)
+    )
 
 
 def _left_in(motions: Sequence[Motion]) -> float:
-    """Left edge of the panels A, so that the names of boards fit between it and the label."""
+    """Return the left edge of panel A, leaving room for the board names and the axis label."""
     names = [joint for motion in motions for joint in motion.trajectory.scenario.joints]
     return names_in(names, drawing.STRIP_LABEL_SIZE, BOXES.orientations[0] - LABEL_IN) + LABEL_IN
 
 
 def _legend(trajectory: Trajectory, left_in: float, width_in: float) -> LegendPlace:
-    """Place the names of links: beside the title of A if they fit, else in rows below it."""
+    """Place the segment legend beside the title of panel A if it fits, or else in rows below it."""
     labels, size = list(drawing.labelled_links(trajectory).values()), STYLE["legend.fontsize"]
     if legend_columns(labels, size, width_in - TITLE_IN) == len(labels):
         return LegendPlace(len(labels), 0.0, 0.0)
@@ -258,26 +271,26 @@ def _row(
     raised_in = STRIP_IN + STRIP_GAP_IN if strip else 0.0
     box = left_in, sum(BOXES.orientations) - left_in
     legend = _legend(motion.trajectory, *box)
-    a = _axes(figure, box, base_in + raised_in, PANEL_IN - raised_in - legend.height_in)
-    drawing.draw_orientations(a, motion, frame, legend)
-    lowest = a
+    panel_a = _axes(figure, box, base_in + raised_in, PANEL_IN - raised_in - legend.height_in)
+    drawing.draw_orientations(panel_a, motion, frame, legend)
+    lowest = panel_a
     if strip:
         lowest = _axes(figure, box, base_in, STRIP_IN)
         drawing.draw_enabled(lowest, motion, frame)
-        a.tick_params(labelbottom=False)
-        figure.align_ylabels([a, lowest])
+        panel_a.tick_params(labelbottom=False)
+        figure.align_ylabels([panel_a, lowest])
     lowest.set_xlabel("Time (s)")
-    for axes in (a, lowest):
+    for axes in (panel_a, lowest):
         axes.xaxis.set_major_locator(MaxNLocator(6))
     drawing.draw_centre_of_mass(_axes(figure, BOXES.com, base_in, PANEL_IN), motion, frame)
     drawing.draw_poses(_axes(figure, BOXES.body, base_in, PANEL_IN), motion, frame)
     drawing.draw_time_scale(figure, _axes(figure, BOXES.time, base_in, PANEL_IN), frame)
 
 
-def encoded(figure: Figure, ending: str) -> bytes:
+def encoded(figure: Figure, extension: str) -> bytes:
     """Render a figure in one of `FORMATS`."""
     content = BytesIO()
-    options = PNG_OPTIONS if ending == "png" else {}
+    options = PNG_OPTIONS if extension == "png" else {}
     for axis in (axis for axes in figure.axes for axis in (axes.xaxis, axes.yaxis)):
         # `STYLE` would show the default logarithmic labels as raw mathtext.
         if isinstance(axis.get_major_formatter(), LogFormatterMathtext):
@@ -286,5 +299,5 @@ def encoded(figure: Figure, ending: str) -> bytes:
             axis.set_minor_formatter(LogFormatter())
     for text in figure.findobj(Text):
         text.set_text(drawable(text.get_text()))
-    figure.savefig(content, format=ending, metadata=FORMATS[ending], **options)
+    figure.savefig(content, format=extension, metadata=FORMATS[extension], **options)
     return content.getvalue()

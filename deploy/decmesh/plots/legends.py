@@ -20,11 +20,13 @@ def legend_entries(*panels: Axes) -> tuple[list[Any], list[str]]:
     artists: list[Any] = []
     for axes in panels:
         artists += [
-            one for one in axes.get_children() if isinstance(one, Line2D | Patch | Collection)
+            artist
+            for artist in axes.get_children()
+            if isinstance(artist, Line2D | Patch | Collection)
         ]
         artists += axes.containers
-    handles = [one for one in artists if not _AUTOMATIC.fullmatch(one.get_label() or "")]
-    return handles, [one.get_label() for one in handles]
+    handles = [artist for artist in artists if not _AUTOMATIC.fullmatch(artist.get_label() or "")]
+    return handles, [artist.get_label() for artist in handles]
 
 
 def add_legend(
@@ -33,11 +35,11 @@ def add_legend(
     labels: Iterable[str] | None = None,
     **options: Any,
 ) -> Legend:
-    """Add a legend, by default of all labelled artists. `options` are Matplotlib's."""
+    """Add a legend, by default of all labelled artists. `options` are passed to Matplotlib."""
     if handles is None:
         handles, _ = legend_entries(*(owner.axes if isinstance(owner, Figure) else [owner]))
     handles = list(handles)
-    labels = [one.get_label() for one in handles] if labels is None else list(labels)
+    labels = [artist.get_label() for artist in handles] if labels is None else list(labels)
     # Matplotlib 3.9 drops even explicit labels with an underscore, so they are set afterwards.
     legend = owner.legend(handles, ["-"] * len(labels), **options)
     for text, label in zip(legend.get_texts(), labels, strict=True):

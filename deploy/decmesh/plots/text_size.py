@@ -1,6 +1,6 @@
-"""How much room text takes in a figure: what has names is made as wide as they are.
+"""Text measurement, for fitting a figure's layout to the names in it.
 
-Rule: a name that a scenario may have is never cut, and never runs into another.
+A name that is valid in a scenario is never truncated and never overlaps another.
 """
 
 from collections.abc import Iterable, Sequence
@@ -17,73 +17,76 @@ from protocol.process.streams import printable
 
 POINTS_PER_IN = 72.0
 NAME_PAD_IN = 0.1
-"""Between a name and what it is the name of, and on its other side."""
+"""Total padding on the two sides of a name."""
 KEY_IN, KEY_GAP_IN = 0.28, 0.12
-"""Of a legend: the handle before a label with its gap, and the gap between columns."""
+"""The width of a legend handle including its gap, and the gap between legend columns."""
 
 
 def drawable(text: str) -> str:
-    """Write control characters, and others that the font lacks, as their numbers."""
+    """Replace control characters, and characters that the font lacks, with escape sequences."""
     return "".join(
-        letter if letter == "\n" or _has_glyph(letter) else ascii(letter)[1:-1]
-        for letter in printable(text)
+        character if character == "\n" or _has_glyph(character) else ascii(character)[1:-1]
+        for character in printable(text)
     )
 
 
 @cache
-def _has_glyph(letter: str) -> bool:
-    return bool(get_font(findfont("DejaVu Sans")).get_char_index(ord(letter)))
+def _has_glyph(character: str) -> bool:
+    return bool(get_font(findfont("DejaVu Sans")).get_char_index(ord(character)))
 
 
 @cache
 def width_in(text: str, size: float, *, bold: bool = False) -> float:
-    """Width of the widest line of a text, in inches; `size` is that of its letters, in points."""
+    """Return the width of a text's widest line in inches. `size` is the font size in points."""
     font = FontProperties(weight="bold" if bold else "normal")
     lines = [line for line in drawable(text).split("\n") if line.strip()]
     with rc_context({"text.parse_math": False}):
         paths = [TextPath((0.0, 0.0), line, size=size, prop=font) for line in lines]
-    # Of the points that curves are drawn by: their own extents take longer than to draw them.
+    # Use the control points, because the exact extents take longer to compute than the drawing.
     return max((float(np.ptp(path.vertices[:, 0])) for path in paths), default=0.0) / POINTS_PER_IN
 
 
-def names_in(names: Iterable[str], size: float, least_in: float) -> float:
-    """Room for names in a column, in inches, at least so much."""
-    return max(least_in, *(NAME_PAD_IN + width_in(name, size) for name in names))
+def names_in(names: Iterable[str], size: float, min_in: float) -> float:
+    """Return the width of a column of names in inches, but at least `min_in`."""
+    return max(min_in, *(NAME_PAD_IN + width_in(name, size) for name in names))
 
 
-def legend_columns(labels: Sequence[str], size: float, room_in: float) -> int:
-    """How many columns of a legend fit: it is filled column by column, the first ones more."""
+def legend_columns(labels: Sequence[str], size: float, available_in: float) -> int:
+    """Return the number of legend columns that fit into `available_in`.
+
+    A legend is filled column by column, and the first columns get any extra entries.
+    """
     widths_in = [width_in(label, size) + KEY_IN + KEY_GAP_IN for label in labels]
     for columns in range(len(labels), 1, -1):
-        rows, more = divmod(len(labels), columns)
-        ends = [rows * i + min(i, more) for i in range(columns + 1)]
-        if sum(max(widths_in[a:b]) for a, b in pairwise(ends)) <= room_in + KEY_GAP_IN:
+        rows, extra = divmod(len(labels), columns)
+        ends = [rows * i + min(i, extra) for i in range(columns + 1)]
+        if sum(max(widths_in[a:b]) for a, b in pairwise(ends)) <= available_in + KEY_GAP_IN:
             return columns
     return 1
 
 
 def rows_of(labels: Sequence[Any], columns: int) -> int:
-    """How many rows a legend with so many columns has."""
+    """Return the number of rows of a legend with the given number of columns."""
     return -(-len(labels) // columns)
 
 
-def wrapped(text: str, size: float, room_in: float) -> str:
-    """Break a text into lines between words, where it is wider than there is room."""
+def wrapped(text: str, size: float, available_in: float) -> str:
+    """Wrap a text at word boundaries so that it fits into `available_in`."""
     lines = [""]
     for word in text.split():
         longer = f"{lines[-1]} {word}".strip()
-        if lines[-1] and width_in(longer, size) > room_in:
+        if lines[-1] and width_in(longer, size) > available_in:
             lines.append(word)
         else:
             lines[-1] = longer
     return "\n".join(lines)
 
 
-def shortened(text: str, size: float, room_in: float, *, letters_min: int) -> str:
-    """Cut a text where it is wider than there is room; leave it out if too little would be left."""
-    if width_in(text, size) <= room_in:
+def shortened(text: str, size: float, available_in: float, *, letters_min: int) -> str:
+    """Truncate a text to fit, or return "" if fewer than `letters_min` characters would remain."""
+    if width_in(text, size) <= available_in:
         return text
-    for letters in range(len(text) - 1, letters_min - 1, -1):
-        if width_in(cut := f"{text[:letters]}…", size) <= room_in:
-            return cut
+    for length in range(len(text) - 1, letters_min - 1, -1):
+        if width_in(truncated := f"{text[:length]}…", size) <= available_in:
+            return truncated
     return ""

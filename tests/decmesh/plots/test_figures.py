@@ -43,14 +43,14 @@ def test_figures_are_identical_on_any_number_of_cores(distributed, tmp_path, mon
 
     files, names = written(1), ("original", "distributed", "comparison")
     assert files == written(2)
-    assert list(files) == [f"{name}.{ending}" for name in names for ending in ENDINGS]
+    assert list(files) == [f"{name}.{extension}" for name in names for extension in ENDINGS]
     assert [b"Enabled" in files[f"{name}.svg"] for name in names] == [False, True, True]
     assert b"Original:" in files["comparison.svg"]
     assert b"<dc:date>" not in files["original.svg"]
     assert b"CreationDate" not in files["original.pdf"]
 
 
-def test_limits_hold_every_motion_with_equal_scales(distributed: Trajectory) -> None:
+def test_limits_contain_every_motion(distributed: Trajectory) -> None:
     far = replace(distributed, angles_rad=3.0 * distributed.angles_rad)
     motions = [_motion(distributed), _motion(far)]
     frame = _frame(motions)
@@ -65,7 +65,7 @@ def test_limits_hold_every_motion_with_equal_scales(distributed: Trajectory) -> 
 
 
 @pytest.mark.parametrize("ticks", [1, 2, 30])
-def test_a_run_may_be_short_and_end_in_no_number(distributed: Trajectory, ticks: int) -> None:
+def test_short_run_that_ends_in_nan_is_drawn(distributed: Trajectory, ticks: int) -> None:
     angles_rad = distributed.angles_rad[: ticks + 1].copy()
     angles_rad[-1] = np.nan
     short = replace(
@@ -77,15 +77,15 @@ def test_a_run_may_be_short_and_end_in_no_number(distributed: Trajectory, ticks:
     assert encoded(stacked([("", short)], strip=True), "png")
 
 
-def test_many_links_are_drawn(tmp_path: Path) -> None:
-    """Nine links, more than there are colours; elections on."""
-    links = 9
+def test_many_segments_are_drawn(tmp_path: Path) -> None:
+    """Draw nine segments, which is more than there are colours, with elections enabled."""
+    segments = 9
     boards = "".join(
         f'[[board]]\njoint = "j{i}"\ncontrols = "link-orientation"\ninitial_deg = 2.0\n'
-        f"imu = {str(i == links - 1).lower()}\n"
+        f"imu = {str(i == segments - 1).lower()}\n"
         "[board.servo]\nkp_nm_rad = 100.0\nkd_nm_s_rad = 1.0\n"
         f'[board.link]\nname = "link{i}"\nmass_kg = 2.0\nlength_m = 0.2\ncom_m = 0.1\n'
-        for i in range(links)
+        for i in range(segments)
     )
     path = tmp_path / "nine.toml"
     path.write_text(f"[run]\nduration_s = 0.1\n[election]\nrounds = 8\n{boards}", encoding="utf-8")
@@ -93,7 +93,7 @@ def test_many_links_are_drawn(tmp_path: Path) -> None:
     assert encoded(stacked([("", trajectory(scenario, *run_twin(scenario)))], strip=True), "png")
 
 
-def test_poses_are_evenly_apart_and_hold_both_ends() -> None:
+def test_poses_are_equidistant_and_include_both_ends() -> None:
     times_s = np.linspace(0.0, 5.0, 501)
     height_m = np.exp(-3.0 * times_s)
     joints_m = np.zeros((501, 2, 2))
@@ -101,33 +101,33 @@ def test_poses_are_evenly_apart_and_hold_both_ends() -> None:
     poses = evenly_apart(joints_m)
     assert (poses[0], poses[-1]) == (0, 500)
     gaps_m = [height_m[a] - height_m[b] for a, b in pairwise(poses)]
-    # A pose is up to one sample, 3 % of what is left of the way, late.
+    # A pose can be one sample late, which is 3 % of the remaining distance.
     assert max(gaps_m) <= 1.0 / (POSES - 1) + 0.03
 
 
-def test_a_body_at_rest_has_poses_too() -> None:
+def test_body_at_rest_has_its_first_and_last_pose() -> None:
     assert evenly_apart(np.zeros((5, 2, 2))) == [0, 4]
     assert evenly_apart(np.zeros((1, 2, 2))) == [0]
 
 
 @pytest.mark.parametrize(
-    ("true", "expected"),
+    ("flags", "expected"),
     [("", []), ("0", []), ("1", [(0, 1)]), ("0110", [(1, 3)]), ("1011", [(0, 1), (2, 4)])],
 )
-def test_spans_cover_what_is_true(true: str, expected: list[tuple[int, int]]) -> None:
-    assert list(spans(np.array([letter == "1" for letter in true], dtype=bool))) == expected
+def test_spans_cover_the_set_flags(flags: str, expected: list[tuple[int, int]]) -> None:
+    assert list(spans(np.array([letter == "1" for letter in flags], dtype=bool))) == expected
 
 
-def test_only_the_figures_need_matplotlib_and_never_its_global_state() -> None:
+def test_metrics_do_not_import_matplotlib_and_figures_do_not_import_pyplot() -> None:
     code = (
         "import sys, decmesh.metrics.indices, decmesh.metrics.summary, decmesh.text.table_ii;"
         "assert 'matplotlib' not in sys.modules;"
         "import decmesh.plots.figures; assert 'matplotlib.pyplot' not in sys.modules"
     )
-    found = run_process(
+    result = run_process(
         [sys.executable, "-c", code],
         check=False,
         capture_output=True,
         text=True,
     )
-    assert found.returncode == 0, found.stderr
+    assert result.returncode == 0, result.stderr

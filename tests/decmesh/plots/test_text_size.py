@@ -1,4 +1,4 @@
-"""Text is measured before it is written: nothing is cut that has room, nothing is wider than it."""
+"""Text measurement: text is truncated only if necessary and never exceeds the available width."""
 
 import pytest
 
@@ -14,7 +14,7 @@ from decmesh.plots.text_size import (
 )
 
 
-def test_a_text_is_as_wide_as_its_letters() -> None:
+def test_text_width_depends_on_characters_size_and_weight() -> None:
     assert width_in("", 6.0) == width_in(" ", 6.0) == 0.0
     assert width_in("mm", 6.0) > 1.8 * width_in("m", 6.0) > 3.0 * width_in("i", 6.0)
     assert width_in("knee", 12.0) == pytest.approx(2.0 * width_in("knee", 6.0))
@@ -22,26 +22,26 @@ def test_a_text_is_as_wide_as_its_letters() -> None:
     assert width_in("knee\nw = 4°", 6.0) == width_in("w = 4°", 6.0)
 
 
-def test_names_take_what_they_need_and_no_less_than_they_had() -> None:
+def test_name_column_fits_the_longest_name_and_has_a_minimum_width() -> None:
     assert names_in(["hip"], 6.0, 0.9) == 0.9
     assert names_in(["hip", "m" * 16], 6.0, 0.9) > width_in("m" * 16, 6.0)
 
 
-@pytest.mark.parametrize("room_in", [0.3, 1.0, 2.0, 3.4, 9.0])
-def test_a_legend_has_as_many_columns_as_fit(room_in: float) -> None:
+@pytest.mark.parametrize("available_in", [0.3, 1.0, 2.0, 3.4, 9.0])
+def test_a_legend_has_as_many_columns_as_fit(available_in: float) -> None:
     labels = ["ankle", "m" * 16, "knee", "w" * 16, "hip"]
-    columns = legend_columns(labels, 6.5, room_in)
+    columns = legend_columns(labels, 6.5, available_in)
     rows = rows_of(labels, columns)
     assert 1 <= columns <= len(labels)
     assert columns * rows >= len(labels)
     if columns > 1:
-        assert columns * (width_in("hip", 6.5) + KEY_IN + KEY_GAP_IN) < room_in + KEY_GAP_IN
+        assert columns * (width_in("hip", 6.5) + KEY_IN + KEY_GAP_IN) < available_in + KEY_GAP_IN
     if columns < len(labels):
-        every_in = sum(width_in(label, 6.5) + KEY_IN + KEY_GAP_IN for label in labels)
-        assert every_in > room_in + KEY_GAP_IN
+        total_in = sum(width_in(label, 6.5) + KEY_IN + KEY_GAP_IN for label in labels)
+        assert total_in > available_in + KEY_GAP_IN
 
 
-def test_lines_are_broken_between_words() -> None:
+def test_text_wraps_at_spaces() -> None:
     text = "enabled: " + ", ".join(["left_upper_ankl1"] * 6)
     lines = wrapped(text, 7.5, 3.0).split("\n")
     assert len(lines) > 1
@@ -50,10 +50,12 @@ def test_lines_are_broken_between_words() -> None:
     assert wrapped(text, 7.5, 99.0) == text
 
 
-@pytest.mark.parametrize("room_in", [0.1, 0.5, 1.0, 1.5])
-def test_a_label_is_cut_to_its_room_or_left_out(room_in: float) -> None:
+@pytest.mark.parametrize("available_in", [0.1, 0.5, 1.0, 1.5])
+def test_label_is_truncated_to_fit_or_omitted(available_in: float) -> None:
     label = "loss 0.1, burst start 0.005, burst end 0.1"
-    cut = shortened(label, 5.5, room_in, letters_min=12)
-    assert width_in(cut, 5.5) <= room_in
-    assert cut == "" or (cut.endswith("…") and label.startswith(cut[:-1]) and len(cut) > 12)
+    truncated = shortened(label, 5.5, available_in, letters_min=12)
+    assert width_in(truncated, 5.5) <= available_in
+    assert truncated == "" or (
+        truncated.endswith("…") and label.startswith(truncated[:-1]) and len(truncated) > 12
+    )
     assert shortened(label, 5.5, 9.0, letters_min=12) == label
