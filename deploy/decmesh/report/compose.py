@@ -1,8 +1,7 @@
-"""The report of one run, or of several side by side: one HTML file, and its pictures beside it.
+"""The report of one run, or of several side by side: one HTML file and a folder of figures.
 
-Rule 1: the page needs nothing but itself; the pictures beside it, drawn and as pixels, are the
-        same ones, for papers and slides.
-Rule 2: the same recordings give the same report, byte for byte.
+The page is self-contained. The folder has the same figures as SVG and PNG, for papers and slides.
+The same recordings give a byte-identical report.
 """
 
 from collections.abc import Iterator, Sequence
@@ -29,11 +28,12 @@ PICTURES = "figures"
 
 
 def compose(runs: Sequence[ReportedRun], epoch: int | None = None) -> tuple[Page, Pictures]:
-    """Make the page, with all that is to be drawn on it; `epoch` is drawn frame by frame.
+    """Build the page and its pictures, which are not drawn yet.
 
-    Raises `FailedError` if a run has no such epoch.
+    `epoch` selects the election that is shown frame by frame. Raises `FailedError` if a run has no
+    such epoch.
     """
-    pictures, by_the_wall = Pictures(several=len(runs) > 1), [run.in_realtime for run in runs]
+    pictures, in_realtime = Pictures(several=len(runs) > 1), [run.in_realtime for run in runs]
     page = Page(
         title=_title(runs),
         subtitle=_subtitle(runs),
@@ -46,8 +46,8 @@ def compose(runs: Sequence[ReportedRun], epoch: int | None = None) -> tuple[Page
             sections.motion(runs, pictures),
             *([differing(runs)] if len(runs) > 1 else ()),
             sections.elections(runs, pictures),
-            *(_of_lockstep(runs, pictures, epoch) if not all(by_the_wall) else ()),
-            *([realtime(runs, pictures)] if any(by_the_wall) else ()),
+            *(_of_lockstep(runs, pictures, epoch) if not all(in_realtime) else ()),
+            *([realtime(runs, pictures)] if any(in_realtime) else ()),
             *microcontrollers(runs),
             *plugs(runs),
             sections.happenings(runs),
@@ -64,7 +64,7 @@ def compose(runs: Sequence[ReportedRun], epoch: int | None = None) -> tuple[Page
 def _of_lockstep(
     runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None
 ) -> Iterator[Section]:
-    """What there is where ticks wait for boards."""
+    """Yield the sections that apply to lockstep runs."""
     yield sections.one_epoch(runs, pictures, epoch)
     yield agreement(runs, pictures)
     yield traffic(runs, pictures)
@@ -73,16 +73,16 @@ def _of_lockstep(
 
 
 def write(page: Page, pictures: Pictures, folder: Path) -> list[Path]:
-    """Write the page and, in a folder beside it, its pictures; return the files, page first.
+    """Write the page and a folder with its pictures. Return the paths, starting with the page.
 
     Raises OSError.
     """
-    beside = folder / PICTURES
-    beside.mkdir(parents=True, exist_ok=True)
+    pictures_folder = folder / PICTURES
+    pictures_folder.mkdir(parents=True, exist_ok=True)
     files = {folder / REPORT: page.html().encode()}
     for image in pictures.images:
-        files[beside / f"{image.name}.svg"] = image.svg
-        files[beside / f"{image.name}.png"] = image.png
+        files[pictures_folder / f"{image.name}.svg"] = image.svg
+        files[pictures_folder / f"{image.name}.png"] = image.png
     for path, content in files.items():
         with atomic_file(path) as file:
             file.write(content)
@@ -109,8 +109,8 @@ def _named(run: ReportedRun) -> str:
 
 def _subtitle(runs: Sequence[ReportedRun]) -> str:
     if len(runs) == 1:
-        words: str = summary_of(runs[0].recording.trajectory.scenario)
-        return words
+        description: str = summary_of(runs[0].recording.trajectory.scenario)
+        return description
     return f"Comparison of {len(runs)} runs, plotted on the same scales."
 
 

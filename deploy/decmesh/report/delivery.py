@@ -5,6 +5,6 @@ from decmesh.recording.delivery_status import DeliveryStatus
 LABELS = {DeliveryStatus.HEARD: "on time", DeliveryStatus.NOBODY: "no receiver"}
 
 
-def delivery_label(fate: DeliveryStatus) -> str:
+def delivery_label(delivery: DeliveryStatus) -> str:
     """Return the label shown in the report."""
-    return LABELS.get(fate, fate.name.lower())
+    return LABELS.get(delivery, delivery.name.lower())

@@ -1,8 +1,8 @@
-"""How several runs differ: what was asked for and with what it was run, not what came of it.
+"""Differences between the inputs of several runs: scenario, mode and versions, but not results.
 
-Rule: a run is a list of traits, each a name and a text. What is the same in all runs is left out;
-what remains, in the order of the scenario, is the first that a report of several runs says, and
-names the runs in all that follows.
+Each run is described by traits, which are pairs of name and text. Traits that are equal in all runs
+are dropped. A comparison report lists the others in scenario order and derives the run labels from
+them.
 """
 
 from collections import Counter
@@ -16,46 +16,48 @@ from decmesh.recording.event_text import EventFormatter
 from protocol.robot.scenario import Scenario
 
 NONE = "-"
-"""What a run has for a trait that only others have."""
+"""The value of a trait that a run does not have."""
 HAS = "yes"
 NAMED_BY = 3
-"""Runs are called by at most so many of their differences."""
+"""The largest number of differences that are used in a run's label."""
 NAME_LETTERS_MAX = 60
 LEFT_OUT = frozenset({"name", "description", "rig", "link_faults", "events", "boards"})
-"""Fields of a scenario that are no traits, or that are shown in another way."""
+"""Scenario fields that are not traits, or that are handled separately."""
 
 
 class Trait(NamedTuple):
-    """Something in which runs differ."""
+    """A property in which runs differ."""
 
     name: str
     values: tuple[str, ...]
-    """One for each run."""
+    """One value per run."""
 
 
 def differences(recordings: Sequence[Recording]) -> list[Trait]:
-    """Everything in which the runs differ before they begin, by names of keys."""
+    """Return the traits in which the inputs of the runs differ, named by their keys."""
     all_traits = [dict(_traits(recording)) for recording in recordings]
     names = dict.fromkeys(name for traits in all_traits for name in traits)
-    found = (Trait(name, tuple(traits.get(name, NONE) for traits in all_traits)) for name in names)
-    return [trait for trait in found if len(set(trait.values)) > 1]
+    candidates = (
+        Trait(name, tuple(traits.get(name, NONE) for traits in all_traits)) for name in names
+    )
+    return [trait for trait in candidates if len(set(trait.values)) > 1]
 
 
-def names_of(found: Sequence[Trait], folders: Sequence[str]) -> list[str]:
-    """What to call the runs: by what tells them apart; by their folders where too little does."""
-    named = [""] * len(folders)
-    for trait in found[:NAMED_BY]:
+def names_of(traits: Sequence[Trait], folders: Sequence[str]) -> list[str]:
+    """Label the runs by their differences, and by their folders where that is ambiguous."""
+    labels = [""] * len(folders)
+    for trait in traits[:NAMED_BY]:
         longer = [
             ", ".join(filter(None, (name, _as_name(trait.name, value))))
-            for name, value in zip(named, trait.values, strict=True)
+            for name, value in zip(labels, trait.values, strict=True)
         ]
         if max(map(len, longer)) > NAME_LETTERS_MAX:
             break
-        named = longer if len(set(longer)) > len(set(named)) else named
-    times = Counter(named)
+        labels = longer if len(set(longer)) > len(set(labels)) else labels
+    counts = Counter(labels)
     return [
-        name if name and times[name] == 1 else f"{name} ({folder})" if name else folder
-        for name, folder in zip(named, folders, strict=True)
+        name if name and counts[name] == 1 else f"{name} ({folder})" if name else folder
+        for name, folder in zip(labels, folders, strict=True)
     ]
 
 
@@ -79,18 +81,18 @@ def _traits(recording: Recording) -> Iterator[tuple[str, str]]:
 
 
 def _of_scenario(scenario: Scenario) -> Iterator[tuple[str, str]]:
-    """Every value by the path of its key, and what happens in words."""
+    """Yield each scenario value with its key path, and each initial fault and event as text."""
     for name in scenario.__struct_fields__:
         if name not in LEFT_OUT:
             yield from _leaves(name, getattr(scenario, name))
     for board in scenario.boards:
         yield from _leaves(f"board.{board.joint}", board)
-    wording = EventFormatter.of(scenario)
-    for clause in wording.standing():
+    formatter = EventFormatter.of(scenario)
+    for clause in formatter.standing():
         yield clause, HAS
     for event in scenario.events:
         at_s = event.tick * scenario.run.tick_s
-        yield f"at {at_s:g} s, {wording.event(event.command)}", HAS
+        yield f"at {at_s:g} s, {formatter.event(event.command)}", HAS
 
 
 def _leaves(path: str, value: Any) -> Iterator[tuple[str, str]]:
@@ -102,6 +104,6 @@ def _leaves(path: str, value: Any) -> Iterator[tuple[str, str]]:
     elif isinstance(value, list | tuple):
         yield path, ", ".join(map(str, value)) or NONE
     elif isinstance(value, bool):
-        yield path, str(value).lower()  # As the scenario has it.
+        yield path, str(value).lower()  # TOML spelling.
     else:
         yield path, NONE if value is None else str(value)

@@ -44,9 +44,9 @@ def _verdict(run: ReportedRun) -> tuple[Severity, str]:
     kinds = [verdict["kind"] for verdict in run.summary["verdicts"]]
     if ending in ENDINGS:
         return "failure", f"{ENDINGS[ending]} at {end}"
-    for kind, words in FAILURES.items():
+    for kind, text in FAILURES.items():
         if kind in kinds:
-            return "failure", f"{words}; no fall in {end}"
+            return "failure", f"{text}; no fall in {end}"
     warnings = f"{len(kinds) or 'no'} warning{'' if len(kinds) == 1 else 's'}"
     if run.is_excerpt:
         stood = f"Stood from {run.start_s:.10g} s to {end}"
@@ -60,8 +60,8 @@ def _verdict(run: ReportedRun) -> tuple[Severity, str]:
 def _elections(run: ReportedRun) -> list[Headline]:
     epochs = run.epochs
     if epochs is None or not len(epochs.number):
-        why = "elections disabled" if epochs is None else "no election completed"
-        return [Headline(name, NONE, why) for name in (ROUNDS, LATENCY, FAILED)]
+        reason = "elections disabled" if epochs is None else "no election completed"
+        return [Headline(name, NONE, reason) for name in (ROUNDS, LATENCY, FAILED)]
     needed = epochs.rounds_to_agreement
     rounds = spread(needed[needed != NOT_KNOWN].astype(np.float64))
     consensus = run.summary["consensus"]
@@ -95,12 +95,12 @@ def _time_to_leader(run: ReportedRun) -> Headline:
 def _overshoot(run: ReportedRun) -> Headline:
     if run.summary["ending"] in ENDINGS:
         return Headline("Overshoot", NONE, "not meaningful")
-    found = {
+    overshoots_deg = {
         name: indices["overshoot_deg"]
         for name, indices in run.summary["indices"].items()
         if indices["overshoot_deg"] is not None
     }
-    if not found:
+    if not overshoots_deg:
         return Headline("Overshoot", NONE, "no step crossed its reference")
-    name = max(found, key=found.__getitem__)
-    return Headline("Overshoot", f"{found[name]:.2f}°", f"largest: {spelled_out(name)}")
+    name = max(overshoots_deg, key=overshoots_deg.__getitem__)
+    return Headline("Overshoot", f"{overshoots_deg[name]:.2f}°", f"largest: {spelled_out(name)}")

@@ -1,8 +1,7 @@
-"""The page of a report: sections of figures and tables as one HTML file that needs nothing else.
+"""The report page: sections of figures and tables, rendered as one self-contained HTML file.
 
-Rule 1: every name and number is escaped by the template; nothing is trusted to be harmless.
-Rule 2: every figure and table has a caption.
-Rule 3: nothing is loaded: the style is in the page, pictures are `data:` addresses, no script.
+The template escapes every name and number. Every figure and table has a caption. The page loads no
+resources: styles are inline, images are `data:` URLs, and there are no scripts.
 """
 
 import base64
@@ -15,92 +14,92 @@ from typing import Literal
 from jinja2 import Environment, StrictUndefined
 
 SVG_BYTES_MAX = 300_000
-"""A drawing that is larger goes into the page as pixels, where those are smaller."""
+"""A larger SVG is embedded as PNG instead, if the PNG is smaller."""
 NARROW_MAX = 3
-"""A table with more columns does not fit on a telephone."""
+"""A table with more columns does not fit on a phone."""
 SHORT_MAX = 24
-"""A text of at most so many letters is not broken into lines."""
+"""Cell texts of up to this many characters are not wrapped."""
 
 
 @dataclass(slots=True)
 class Image:
-    """One picture, drawn and as pixels; both are empty until it is drawn."""
+    """One picture as SVG and PNG. Both are empty until it is drawn."""
 
     name: str
-    """Of its files, without an ending."""
+    """The file name, without an extension."""
     label: str
-    """Which run it shows; empty where there is only one."""
+    """The label of its run; empty if the report has only one run."""
     svg: bytes = b""
     png: bytes = b""
 
     @property
     def source(self) -> str:
-        """Itself as an address, drawn or as pixels."""
-        drawn = len(self.svg) <= max(SVG_BYTES_MAX, len(self.png))
-        kind, content = ("svg+xml", self.svg) if drawn else ("png", self.png)
+        """The image as a `data:` URL, in SVG or PNG format."""
+        use_svg = len(self.svg) <= max(SVG_BYTES_MAX, len(self.png))
+        kind, content = ("svg+xml", self.svg) if use_svg else ("png", self.png)
         return f"data:image/{kind};base64,{base64.b64encode(content).decode()}"
 
 
 @dataclass(frozen=True, slots=True)
 class Figure:
-    """Pictures of the same thing, one for each run."""
+    """A captioned figure with one image per run. `reading` is the caption."""
 
     title: str
     reading: str
     images: Sequence[Image]
     wide: bool = False
-    """As wide as the page; else two stand beside each other."""
+    """Whether it takes the full page width; otherwise two fit side by side."""
 
     @property
     def beside(self) -> str:
-        """With what it may stand side by side."""
+        """The CSS class that groups it with adjacent blocks; empty if it is not grouped."""
         return "" if self.wide or len(self.images) > 1 else "beside"
 
 
 @dataclass(frozen=True, slots=True)
 class PageTable:
-    """Rows of cells; the first column names the row."""
+    """A table whose first column names the row. `reading` is the caption."""
 
     title: str
     reading: str
     header: Sequence[str]
     rows: Sequence[Sequence[str]]
     notes: Sequence[tuple[str, str]] = ()
-    """Marks and what they mean."""
+    """Footnotes, as pairs of term and explanation."""
     texts: frozenset[int] = frozenset({0})
-    """Columns that hold text, and not numbers."""
+    """The indices of the columns that hold text rather than numbers."""
     folded: bool = False
-    """Shown when asked for."""
+    """Whether the table is collapsed until the reader opens it."""
 
     @property
     def beside(self) -> str:
-        """With what it may stand side by side."""
+        """The CSS class that groups it with adjacent blocks; empty if it is not grouped."""
         return "" if self.folded else "tables"
 
     @property
     def stacked(self) -> bool:
-        """Whether it is too wide for a telephone, which shows its cells below each other."""
+        """Whether the table is too wide for a phone, where its cells are stacked instead."""
         return len(self.header) > NARROW_MAX
 
     def cell_kind(self, column: int, text: str) -> str:
-        """How the text of a cell is set."""
+        """Return the CSS class of a cell."""
         if column not in self.texts:
             return "n"
         return "short" if len(text) <= SHORT_MAX else "long"
 
     @property
     def written_rows(self) -> Iterator[tuple[bool, list[str]]]:
-        """Rows as they are written: a name that is the same as in the row above stands once."""
-        above = None
+        """The rows to display, each with a flag that its name repeats the last and is blanked."""
+        previous_name = None
         for row in self.rows:
-            again = 0 in self.texts and row[0] == above
-            above = row[0]
-            yield again, ["" if again else row[0], *row[1:]]
+            repeated = 0 in self.texts and row[0] == previous_name
+            previous_name = row[0]
+            yield repeated, ["" if repeated else row[0], *row[1:]]
 
 
 @dataclass(frozen=True, slots=True)
 class Remark:
-    """A line of text, such as why something is not here."""
+    """A line of text, such as the reason why a figure is missing."""
 
     text: str
     beside = ""
@@ -111,7 +110,7 @@ Block = Figure | PageTable | Remark
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """A heading and what is below it."""
+    """A heading with its blocks."""
 
     anchor: str
     title: str
@@ -119,7 +118,7 @@ class Section:
 
     @property
     def flow(self) -> Iterator[tuple[str, list[Block]]]:
-        """Blocks that stand side by side, as they follow each other."""
+        """The blocks in order, with adjacent blocks of the same CSS class grouped."""
         for kind, group in groupby(self.blocks, lambda block: block.beside):
             yield kind, list(group)
 
@@ -158,22 +157,22 @@ class Page:
     subtitle: str
     sections: Sequence[Section]
     warnings: Sequence[str] = field(default=())
-    """About the recordings themselves, such as a missing end."""
+    """Warnings about the recordings themselves, such as a missing end."""
     footer: str = ""
     openings: Sequence[Opening] = ()
 
     def html(self) -> str:
-        """Write it."""
+        """Render the page as HTML."""
         for section in self.sections:
             for block in section.blocks:
                 _check(block)
-        text = files("decmesh.report").joinpath("page.html").read_text("utf-8")
-        made = Environment(
+        template = files("decmesh.report").joinpath("page.html").read_text("utf-8")
+        environment = Environment(
             autoescape=True, trim_blocks=True, lstrip_blocks=True, undefined=StrictUndefined
         )
-        made.tests["figure"] = lambda block: isinstance(block, Figure)
-        made.tests["table"] = lambda block: isinstance(block, PageTable)
-        return made.from_string(text).render(page=self)
+        environment.tests["figure"] = lambda block: isinstance(block, Figure)
+        environment.tests["table"] = lambda block: isinstance(block, PageTable)
+        return environment.from_string(template).render(page=self)
 
 
 def _check(block: Block) -> None:

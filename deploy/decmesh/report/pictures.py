@@ -1,7 +1,7 @@
-"""The pictures of a report: named while the page is composed, and drawn together at the end.
+"""The pictures of a report, which are registered during composition and drawn at the end.
 
-Rule: drawing is most of the time of a report, so it is divided among the cores. A picture is the
-same to the byte whoever drew it.
+Drawing takes most of a report's time, so it is divided among the cores. A picture is byte-identical
+regardless of which worker draws it.
 """
 
 from collections.abc import Callable, Sequence
@@ -19,17 +19,17 @@ from decmesh.report.runs import ReportedRun
 
 
 class Pictures:
-    """Keeps every picture for its files."""
+    """A collection of all pictures of a report."""
 
     def __init__(self, *, several: bool) -> None:
         self.several = several
-        """Whether the report is of several runs, so that each picture must say of which."""
+        """Whether the report compares several runs, so that each picture needs a run label."""
         self.images: list[Image] = []
         self.makes: list[Callable[[], Drawing]] = []
-        """What draws each of them."""
+        """The function that draws each image."""
 
     def add(self, name: str, make: Callable[[], Drawing], label: str = "") -> Image:
-        """Name one picture; it is there when all are drawn."""
+        """Register a picture. The returned image is empty until `draw` is called."""
         self.images.append(Image(name, label))
         self.makes.append(make)
         return self.images[-1]
@@ -41,7 +41,7 @@ class Pictures:
         make: Callable[[ReportedRun], Drawing],
         **texts: Any,
     ) -> list[Figure]:
-        """The same of every run, as one figure; no figure of no runs."""
+        """Register one picture per run, and return a list of one figure, or [] without runs."""
         images = [
             self.add(f"{name}-{run.number}", partial(make, run), run.label)
             if self.several
@@ -51,10 +51,10 @@ class Pictures:
         return [Figure(images=images, **texts)] if images else []
 
     def draw(self) -> None:
-        """Draw them all, in the style of all figures."""
+        """Draw all registered pictures in the common figure style."""
         with style.context(["default", STYLE]):
-            drawn = divided(self._drawn, len(self.images), cores())
-        for image, (svg, png) in zip(self.images, drawn, strict=True):
+            rendered = divided(self._drawn, len(self.images), cores())
+        for image, (svg, png) in zip(self.images, rendered, strict=True):
             image.svg, image.png = svg, png
 
     def _drawn(self, number: int) -> tuple[bytes, ...]:

@@ -1,4 +1,4 @@
-"""The runs of a report: each read once, with all that its sections are made from."""
+"""The runs of a report. Each is read and analysed once for all sections."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -20,14 +20,14 @@ from decmesh.tabular.column_statistics import (
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ReportedRun:
-    """One recording and what was found in it."""
+    """A recording with the results of its analysis."""
 
     number: int
-    """Its place in the report, from 1."""
+    """The run's position in the report, starting at 1."""
     label: str
-    """What it is called in the report; no two runs have the same."""
+    """The run's label, unique within the report."""
     folder: str
-    """Its folder's name; no two runs of a report have the same."""
+    """The name of the run's folder, made unique within the report."""
     recording: Recording
     summary: Summary
     epochs: Epochs | None
@@ -37,28 +37,28 @@ class ReportedRun:
 
     @property
     def joints(self) -> list[str]:
-        """Names of the boards, from the ground up."""
+        """The names of the boards, from the ground up."""
         return self.recording.trajectory.scenario.joints
 
     @property
     def in_realtime(self) -> bool:
-        """Whether nobody waited for anybody."""
+        """Whether this is a realtime run."""
         return self.recording.realtime is not None
 
     @property
     def mode(self) -> str:
-        """How it was run: in processes, in the twin, or in realtime."""
+        """The execution mode: separate processes, in-process (`--twin`) or realtime."""
         return "realtime" if self.in_realtime else str(self.summary["mode"])
 
     @property
     def versions(self) -> dict[str, str | None]:
-        """With which versions it was run."""
-        found: dict[str, str | None] = self.recording.facts.get("versions", {})
-        return found
+        """The software versions that produced the recording."""
+        versions: dict[str, str | None] = self.recording.facts.get("versions", {})
+        return versions
 
     @property
     def timed(self) -> bool:
-        """Whether there are wall times: a twin has none."""
+        """Whether the recording has wall times; an in-process run has none."""
         return any(part.any() for part in parts(self.recording.opened_ns))
 
     @property
@@ -77,12 +77,12 @@ class ReportedRun:
         return self.start_s > 0.0 or self.recording.trajectory.ending == EXCERPT
 
     def link_name(self, sender: int, receiver: int) -> str:
-        """What a directed link is called."""
+        """Return the display name of a directed link."""
         return f"{self.joints[sender]} → {self.joints[receiver]}"
 
 
 def read_runs(paths: Sequence[Path], time_range: TimeRange = WHOLE_RUN) -> list[ReportedRun]:
-    """Read recordings, folders or files. Raises `FailedError` with one line for the user."""
+    """Read recordings from folders or files. Raises `FailedError` with a one-line message."""
     folders: list[str] = []
     for path in paths:
         name = (path.parent if path.is_file() else path).resolve().name
@@ -100,7 +100,7 @@ def read_runs(paths: Sequence[Path], time_range: TimeRange = WHOLE_RUN) -> list[
 def look_at(
     recording: Recording, label: str, number: int = 1, folder: str | None = None
 ) -> ReportedRun:
-    """Find in a recording what the report shows; unless given, `label` is its folder's name."""
+    """Analyse a recording for the report. `folder` defaults to `label`."""
     trajectory = recording.trajectory
     return ReportedRun(
         number,
@@ -122,15 +122,15 @@ def look_at(
 
 
 def titled(title: str, run: ReportedRun, runs: Sequence[ReportedRun]) -> str:
-    """A title that says which run it is about, where there are several."""
+    """Return a title, with the run's label appended if there are several runs."""
     return f"{title}: {run.label}" if len(runs) > 1 else title
 
 
 def remarks(
-    runs: Sequence[ReportedRun], concerned: Sequence[ReportedRun], text: str
+    runs: Sequence[ReportedRun], affected: Sequence[ReportedRun], text: str
 ) -> list[Remark]:
-    """A line about some of the runs; it names them where there are several."""
-    if not concerned:
+    """Return a remark about the `affected` runs, if any. It names them in a comparison."""
+    if not affected:
         return []
-    names = ", ".join(run.label for run in concerned)
+    names = ", ".join(run.label for run in affected)
     return [Remark(text if len(runs) == 1 else f"{names}: {text}")]

@@ -1,4 +1,4 @@
-"""Pages of reports, for tests of what they say and of what they show."""
+"""A helper that composes report pages for tests."""
 
 from matplotlib import style
 
@@ -10,9 +10,11 @@ from decmesh.report.runs import look_at
 
 
 def page_of(*recordings: Recording, drawn: bool = False) -> Page:
-    """Its figures are made, but become pictures only if it is `drawn`: that is most of the time."""
-    several = enumerate(recordings, 1)
-    page, pictures = compose([look_at(of, f"run {number}", number) for number, of in several])
+    """Compose a page and build its figures. Encode them only if `drawn`, because that is slow."""
+    numbered = enumerate(recordings, 1)
+    page, pictures = compose(
+        [look_at(recorded, f"run {number}", number) for number, recorded in numbered]
+    )
     if drawn:
         pictures.draw()
     else:

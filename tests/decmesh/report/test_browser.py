@@ -1,4 +1,4 @@
-"""The report in a real browser: nothing fails, nothing is asked of a network, all can be read."""
+"""The report in a real browser: no errors, no network requests, and a legible layout."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -19,7 +19,7 @@ TELEPHONE, DESK = 400, 1280
 
 @pytest.fixture(scope="module")
 def page(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Two runs, one of them of a twin that was killed, with names to trip over."""
+    """A report of two runs, with awkward names and one killed in-process run."""
     folder = tmp_path_factory.mktemp("report")
     first = look_at(recording(run(long_names(folder))), "<img src=x> & co", 1)
     second = recording(run("paper", "run.duration_s=0.5"), timed=False)
@@ -38,19 +38,19 @@ def browser(
         yield browser
 
 
-def test_nothing_fails_in_the_console(browser: Browser) -> None:
-    told = {"Runtime.consoleAPICalled", "Runtime.exceptionThrown", "Log.entryAdded"}
-    assert [event for event in browser.events if event["method"] in told] == []
+def test_console_is_empty(browser: Browser) -> None:
+    console_methods = {"Runtime.consoleAPICalled", "Runtime.exceptionThrown", "Log.entryAdded"}
+    assert [event for event in browser.events if event["method"] in console_methods] == []
 
 
-def test_no_request_leaves_the_file(browser: Browser, page: Path) -> None:
-    asked = [
+def test_page_makes_no_network_requests(browser: Browser, page: Path) -> None:
+    urls = [
         event["params"]["request"]["url"]
         for event in browser.events
         if event["method"] == "Network.requestWillBeSent"
     ]
-    assert page.as_uri() in asked
-    assert {url.partition(":")[0] for url in asked if url != page.as_uri()} <= {"data"}
+    assert page.as_uri() in urls
+    assert {url.partition(":")[0] for url in urls if url != page.as_uri()} <= {"data"}
 
 
 def test_every_picture_is_shown(browser: Browser) -> None:
@@ -60,42 +60,46 @@ def test_every_picture_is_shown(browser: Browser) -> None:
 
 
 def test_the_page_is_not_wider_than_the_window(browser: Browser) -> None:
-    """What is wider, a table or a wide figure on a telephone, scrolls by itself."""
+    """Wider content, such as a table or a wide figure on a phone, scrolls within its own box."""
     assert browser.evaluate("document.documentElement.scrollWidth") <= browser.width
 
 
-def test_nothing_is_cut_on_a_telephone(browser: Browser) -> None:
-    """No table and no picture is wider than its place, whatever the names."""
+def test_no_element_overflows_on_a_phone(browser: Browser) -> None:
+    """No table or picture is wider than its container, even with long names."""
     if browser.width > TELEPHONE:
-        pytest.skip("of a telephone")
+        pytest.skip("applies only at phone width")
     browser.evaluate("[...document.querySelectorAll('details')].forEach(d => d.open = true) || 1")
     wider = "e => e.clientWidth > 0 && e.scrollWidth > e.clientWidth + 1"
     name = "e => e.tagName + ' ' + (e.getAttribute('aria-label') || e.textContent.slice(0, 40))"
-    found = browser.evaluate(f"[...document.querySelectorAll('*')].filter({wider}).map({name})")
-    assert found == []
+    overflowing = browser.evaluate(
+        f"[...document.querySelectorAll('*')].filter({wider}).map({name})"
+    )
+    assert overflowing == []
 
 
 def test_a_wide_picture_is_enlarged_when_it_is_touched(browser: Browser) -> None:
-    place = "document.querySelector('.wide .scroll')"
-    widths = browser.evaluate(f"{place}.focus() || [{place}.scrollWidth, {place}.clientWidth]")
+    container = "document.querySelector('.wide .scroll')"
+    widths = browser.evaluate(
+        f"{container}.focus() || [{container}.scrollWidth, {container}.clientWidth]"
+    )
     assert (widths[0] > widths[1]) == (browser.width == TELEPHONE)
-    browser.evaluate(f"{place}.blur() || 1")
+    browser.evaluate(f"{container}.blur() || 1")
 
 
-def test_letters_are_large_enough_to_read(browser: Browser) -> None:
+def test_font_size_is_at_least_12_px(browser: Browser) -> None:
     script = "[...document.querySelectorAll('p, td, th, a, dd')].map(e => getComputedStyle(e)"
     sizes = browser.evaluate(f"{script}.fontSize).map(parseFloat)")
     assert min(sizes) >= 12.0
 
 
-def test_every_entry_of_the_contents_leads_to_its_section(browser: Browser) -> None:
+def test_every_contents_link_has_a_target(browser: Browser) -> None:
     script = "[...document.querySelectorAll('nav a')].map(a => !!document.querySelector(a.hash))"
-    found = browser.evaluate(script)
-    assert len(found) > 5
-    assert all(found)
+    resolved = browser.evaluate(script)
+    assert len(resolved) > 5
+    assert all(resolved)
 
 
-def test_names_are_text_and_no_markup(browser: Browser) -> None:
+def test_markup_in_names_is_escaped(browser: Browser) -> None:
     assert "<img src=x> & co" in browser.evaluate("document.querySelector('.label').textContent")
     assert browser.evaluate("document.querySelectorAll('header img').length") == 0
 
@@ -107,6 +111,6 @@ def test_the_verdicts_are_on_the_first_screen(browser: Browser) -> None:
         assert browser.evaluate(top % "#motion img") < 800
 
 
-def test_a_killed_run_says_so_on_top(browser: Browser) -> None:
+def test_killed_run_has_a_warning_in_the_header(browser: Browser) -> None:
     warning = browser.evaluate("document.querySelector('header [role=alert]').textContent")
     assert "paper (twin) is incomplete" in warning

@@ -1,4 +1,4 @@
-"""A report of several runs begins with how they differ, and calls them by it."""
+"""A comparison report lists the differences between runs and labels the runs by them."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -18,9 +18,9 @@ def told(*recordings: Recording) -> dict[str, Sequence[str]]:
     return {trait.name: trait.values for trait in differences(recordings)}
 
 
-def test_what_is_the_same_is_left_out() -> None:
-    of = recording(run("paper", SHORT))
-    assert told(of, of, of) == {}
+def test_identical_runs_have_no_differences() -> None:
+    recorded = recording(run("paper", SHORT))
+    assert told(recorded, recorded, recorded) == {}
     assert names_of([], ["a", "b"]) == ["a", "b"]
 
 
@@ -36,23 +36,23 @@ def test_a_value_is_named_by_its_key_and_its_joint() -> None:
     }
 
 
-def test_events_and_bad_links_are_told_in_words_by_who_has_them() -> None:
+def test_events_and_link_faults_are_traits() -> None:
     pushed = recording(run("push", *(f"event.{i}.at_s=0.0{5 + i}" for i in range(3)), SHORT))
     lossy = recording(run("lossy", SHORT))
-    found = told(pushed, lossy)
-    assert found["scenario"] == ("push", "lossy")
-    (push,) = (name for name in found if name.startswith("at 0.05 s, "))
-    assert found[push] == ("yes", "-")
-    (loss,) = (name for name in found if name.startswith("all links, from the start: loss"))
-    assert found[loss] == ("-", "yes")
+    values = told(pushed, lossy)
+    assert values["scenario"] == ("push", "lossy")
+    (push,) = (name for name in values if name.startswith("at 0.05 s, "))
+    assert values[push] == ("yes", "-")
+    (loss,) = (name for name in values if name.startswith("all links, from the start: loss"))
+    assert values[loss] == ("-", "yes")
 
 
-def test_another_version_of_a_library_is_told() -> None:
+def test_library_version_is_a_trait() -> None:
     first = recording(run("paper", SHORT))
     versions = {**first.facts.get("versions", {}), "numpy": "1.0"}
     other = {**first.facts, "versions": versions}
-    found = told(first, replace(first, facts=other))
-    assert found["version of numpy"][1] == "1.0"
+    values = told(first, replace(first, facts=other))
+    assert values["version of numpy"][1] == "1.0"
 
 
 @pytest.mark.parametrize(
@@ -75,5 +75,5 @@ def test_another_version_of_a_library_is_told() -> None:
         ([Trait("x" * 61, ("1", "2", "3"))], ["a", "b", "c"]),
     ],
 )
-def test_runs_are_called_by_what_tells_them_apart(traits: list[Trait], names: list[str]) -> None:
+def test_runs_are_labelled_by_their_differences(traits: list[Trait], names: list[str]) -> None:
     assert names_of(traits, ["a", "b", "c"]) == names

@@ -21,7 +21,7 @@ def reported(trajectory):
 
 
 def values(trajectory):
-    return [one.value for one in opening(reported(trajectory), several=False).headlines]
+    return [headline.value for headline in opening(reported(trajectory), several=False).headlines]
 
 
 @pytest.mark.parametrize(
@@ -35,31 +35,36 @@ def values(trajectory):
     ],
 )
 def test_only_a_complete_run_without_warnings_is_good(scenario, changes, severity):
-    found = opening(reported(replace(run(*scenario), **changes)), several=False)
-    assert found.severity == severity
-    assert scenario[0] in found.origin
+    result = opening(reported(replace(run(*scenario), **changes)), several=False)
+    assert result.severity == severity
+    assert scenario[0] in result.origin
 
 
 def test_the_headline_figures_agree_with_the_summary():
     lossy = run("lossy", "run.duration_s=2", "link.0.loss=0.4")
     summary = reported(lossy).summary
     _, latency, failed, leader, overshoot = values(lossy)
-    (warning,) = (one for one in summary["verdicts"] if one["kind"] == "failed-elections")
+    (warning,) = (
+        verdict for verdict in summary["verdicts"] if verdict["kind"] == "failed-elections"
+    )
     assert warning["message"].startswith(f"{failed} of 20 ")
     assert latency == f"{summary['consensus']['latency_ms']['p50']:g} ms"
     assert leader == f"≥{summary['consensus']['time_to_leader_ms']['p50']:g} ms"
-    largest = max(one["overshoot_deg"] or 0.0 for one in summary["indices"].values())
+    largest = max(indices["overshoot_deg"] or 0.0 for indices in summary["indices"].values())
     assert overshoot == f"{largest:.2f}°"
 
 
 def test_the_report_marks_lower_bounds_and_states_the_elections_covered():
-    found = reported(run("paper", SHORT, 'event=[{at_s=0.2, do="cut", link="all"}]'))
-    rounds, latency, _, leader, _ = map(astuple, opening(found, several=False).headlines)
+    partitioned = reported(run("paper", SHORT, 'event=[{at_s=0.2, do="cut", link="all"}]'))
+    rounds, latency, _, leader, _ = map(astuple, opening(partitioned, several=False).headlines)
     assert all("2 of 10 elections" in detail for detail in (rounds[2], latency[2]))
     assert leader[1] == "≥300 ms"
-    page, _ = compose([found])
+    page, _ = compose([partitioned])
     tables = [
-        one for section in page.sections for one in section.blocks if isinstance(one, PageTable)
+        block
+        for section in page.sections
+        for block in section.blocks
+        if isinstance(block, PageTable)
     ]
     rows = {row[0]: list(row[1:]) for table in tables for row in table.rows}
     assert rows["time to leader, simulated (ms)"] == ["≥300", "≥800", "≥800", "10", "8"]
@@ -68,7 +73,7 @@ def test_the_report_marks_lower_bounds_and_states_the_elections_covered():
     assert "lower bound" in rows["time to leader (simulated)"][0]
 
 
-def test_figures_without_a_meaning_are_blank():
+def test_inapplicable_figures_are_blank():
     assert values(run("paper", SHORT, "election.enabled=false"))[:4] == ["-"] * 4
     assert values(run(*FALLS))[4] == "-"
 

@@ -23,30 +23,30 @@ def page(*blocks: Figure | PageTable | Remark, title: str = "Run") -> str:
     return Page(title, "About it.", [Section("part", "Part", blocks)]).html()
 
 
-def test_names_are_escaped_wherever_they_stand() -> None:
+def test_names_are_escaped_everywhere() -> None:
     image = replace(IMAGE, label=NASTY)
     table = PageTable(NASTY, NASTY, [NASTY, NASTY], [[NASTY, NASTY]], notes=[(NASTY, NASTY)])
     blocks: list[Block] = [Figure(NASTY, NASTY, [image, image]), table, replace(table, folded=True)]
-    written = Page(
+    html = Page(
         NASTY, NASTY, [Section(NASTY, NASTY, [*blocks, Remark(NASTY)])], [NASTY], NASTY
     ).html()
-    assert "<script" not in written
-    assert '"co"' not in written
-    assert "${oops}" in written
+    assert "<script" not in html
+    assert '"co"' not in html
+    assert "${oops}" in html
 
 
-def test_the_page_needs_nothing_but_itself() -> None:
-    written = page(Figure("A", "So.", [IMAGE]), TABLE, Remark("Nothing."))
-    assert "http:" not in written
-    assert "https:" not in written
-    assert "url(" not in written
-    assert "@import" not in written
-    loaded = re.findall(r"(?:src|href)\s*=\s*[\"']?([^\"'\s>]+)", written)
+def test_page_is_self_contained() -> None:
+    html = page(Figure("A", "So.", [IMAGE]), TABLE, Remark("Nothing."))
+    assert "http:" not in html
+    assert "https:" not in html
+    assert "url(" not in html
+    assert "@import" not in html
+    loaded = re.findall(r"(?:src|href)\s*=\s*[\"']?([^\"'\s>]+)", html)
     assert loaded
     assert all(address.startswith(("data:", "#")) for address in loaded)
 
 
-def test_a_figure_or_table_without_a_sentence_is_refused() -> None:
+def test_figure_or_table_without_a_caption_is_rejected() -> None:
     for block in (Figure("A", " ", [IMAGE]), replace(TABLE, reading="")):
         with pytest.raises(AssertionError, match="missing caption"):
             page(block)
@@ -59,9 +59,9 @@ def test_a_row_has_a_cell_for_each_column() -> None:
 
 def test_a_name_that_repeats_is_written_once() -> None:
     rows = [["run", "1"], ["run", "2"], ["other", "3"], ["run", "4"]]
-    written = page(replace(TABLE, rows=rows))
-    assert written.count(">run<") == 2
-    assert written.count(">other<") == 1
+    html = page(replace(TABLE, rows=rows))
+    assert html.count(">run<") == 2
+    assert html.count(">other<") == 1
 
 
 def test_numbers_that_repeat_are_all_written() -> None:
@@ -78,15 +78,13 @@ def test_numbers_that_repeat_are_all_written() -> None:
         (SVG_BYTES_MAX + 1, SVG_BYTES_MAX + 1, "svg+xml"),
     ],
 )
-def test_a_large_drawing_goes_in_as_pixels_where_they_are_fewer(
-    svg: int, png: int, kind: str
-) -> None:
-    written = page(Figure("A", "So.", [Image("a", "", b"s" * svg, b"p" * png)]))
-    assert f"data:image/{kind};base64," in written
+def test_large_svg_is_embedded_as_png_if_that_is_smaller(svg: int, png: int, kind: str) -> None:
+    html = page(Figure("A", "So.", [Image("a", "", b"s" * svg, b"p" * png)]))
+    assert f"data:image/{kind};base64," in html
 
 
-def test_small_figures_and_tables_stand_side_by_side_and_wide_ones_alone() -> None:
+def test_small_figures_and_tables_are_grouped_but_wide_figures_are_not() -> None:
     small, wide = Figure("S", "So.", [IMAGE]), Figure("W", "So.", [IMAGE], wide=True)
-    written = page(small, small, wide, TABLE, TABLE, small)
-    order = re.findall(r'class="(beside|wide|tables)"', written)
+    html = page(small, small, wide, TABLE, TABLE, small)
+    order = re.findall(r'class="(beside|wide|tables)"', html)
     assert order == ["beside", "wide", "tables", "beside"]

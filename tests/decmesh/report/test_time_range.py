@@ -51,7 +51,7 @@ def test_axes_and_events_cover_the_range(runs):
     assert [event for event in part.happenings if 0 < event.tick < 6000] == inside
 
 
-def test_playback_shows_the_same_robot(runs):
+def test_range_and_whole_run_have_the_same_robot_views(runs):
     whole, part = (RecordedRun("", run.recording) for run in runs)
     for tick in range(3100, 6000, 97):
         assert part.at(tick) == whole.at(tick)
@@ -60,12 +60,12 @@ def test_playback_shows_the_same_robot(runs):
 
 
 def test_the_command_reports_a_single_tick(folder):
-    done = decmesh("report", folder, "--start", "3.05s", "--end", "3.051s", "--still", "3.05s")
-    assert (done.returncode, done.stderr) == (0, "")
+    result = decmesh("report", folder, "--start", "3.05s", "--end", "3.051s", "--still", "3.05s")
+    assert (result.returncode, result.stderr) == (0, "")
     assert "from 3.05 s to 3.051 s" in (folder / "report.html").read_text(encoding="utf-8")
 
 
 def test_a_still_outside_the_range_is_rejected(folder):
-    done = decmesh("report", folder, "--start", "3s", "--still", "1s")
-    assert done.returncode == 2
-    assert "outside the time range" in done.stderr
+    result = decmesh("report", folder, "--start", "3s", "--still", "1s")
+    assert result.returncode == 2
+    assert "outside the time range" in result.stderr

@@ -60,22 +60,28 @@ def bus_timeline(recording: Recording, bus: BusHistory, votes: range) -> Figure:
     figure = Figure((WIDTH_IN, 1.1 + ROW_IN * len(links)), DOTS_PER_INCH, layout="constrained")
     axes, zero_ms = figure.subplots(), votes.start * tick_ms
     for row, link in enumerate(links):
-        own, history = sent[sent[:, LINK] == row], recording.links[link]
-        fates = history.fate[np.maximum(own[:, SENT_TICK] - run.start_tick, 0)]
+        link_sent, history = sent[sent[:, LINK] == row], recording.links[link]
+        deliveries = history.fate[np.maximum(link_sent[:, SENT_TICK] - run.start_tick, 0)]
         colours = [
-            FAULTY if fate in MISSED else VOTE if tick in votes else OTHER
-            for fate, tick in zip(fates.tolist(), own[:, SENT_TICK].tolist(), strict=True)
+            FAULTY if delivery in MISSED else VOTE if tick in votes else OTHER
+            for delivery, tick in zip(
+                deliveries.tolist(), link_sent[:, SENT_TICK].tolist(), strict=True
+            )
         ]
-        _bars(axes, own, row, colours, zero_ms)
+        _bars(axes, link_sent, row, colours, zero_ms)
         for tick in ticks:
             ready_ms = tick * tick_ms + 1e3 * bus.layout.settings.ready_s - zero_ms
-            fate = history.fate[tick - run.start_tick]
-            if fate == DeliveryStatus.DROPPED:
+            delivery = history.fate[tick - run.start_tick]
+            if delivery == DeliveryStatus.DROPPED:
                 axes.plot(ready_ms, row, "x", color=FAULTY, markersize=4)
-            elif fate not in (DeliveryStatus.SKIPPED, DeliveryStatus.UNSAID, DeliveryStatus.NOBODY):
+            elif delivery not in (
+                DeliveryStatus.SKIPPED,
+                DeliveryStatus.UNSAID,
+                DeliveryStatus.NOBODY,
+            ):
                 axes.plot(ready_ms, row, ".", color=INK, markersize=3)
-    if len(other := sent[sent[:, LINK] == BACKGROUND]):
-        _bars(axes, other, len(names), [FOREIGN] * len(other), zero_ms)
+    if len(background := sent[sent[:, LINK] == BACKGROUND]):
+        _bars(axes, background, len(names), [FOREIGN] * len(background), zero_ms)
         names.append("background")
     for tick in ticks:
         axes.axvline(tick * tick_ms - zero_ms, color="0.88", linewidth=0.5, zorder=0)
@@ -90,7 +96,7 @@ def bus_timeline(recording: Recording, bus: BusHistory, votes: range) -> Figure:
 
 
 def _transmissions(bus: BusHistory, ticks: range, tick_ns: int) -> Integers:
-    """Return those that start within the ticks, and the last ones before, which may reach in."""
+    """Return the transmissions that start in `ticks`, and earlier ones that may overlap them."""
     starts_ns = bus.transmissions[:, START_NS]
     first, end = (bisect_left(starts_ns, tick * tick_ns) for tick in (ticks.start, ticks.stop))
     return np.array(bus.transmissions[max(first - 2 * len(bus.tallies), 0) : end])

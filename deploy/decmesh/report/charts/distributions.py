@@ -1,9 +1,8 @@
-"""Small charts of the report: how rounds, times and fates of frames are spread.
+"""Small charts of the report: distributions of rounds, times and delivery statuses.
 
-Rule 1: a chart is as wide as a telephone, and several of them stand beside each other elsewhere.
-Rule 2: times are drawn on a logarithmic scale: what matters is in the tail. p50, p90 and p99 are
-        lines with their names.
-Rule 3: limits are given, so that charts of several runs compare.
+A chart fits the width of a phone; wider screens show several side by side. Times use a logarithmic
+scale, because the tail matters most, with labelled lines at p50, p90 and p99. The caller supplies
+the limits, so that charts of several runs are comparable.
 """
 
 from collections.abc import Sequence
@@ -34,27 +33,30 @@ from decmesh.tabular.columns import Floats, Integers
 
 WIDTH_IN, HEIGHT_IN = 3.5, 1.9
 ROW_IN, TWO_LINES_IN = 0.18, 0.27
-"""Height of a row, and of one whose name has two lines."""
+"""The height of a row with a one-line name, and with a two-line name."""
 ROW_SIZE = 6.0
 NAME_LETTERS_MAX = 18
-"""A name that is longer and has two parts is written in two lines."""
+"""Longer two-part names are split into two lines."""
 BOTTOM_IN, RIGHT_IN, LEGEND_ROW_IN = 0.4, 0.16, 0.15
 BINS = 60
 ROUNDS_LARGE_MAX, ROUNDS_SHOWN_MAX = 12, 16
 LEGEND_MAX, LEGEND_COLUMNS_MAX, LEGEND_SIZE = 6, 4, 6.5
 KEY_IN = 1.3
 KEY_SHARES = (0.0, 0.01, 0.1, 0.5, 1.0)
-"""Width of the key to shares over time, and what is marked on it."""
+"""The width and the tick positions of the colour bar in `over_time`."""
 DIGITS = {
     0.9: (1.0, 1.5, 2.0, 3.0, 4.0, 5.0, 6.0, 8.0),
     2.5: (1.0, 2.0, 5.0),
     np.inf: (1.0,),
 }
-"""Numbers on a logarithmic scale of at most so many decades: two to eight have room."""
+"""Leading digits of the ticks on a logarithmic axis, by the largest number of decades.
+
+An axis has room for two to eight ticks.
+"""
 FEW_SHOW = 0.4
-"""Exponent of the scale of shares over time."""
+"""The exponent of the colour scale in `over_time`, which makes small shares visible."""
 DARK = 0.5
-"""Of the largest share, from which numbers are white."""
+"""Cell labels are white above this fraction of the largest share."""
 SHARES = LinearSegmentedColormap.from_list("shares", ["#ffffff", "#dbe3e8", "#7f97a6", "#2b4352"])
 FATE_LOOKS: dict[DeliveryStatus, dict[str, Any]] = {
     DeliveryStatus.HEARD: {"color": "#d9dfe3"},
@@ -71,25 +73,25 @@ FATE_LOOKS: dict[DeliveryStatus, dict[str, Any]] = {
 
 
 class Group(NamedTuple):
-    """Values that are drawn in one colour, in milliseconds or NaN."""
+    """A series of values in milliseconds, possibly NaN, that is drawn in one colour."""
 
     label: str
-    """Empty: it needs none, as there is no other."""
+    """The legend label; empty if this is the only group."""
     colour: Any
     values_ms: Floats
 
 
 def log_limits(values_ms: Sequence[Floats]) -> tuple[float, float] | None:
-    """Limits of a logarithmic scale that holds all positive values; None if there are none."""
+    """Return logarithmic axis limits for all positive values, or None if there are none."""
     low, high = np.inf, 0.0
     for part in parts(*values_ms):
-        known = part[np.isfinite(part) & (part > 0.0)]
-        low, high = float(known.min(initial=low)), float(known.max(initial=high))
+        positive = part[np.isfinite(part) & (part > 0.0)]
+        low, high = float(positive.min(initial=low)), float(positive.max(initial=high))
     return (0.8 * low, 1.25 * high) if high else None
 
 
 def histogram(groups: Sequence[Group], limits_ms: tuple[float, float], label: str) -> Figure:
-    """Draw how often which time was taken, groups on top of each other, with percentiles."""
+    """Draw a stacked histogram of times, with percentiles."""
     figure, axes = _curves(groups)
     edges, counts = _binned(groups, limits_ms)
     colours = [group.colour for group in groups]
@@ -109,11 +111,11 @@ def histogram(groups: Sequence[Group], limits_ms: tuple[float, float], label: st
 
 
 def tails(groups: Sequence[Group], limits_ms: tuple[float, float], label: str) -> Figure:
-    """Draw how often which time was taken, a line for each group, so that what is rare shows."""
+    """Draw a histogram of times with one outline per group and a log count axis to show tails."""
     figure, axes = _curves(groups)
     edges, counts = _binned(groups, limits_ms)
-    for group, own in zip(groups, counts, strict=True):
-        axes.stairs(own, edges, color=group.colour, label=group.label, linewidth=0.9)
+    for group, group_counts in zip(groups, counts, strict=True):
+        axes.stairs(group_counts, edges, color=group.colour, label=group.label, linewidth=0.9)
     _explain_times(axes, groups, limits_ms, label)
     axes.set_yscale("log")
     axes.set_ylim(bottom=0.7)
@@ -124,14 +126,14 @@ def tails(groups: Sequence[Group], limits_ms: tuple[float, float], label: str) -
 
 
 def _curves(groups: Sequence[Group]) -> tuple[Figure, Axes]:
-    """A figure with a curve for each group, and room for their names below it."""
+    """Create the figure and axes of a histogram, with room for a legend below."""
     legend_in = LEGEND_ROW_IN * rows_of(groups, _columns(groups)) if _named(groups) else 0.0
     bottom_in = BOTTOM_IN + legend_in
     return _figure(HEIGHT_IN + legend_in, left_in=0.5, top_in=0.34, bottom_in=bottom_in)
 
 
 def _named(groups: Sequence[Group]) -> bool:
-    """Whether there is more than one group, and not more than colours can show."""
+    """Return whether there are several groups, but few enough to distinguish by colour."""
     return 1 < len(groups) <= LEGEND_MAX
 
 
@@ -140,7 +142,7 @@ def _columns(groups: Sequence[Group]) -> int:
 
 
 def _place_legend(figure: Figure, axes: Axes, groups: Sequence[Group]) -> None:
-    """Name the curves below the axes, where there is none."""
+    """Add a legend below the axes if the groups need one."""
     if _named(groups):
         add_legend(
             figure,
@@ -166,10 +168,10 @@ def _binned(groups: Sequence[Group], limits_ms: tuple[float, float]) -> tuple[Fl
 def _explain_times(
     axes: Axes, groups: Sequence[Group], limits_ms: tuple[float, float], label: str
 ) -> None:
-    """Add percentiles, scale and names to how often which time was taken."""
-    found = spread(*(group.values_ms for group in groups))
-    assert found is not None, "limits come from values, so there are some"
-    _mark_percentiles(axes, found)
+    """Add the percentiles, the logarithmic time scale and the axis labels to a histogram."""
+    distribution = spread(*(group.values_ms for group in groups))
+    assert distribution is not None, "limits come from values, so there are some"
+    _mark_percentiles(axes, distribution)
     _log_ms(axes, limits_ms)
     axes.set(xlabel=label, ylabel="Count")
 
@@ -177,14 +179,14 @@ def _explain_times(
 def over_time(
     share: Floats, bin_s: float, limits_s: tuple[float, float], names: Sequence[str]
 ) -> Figure:
-    """Draw shares over time, a row for each name: white none, black all; (names, bins).
+    """Draw a heat map of shares, (names, bins), over time: white is 0 and black is 1.
 
-    A small share is darker than its part of black, or one in a hundred would not be seen.
+    The colour scale is non-linear, so that a share of 1 % is still visible.
     """
-    figure, axes = _rows_figure(names, 0.8, least_left_in=0.62, top_in=0.36)
+    figure, axes = _rows_figure(names, 0.8, min_left_in=0.62, top_in=0.36)
     share, cells = worst_cells(share)
     end_s = limits_s[0] + share.shape[1] * cells * bin_s
-    shown = axes.imshow(
+    image = axes.imshow(
         np.ma.masked_invalid(share),
         aspect="auto",
         interpolation="nearest",
@@ -195,26 +197,28 @@ def over_time(
     )
     axes.set_xlim(limits_s)
     axes.set_xlabel("Time (s)")
-    _draw_key(figure, shown)
+    _draw_key(figure, image)
     return figure
 
 
-def _draw_key(figure: Figure, shown: AxesImage) -> None:
-    """Draw which shade stands for which share, above the rows."""
+def _draw_key(figure: Figure, image: AxesImage) -> None:
+    """Draw the colour bar above the rows."""
     height_in = figure.get_size_inches()[1]
     left, bottom = 1.0 - (RIGHT_IN + KEY_IN) / WIDTH_IN, 1.0 - 0.14 / height_in
-    place = figure.add_axes((left, bottom, KEY_IN / WIDTH_IN, 0.08 / height_in))
-    bar = figure.colorbar(shown, cax=place, orientation="horizontal")
+    bar_axes = figure.add_axes((left, bottom, KEY_IN / WIDTH_IN, 0.08 / height_in))
+    bar = figure.colorbar(image, cax=bar_axes, orientation="horizontal")
     bar.set_ticks(KEY_SHARES, labels=[f"{100.0 * share:g} %" for share in KEY_SHARES])
     bar.minorticks_off()
     bar.outline.set_linewidth(0.4)
-    place.tick_params(length=1.5, pad=1.0, labelsize=5.0)
+    bar_axes.tick_params(length=1.5, pad=1.0, labelsize=5.0)
     figure.text(left - 0.02, bottom, "missed", size=ROW_SIZE, ha="right", va="bottom")
 
 
-def _mark_percentiles(axes: Axes, found: Distribution) -> None:
-    """Lines from low to high, named above; names that would touch go higher."""
-    for row, (name, value) in enumerate(zip(("p50", "p90", "p99", "max"), found[1:], strict=True)):
+def _mark_percentiles(axes: Axes, distribution: Distribution) -> None:
+    """Draw a labelled line at each percentile. Labels alternate in height to avoid overlap."""
+    for row, (name, value) in enumerate(
+        zip(("p50", "p90", "p99", "max"), distribution[1:], strict=True)
+    ):
         axes.axvline(value, color=INK, linewidth=0.7, linestyle=(0, (3, 2)))
         axes.annotate(
             name,
@@ -229,23 +233,30 @@ def _mark_percentiles(axes: Axes, found: Distribution) -> None:
 
 
 def rounds_matrix(epochs: Epochs, joints: Sequence[str], rounds: int) -> Figure:
-    """Draw after how many rounds each board held the agreed value: a shaded row per board."""
+    """Draw a heat map of the rounds that each board needed to reach the agreed value."""
     columns = [*range(rounds + 1), NOT_KNOWN]
-    known = [epochs.known_after[epochs.members[:, board], board] for board in range(len(joints))]
-    counted = np.array([[int((of == column).sum()) for column in columns] for of in known])
-    share = counted / np.maximum(counted.sum(axis=1, keepdims=True), 1)
-    figure, axes = _rows_figure(joints, 0.62, least_left_in=0.62, top_in=0.08)
+    rounds_by_board = [
+        epochs.known_after[epochs.members[:, board], board] for board in range(len(joints))
+    ]
+    counts = np.array(
+        [
+            [int((board_rounds == column).sum()) for column in columns]
+            for board_rounds in rounds_by_board
+        ]
+    )
+    share = counts / np.maximum(counts.sum(axis=1, keepdims=True), 1)
+    figure, axes = _rows_figure(joints, 0.62, min_left_in=0.62, top_in=0.08)
     axes.imshow(share, aspect="auto", origin="lower", cmap=SHARES, vmin=0.0)
     size = 6.0 if len(columns) <= ROUNDS_LARGE_MAX else 4.8
-    for row, column in np.argwhere(counted > 0) if len(columns) <= ROUNDS_SHOWN_MAX else ():
+    for row, column in np.argwhere(counts > 0) if len(columns) <= ROUNDS_SHOWN_MAX else ():
         colour = "white" if share[row, column] > DARK * share.max() else INK
-        number = f"{counted[row, column]}"
+        number = f"{counts[row, column]}"
         axes.text(column, row, number, size=size, ha="center", va="center", color=colour)
     step = 1 + rounds // ROUNDS_LARGE_MAX
     column_in = axes.get_position().width * WIDTH_IN / len(columns)
     last_fits = step == 1 and width_in("never", ROW_SIZE) < 1.4 * column_in
-    shown = list(range(0, rounds + last_fits, step))
-    axes.set_xticks([*shown, rounds + 1], [*map(str, shown), "never"])
+    labelled = list(range(0, rounds + last_fits, step))
+    axes.set_xticks([*labelled, rounds + 1], [*map(str, labelled), "never"])
     axes.set_xlabel("Rounds to reach the agreed value")
     return figure
 
@@ -253,19 +264,21 @@ def rounds_matrix(epochs: Epochs, joints: Sequence[str], rounds: int) -> Figure:
 def ranges(
     rows: Sequence[tuple[str, Distribution]], limits_ms: tuple[float, float], label: str
 ) -> Figure:
-    """Draw a row for each spread: a line from p50 to the most, with dots at the percentiles."""
-    names = [name for name, _found in rows]
-    figure, axes = _rows_figure(names, 0.72, least_left_in=0.95, top_in=0.26)
-    for row, (_name, found) in enumerate(rows):
-        axes.plot([found.p50, found.most], [row, row], color="0.7", linewidth=0.8, zorder=1)
+    """Draw one row per distribution: a line from p50 to the maximum, with percentile markers."""
+    names = [name for name, _distribution in rows]
+    figure, axes = _rows_figure(names, 0.72, min_left_in=0.95, top_in=0.26)
+    for row, (_name, distribution) in enumerate(rows):
+        axes.plot(
+            [distribution.p50, distribution.most], [row, row], color="0.7", linewidth=0.8, zorder=1
+        )
     for name, marker, face in (("p50", "o", INK), ("p90", "s", "0.55"), ("p99", "D", "white")):
-        values = [getattr(found, name) for _name, found in rows]
+        values = [getattr(distribution, name) for _name, distribution in rows]
         axes.plot(
             values, range(len(rows)), marker, markersize=3.4, markeredgecolor=INK,
             markerfacecolor=face, markeredgewidth=0.6, linestyle="none", label=name,
         )  # fmt: skip
-    most = [found.most for _name, found in rows]
-    axes.plot(most, range(len(rows)), "|", color=INK, markersize=5.0, label="max")
+    maxima = [distribution.most for _name, distribution in rows]
+    axes.plot(maxima, range(len(rows)), "|", color=INK, markersize=5.0, label="max")
     add_legend(axes,
         loc="lower right", bbox_to_anchor=(1.0, 1.0), ncols=4, borderaxespad=0.0,
         handletextpad=0.2, columnspacing=1.0, handlelength=1.0,
@@ -279,17 +292,17 @@ def ranges(
 
 
 def fates(links: Sequence[LinkCounts], joints: Sequence[str]) -> Figure:
-    """Draw what became of the frames of each directed link, as shares of those sent."""
-    used = [fate for fate in FATES if any(link.fates[fate] for link in links)]
+    """Draw the delivery statuses on each directed link, as shares of the frames sent."""
+    used = [delivery for delivery in FATES if any(link.fates[delivery] for link in links)]
     columns = len(used) if len(used) <= LEGEND_COLUMNS_MAX else (len(used) + 1) // 2
     legend_in = 0.16 * rows_of(used, max(columns, 1))
     names = [f"{joints[link.sender]} → {joints[link.receiver]}" for link in links]
-    figure, axes = _rows_figure(names, 0.5 + legend_in, least_left_in=0.95, top_in=legend_in)
+    figure, axes = _rows_figure(names, 0.5 + legend_in, min_left_in=0.95, top_in=legend_in)
     left = np.zeros(len(links))
-    for fate in used:
-        share = np.array([link.fates[fate] / max(link.sent, 1) for link in links])
-        name, look = delivery_label(fate), FATE_LOOKS[fate]
-        axes.barh(range(len(links)), share, 0.74, left, label=name, linewidth=0.0, **look)
+    for delivery in used:
+        share = np.array([link.fates[delivery] / max(link.sent, 1) for link in links])
+        name, style = delivery_label(delivery), FATE_LOOKS[delivery]
+        axes.barh(range(len(links)), share, 0.74, left, label=name, linewidth=0.0, **style)
         left += share
     axes.set_xlim(0.0, 1.0)
     axes.xaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
@@ -303,8 +316,8 @@ def fates(links: Sequence[LinkCounts], joints: Sequence[str]) -> Figure:
 
 
 def waited_for(last: Integers, joints: Sequence[str]) -> Figure:
-    """Draw in which share of the ticks each board was the last to answer."""
-    figure, axes = _rows_figure(joints, 0.5, least_left_in=0.62, top_in=0.06)
+    """Draw the share of ticks in which each board was the last to respond."""
+    figure, axes = _rows_figure(joints, 0.5, min_left_in=0.62, top_in=0.06)
     share = last / max(int(last.sum()), 1)
     colours = [board_colour(board, len(joints)) for board in range(len(joints))]
     axes.barh(range(len(joints)), share, 0.74, color=colours, linewidth=0.0)
@@ -324,32 +337,32 @@ def _figure(
 
 
 def _rows_figure(
-    names: Sequence[str], around_in: float, *, least_left_in: float, top_in: float
+    names: Sequence[str], margins_in: float, *, min_left_in: float, top_in: float
 ) -> tuple[Figure, Axes]:
-    """A figure with a row for each name, from the bottom up; `around_in` is its other height."""
-    shown = [_in_two_lines(name) for name in names]
-    row_in = TWO_LINES_IN if any("\n" in name for name in shown) else ROW_IN
-    left_in = names_in(shown, ROW_SIZE, least_left_in)
-    figure, axes = _figure(around_in + row_in * len(shown), left_in=left_in, top_in=top_in)
-    axes.set_yticks(range(len(shown)), shown)
+    """Create a figure with one row per name, bottom up, plus `margins_in` of further height."""
+    labels = [_in_two_lines(name) for name in names]
+    row_in = TWO_LINES_IN if any("\n" in name for name in labels) else ROW_IN
+    left_in = names_in(labels, ROW_SIZE, min_left_in)
+    figure, axes = _figure(margins_in + row_in * len(labels), left_in=left_in, top_in=top_in)
+    axes.set_yticks(range(len(labels)), labels)
     axes.tick_params(axis="y", length=0.0, labelsize=ROW_SIZE)
     axes.spines["left"].set_visible(False)
     return figure, axes
 
 
 def _in_two_lines(name: str) -> str:
-    """Write a long name that has two parts in two lines."""
+    """Split a long two-part name into two lines."""
     if len(name) <= NAME_LETTERS_MAX:
         return name
     return name.replace(" → ", " →\n").replace(": ", ":\n")
 
 
 def _log_ms(axes: Axes, limits_ms: tuple[float, float]) -> None:
-    """A logarithmic scale with as many round numbers as have room."""
+    """Set a logarithmic x axis with as many round tick values as fit."""
     axes.set_xscale("log")
     axes.set_xlim(limits_ms)
     decades = np.log10(limits_ms[1] / limits_ms[0])
-    digits = next(digits for most, digits in DIGITS.items() if decades <= most)
+    digits = next(digits for decades_max, digits in DIGITS.items() if decades <= decades_max)
     powers = 10.0 ** np.arange(np.floor(np.log10(limits_ms[0])), np.ceil(np.log10(limits_ms[1])))
     ticks = [digit * power for power in powers for digit in digits]
     axes.xaxis.set_major_locator(FixedLocator(ticks))

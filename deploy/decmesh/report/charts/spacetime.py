@@ -1,10 +1,11 @@
-"""A round of max-consensus to be seen: boards as lines, ticks from left to right, frames as arrows.
+"""Space-time diagram of an election: boards are lines, ticks run left to right, frames are arrows.
 
-Rule 1: a knot is what a board knew at the end of a tick, in the colour of the board whose w is the
-        largest that it knew of. So the maximum is seen to spread in its colour.
-Rule 2: an arrow is one frame, from the tick it was said in to the tick it was first used in, in
-        the colour of what it said. One that was not used breaks off, with a mark for the reason.
-Rule 3: what a board learned is drawn heavier than what it knew already.
+A dot is a board's state at the end of a tick. It has the colour of the board's best candidate, so
+the maximum can be seen spreading.
+
+An arrow is one frame, from the tick in which it was sent to the tick in which it was first
+consumed, in the colour of the candidate that it carried. A frame that was not consumed ends early,
+with a marker for the reason. Arrows that changed the receiver's candidate are drawn thicker.
 """
 
 from collections.abc import Sequence
@@ -34,9 +35,9 @@ HEIGHT_IN_MAX = 11.0
 NAME_SIZE, TITLE_SIZE, LABEL_SIZE = 6.5, 7.5, 6.0
 TITLE_ROW_IN, LEGEND_ROW_IN = 0.14, 0.14
 BROKEN_AT = 0.4
-"""Where a lost frame ends on its way: not half way, where those of both directions meet."""
+"""The fraction of its path at which a lost frame ends. At 0.5 the two directions would collide."""
 BEYOND_MAX = 0.55
-"""How far past the last round the picture goes, in ticks; less where there are few rounds."""
+"""The margin after the last round, in ticks. It is smaller if there are few rounds."""
 MARKS = {
     DeliveryStatus.LOST: "x",
     DeliveryStatus.CORRUPT: "s",
@@ -51,12 +52,12 @@ GREY = "0.6"
 
 
 class Scene(NamedTuple):
-    """One epoch of one run, as it is drawn."""
+    """The epoch to draw, with its recording."""
 
     recording: Recording
     epochs: Epochs
     row: int
-    """Which of the epochs, as an index into their arrays."""
+    """The index of the epoch in the arrays of `epochs`."""
 
     @property
     def first_tick(self) -> int:
@@ -70,25 +71,22 @@ class Scene(NamedTuple):
 
     @property
     def rounds(self) -> int:
-        """How many rounds were played."""
+        """The number of rounds in the election."""
         return int(self.epochs.latch_tick[self.row]) - self.first_tick
 
     @property
     def right(self) -> float:
-        """Where the picture ends, in rounds."""
+        """The right limit of the diagram, in rounds."""
         return self.rounds + min(BEYOND_MAX, 0.12 * self.rounds)
 
     @property
     def joints(self) -> list[str]:
-        """Names of the boards."""
+        """The names of the boards."""
         return self.recording.trajectory.scenario.joints
 
 
 def telling_epoch(recording: Recording, epochs: Epochs) -> int:
-    """The first epoch in which a frame was lost on its way; if none was, the first.
-
-    Returns the index into the arrays of `epochs`.
-    """
+    """Return the index in `epochs` of the first epoch with a missed frame, or else 0."""
     start, links = recording.trajectory.start_tick, recording.links.values()
     for block in blocks(len(epochs.number), BLOCK_EPOCHS):
         for row in range(block.start, block.stop):
@@ -99,7 +97,7 @@ def telling_epoch(recording: Recording, epochs: Epochs) -> int:
 
 
 def outcome(scene: Scene) -> str:
-    """What came of the epoch, in words."""
+    """Describe the result of the election."""
     epochs, row = scene.epochs, scene.row
     rounds = int(epochs.rounds_to_agreement[row])
     agreed = (
@@ -153,29 +151,29 @@ def spacetime(scene: Scene) -> Figure:
 
 
 def _draw_board(axes: Axes, scene: Scene, board: int, rounds_per_in: float) -> None:
-    """Draw the line of a board and its knots, and write what it learned and when."""
+    """Draw a board's line and dots, and label each change of its candidate."""
     trajectory, joints = scene.recording.trajectory, scene.joints
     ticks = slice(scene.first_row, scene.first_row + scene.rounds + 1)
-    there = trajectory.state[ticks, board] > 0
-    playing = there & (trajectory.epoch[ticks, board] == scene.epochs.number[scene.row])
-    axes.axhline(board, color=PALE, linewidth=1.4 if there.all() else 0.7, zorder=0)
-    before = None
+    present = trajectory.state[ticks, board] > 0
+    in_epoch = present & (trajectory.epoch[ticks, board] == scene.epochs.number[scene.row])
+    axes.axhline(board, color=PALE, linewidth=1.4 if present.all() else 0.7, zorder=0)
+    previous = None
     for round_ in range(scene.rounds + 1):
-        if not there[round_]:
+        if not present[round_]:
             continue
-        if not playing[round_]:
+        if not in_epoch[round_]:
             axes.plot(round_, board, "o", markersize=4.0, color=GREY, markerfacecolor="white")
             continue
         row = scene.first_row + round_
         candidate = int(trajectory.candidate[row, board])
         colour = board_colour(candidate, len(joints))
         axes.plot(round_, board, "o", markersize=6.5, color=colour, zorder=4)
-        if round_ > 0 and candidate != before:
+        if round_ > 0 and candidate != previous:
             w_deg = np.degrees(trajectory.urgency[row, board])
             axes.annotate(
                 _fitting([f"{joints[candidate]} {w_deg:.3g}°", joints[candidate]], rounds_per_in),
                 (round_, board),
-                (0.0, 6.0 if board else -11.5),  # Below the lowest line there are no arrows.
+                (0.0, 6.0 if board else -11.5),  # There are no arrows below the lowest line.
                 textcoords="offset points",
                 size=LABEL_SIZE,
                 color=INK,
@@ -183,73 +181,78 @@ def _draw_board(axes: Axes, scene: Scene, board: int, rounds_per_in: float) -> N
                 zorder=5,
                 bbox={"facecolor": "white", "edgecolor": "none", "pad": 0.6, "alpha": 0.8},
             )
-        before = candidate
+        previous = candidate
 
 
 def _fitting(labels: Sequence[str], rounds_per_in: float) -> str:
-    """The first of some labels that is no wider than a round; none: the colour says it too."""
+    """Return the first label that is no wider than a round, or "", leaving only the colour."""
     return next(
         (label for label in labels if width_in(label, LABEL_SIZE) * rounds_per_in <= 1.0), ""
     )
 
 
 def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, receiver: int) -> None:
-    """Draw what one board said to another in these rounds."""
+    """Draw the frames from one board to another during the election."""
     for round_ in range(scene.rounds):
         row = scene.first_row + round_
-        fate = DeliveryStatus(int(link.fate[row]))
+        delivery = DeliveryStatus(int(link.fate[row]))
         silent = scene.recording.trajectory.silent
-        unsent = fate in (DeliveryStatus.UNSAID, DeliveryStatus.SKIPPED)
+        unsent = delivery in (DeliveryStatus.UNSAID, DeliveryStatus.SKIPPED)
         if unsent or (silent is not None and silent[row, sender]):
             continue
         colour = _said_colour(scene, row, sender)
-        heard = int(link.heard_tick[row]) - scene.first_tick
+        received_round = int(link.heard_tick[row]) - scene.first_tick
         start = np.array([round_, sender], dtype=np.float64)
-        if fate in MARKS:
-            way = np.array([1.0, receiver - sender])
-            x, y = start + BROKEN_AT * way
+        if delivery in MARKS:
+            direction = np.array([1.0, receiver - sender])
+            x, y = start + BROKEN_AT * direction
             axes.plot([round_, x], [sender, y], color=colour, linewidth=0.9, zorder=2)
-            axes.plot(x, y, MARKS[fate], color=INK, markersize=4.2, markeredgewidth=1.1, zorder=3)
+            axes.plot(
+                x, y, MARKS[delivery], color=INK, markersize=4.2, markeredgewidth=1.1, zorder=3
+            )
             continue
-        learned = _learned(scene, row, sender, heard, receiver)
-        end = _clipped(start, np.array([heard, receiver], dtype=np.float64), scene.right)
+        adopted = _learned(scene, row, sender, received_round, receiver)
+        end = _clipped(start, np.array([received_round, receiver], dtype=np.float64), scene.right)
         axes.annotate(
             "",
             (float(end[0]), float(end[1])),
             (float(start[0]), float(start[1])),
             arrowprops={
-                "arrowstyle": "-|>" if end[0] == heard else "-",
+                "arrowstyle": "-|>" if end[0] == received_round else "-",
                 "color": colour,
-                "linewidth": 1.7 if learned else 0.8,
-                "linestyle": "-" if fate is DeliveryStatus.HEARD else (0, (4, 2)),
+                "linewidth": 1.7 if adopted else 0.8,
+                "linestyle": "-" if delivery is DeliveryStatus.HEARD else (0, (4, 2)),
                 "mutation_scale": 7.0,
                 "shrinkA": 3.5,
-                "shrinkB": 4.0 if end[0] == heard else 0.0,
+                "shrinkB": 4.0 if end[0] == received_round else 0.0,
             },
-            zorder=3 if learned else 2,
+            zorder=3 if adopted else 2,
         )
 
 
 def _said_colour(scene: Scene, row: int, sender: int) -> object:
-    """The colour of the board whose w the sender took for the largest."""
+    """Return the colour of the sender's best candidate, or grey if it was in another epoch."""
     trajectory = scene.recording.trajectory
     if trajectory.epoch[row, sender] != scene.epochs.number[scene.row]:
         return GREY
     return board_colour(int(trajectory.candidate[row, sender]), len(scene.joints))
 
 
-def _learned(scene: Scene, row: int, sender: int, heard: int, receiver: int) -> bool:
-    """Whether the receiver took over what it heard, and had not known it."""
-    trajectory, then = scene.recording.trajectory, scene.first_row + heard
-    if heard > scene.rounds or _said_colour(scene, row, sender) == GREY:
+def _learned(scene: Scene, row: int, sender: int, received_round: int, receiver: int) -> bool:
+    """Return whether the receiver adopted the frame's candidate and had a different one before."""
+    trajectory, received_row = scene.recording.trajectory, scene.first_row + received_round
+    if received_round > scene.rounds or _said_colour(scene, row, sender) == GREY:
         return False
-    said = trajectory.candidate[row, sender]
-    now, before = trajectory.candidate[then, receiver], trajectory.candidate[then - 1, receiver]
-    return bool(now == said != before)
+    sent = trajectory.candidate[row, sender]
+    current, previous = (
+        trajectory.candidate[received_row, receiver],
+        trajectory.candidate[received_row - 1, receiver],
+    )
+    return bool(current == sent != previous)
 
 
 def _clipped(start: Floats, end: Floats, right: float) -> Floats:
-    """Where an arrow leaves the picture, if it does."""
+    """Return the end of an arrow, clipped to the right limit of the diagram."""
     if end[0] <= right:
         return end
     share = (right - start[0]) / (end[0] - start[0])
@@ -258,7 +261,7 @@ def _clipped(start: Floats, end: Floats, right: float) -> Floats:
 
 
 def _names(scene: Scene) -> list[str]:
-    """Boards, each with its own w below its name."""
+    """Return a label for each board: its name above its own urgency w."""
     epochs, row = scene.epochs, scene.row
     return [
         f"{joint}\nw = {np.degrees(epochs.w_rad[row, board]):.3g}°"
@@ -269,7 +272,7 @@ def _names(scene: Scene) -> list[str]:
 
 
 def _name_axes(axes: Axes, scene: Scene) -> None:
-    """Name boards with their own w on the left, what became of them on the right, and rounds."""
+    """Label the boards and their w on the left, their results on the right, and the rounds."""
     epochs, row, names = scene.epochs, scene.row, _names(scene)
     for board in np.flatnonzero(epochs.members[row]).tolist():
         enabled = epochs.enabled[row, board]
@@ -289,26 +292,28 @@ def _name_axes(axes: Axes, scene: Scene) -> None:
         axes.spines[side].set_visible(False)
     rounds = range(scene.rounds + 1)
     step = 1 + scene.rounds // 16
-    shown = list(rounds[::step])
-    labels = [f"{round_}\n{scene.first_tick + round_}" for round_ in shown]
+    labelled = list(rounds[::step])
+    labels = [f"{round_}\n{scene.first_tick + round_}" for round_ in labelled]
     labels[0] = f"round 0\ntick {scene.first_tick}"
-    axes.set_xticks(shown, labels)
+    axes.set_xticks(labelled, labels)
     for round_ in rounds:
         axes.axvline(round_, color="0.93", linewidth=0.6, zorder=-1)
 
 
 def _legend(scene: Scene) -> list[Line2D]:
-    """What explains the arrows and marks that are there."""
+    """Return legend entries for the arrows and markers that occur in the diagram."""
     rounds = slice(scene.first_row, scene.first_row + scene.rounds)
-    used = {int(fate) for link in scene.recording.links.values() for fate in link.fate[rounds]}
+    used = {
+        int(delivery) for link in scene.recording.links.values() for delivery in link.fate[rounds]
+    }
     lines = [Line2D([], [], color=INK, linewidth=1.7, label="received, new maximum")]
     lines.append(Line2D([], [], color=INK, linewidth=0.8, label="received, no change"))
     if DeliveryStatus.LATE in used:
         lines.append(Line2D([], [], color=INK, linewidth=0.8, linestyle=(0, (4, 2)), label="late"))
-    for fate, marker in MARKS.items():
-        if fate in used:
+    for delivery, marker in MARKS.items():
+        if delivery in used:
             lines.append(Line2D([], [], color=INK, linestyle="none", marker=marker, markersize=4.2))
-            lines[-1].set_label(delivery_label(fate))
+            lines[-1].set_label(delivery_label(delivery))
     return lines
 
 

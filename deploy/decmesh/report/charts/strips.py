@@ -1,8 +1,7 @@
-"""The elections of a run over its time, in strips above each other, and what happened below them.
+"""Stacked strip charts of a run's elections over time, with its faults and commands below.
 
-Rule 1: all strips have one time axis; strips of several runs have the same one.
-Rule 2: a strip is as high as its rows need, so that ten boards can be read as well as three.
-Rule 3: what there is one of per tick or epoch, and there are many, is drawn as pixels.
+All strips share one time axis, also across runs. A strip's height grows with its rows, so ten
+boards are as legible as three. Dense per-tick or per-epoch data is drawn as an image.
 """
 
 from collections.abc import Callable, Sequence
@@ -40,16 +39,16 @@ ROW_SIZE, TITLE_SIZE = 6.0, 7.0
 ROWS_IN_MIN = 0.3
 W_IN, ROUNDS_IN, SUPPORT_IN = 1.0, 0.62, 0.62
 MISSED_BIN_S = 0.1
-"""Without epochs, frames are counted in stretches of this length."""
+"""The bin width for counting frames in a run without epochs."""
 W_FLOOR_DEG = 1e-3
-"""An error of less is drawn as this much: the scale is logarithmic."""
+"""Smaller errors are drawn at this value, because the scale is logarithmic."""
 MARKS_MANY = 120
-"""More epochs than this have no markers."""
+"""Markers are omitted or made smaller above this number of epochs."""
 MISSED = LinearSegmentedColormap.from_list("missed", ["#f4f4f2", "#b9b9b9", "#555555", "#000000"])
 
 
 class Strips(NamedTuple):
-    """What the strips of one run are drawn from."""
+    """The data for the strips of one run."""
 
     recording: Recording
     epochs: Epochs | None
@@ -57,7 +56,7 @@ class Strips(NamedTuple):
 
 
 class Limits(NamedTuple):
-    """What the strips of several runs have in common."""
+    """Axis limits shared by the strips of several runs."""
 
     time_s: tuple[float, float]
     w_deg: tuple[float, float]
@@ -65,18 +64,18 @@ class Limits(NamedTuple):
 
 
 def limits(runs: Sequence[Strips]) -> Limits:
-    """Find limits that hold everything in all runs."""
+    """Return limits that contain the data of all runs."""
     time_s = time_limits_s(*(run.recording.trajectory for run in runs))
-    every = [run.epochs for run in runs if run.epochs is not None]
-    w_deg = np.concatenate([[1.0], *(np.degrees(found.w_rad).ravel() for found in every)])
-    known = w_deg[np.isfinite(w_deg) & (w_deg > W_FLOOR_DEG)]
+    all_epochs = [run.epochs for run in runs if run.epochs is not None]
+    w_deg = np.concatenate([[1.0], *(np.degrees(epochs.w_rad).ravel() for epochs in all_epochs)])
+    visible_deg = w_deg[np.isfinite(w_deg) & (w_deg > W_FLOOR_DEG)]
     rounds = [run.recording.trajectory.scenario.election.rounds for run in runs]
-    low, high = float(known.min()), float(known.max())
+    low, high = float(visible_deg.min()), float(visible_deg.max())
     return Limits(time_s, (max(0.6 * low, W_FLOOR_DEG), 1.7 * high), max(rounds))
 
 
 def strips(run: Strips, shared: Limits) -> Figure:
-    """Draw who was enabled, w, rounds, missed frames, the support, and what happened below."""
+    """Draw the strips: enabled boards, w, rounds, packet loss, support motion and events."""
     trajectory = run.recording.trajectory
     boards = trajectory.torques_nm.shape[1]
     lanes = lanes_of(run.happened)
@@ -120,34 +119,34 @@ def _link_name(run: Strips) -> Callable[[tuple[int, int]], str]:
 def _stack(
     heights_in: Sequence[float], limits_s: tuple[float, float], left_in: float
 ) -> list[Axes]:
-    """Place axes below each other on one time axis."""
+    """Create stacked axes with a common time axis."""
     plot_in = WIDTH_IN - left_in - RIGHT_IN
-    whole_in = TOP_IN + sum(heights_in) + GAP_IN * (len(heights_in) - 1) + BOTTOM_IN
-    figure = Figure(figsize=(WIDTH_IN, whole_in), dpi=DOTS_PER_INCH)
-    found, top_in = [], whole_in - TOP_IN
+    total_in = TOP_IN + sum(heights_in) + GAP_IN * (len(heights_in) - 1) + BOTTOM_IN
+    figure = Figure(figsize=(WIDTH_IN, total_in), dpi=DOTS_PER_INCH)
+    panels, top_in = [], total_in - TOP_IN
     for height_in in heights_in:
-        bottom = (top_in - height_in) / whole_in
+        bottom = (top_in - height_in) / total_in
         axes = figure.add_axes(
-            (left_in / WIDTH_IN, bottom, plot_in / WIDTH_IN, height_in / whole_in)
+            (left_in / WIDTH_IN, bottom, plot_in / WIDTH_IN, height_in / total_in)
         )
         axes.set_xlim(limits_s)
         axes.xaxis.set_major_locator(MaxNLocator(10))
         axes.tick_params(labelbottom=False)
-        found.append(axes)
+        panels.append(axes)
         top_in -= height_in + GAP_IN
-    return found
+    return panels
 
 
-def _title(axes: Axes, text: str, beside_in: float = 0.0) -> None:
-    """Write a title; it begins before the axes where what is beside it leaves it no room."""
-    room_in = axes.get_position().width * WIDTH_IN - beside_in
-    over_in = max(0.0, width_in(text, TITLE_SIZE, bold=True) - room_in)
-    left = -over_in / (room_in + beside_in)
+def _title(axes: Axes, text: str, legend_in: float = 0.0) -> None:
+    """Add a title, shifted to the left if it would overlap a legend that is `legend_in` wide."""
+    available_in = axes.get_position().width * WIDTH_IN - legend_in
+    excess_in = max(0.0, width_in(text, TITLE_SIZE, bold=True) - available_in)
+    left = -excess_in / (available_in + legend_in)
     axes.set_title(text, loc="left", pad=3.0, size=TITLE_SIZE, color="0.2", weight="bold", x=left)
 
 
 def _name_rows(axes: Axes, names: Sequence[str]) -> None:
-    """Name rows from the bottom up, without an axis."""
+    """Label the rows from the bottom up, and hide the axis line."""
     axes.set_yticks(range(len(names)), names)
     axes.set_ylim(-0.6, len(names) - 0.4)
     axes.tick_params(axis="y", length=0.0, labelsize=ROW_SIZE)
@@ -155,7 +154,10 @@ def _name_rows(axes: Axes, names: Sequence[str]) -> None:
 
 
 def _draw_enabled(axes: Axes, run: Strips) -> None:
-    """One row per board: filled while enabled, hatched without a board; wrong epochs on top."""
+    """Draw one row per board, filled while enabled and hatched while absent.
+
+    An additional top row marks the elections that did not have exactly one winner.
+    """
     trajectory, tick_s = run.recording.trajectory, _tick_s(run)
     joints = _joints(run)
     active = blockwise(trajectory.ticks, lambda block: trajectory.enabled[block] > 0)
@@ -170,9 +172,9 @@ def _draw_enabled(axes: Axes, run: Strips) -> None:
     if run.epochs is not None:
         names.append("winners ≠ 1")
         times_s, enabled = run.epochs.latch_tick * tick_s, run.epochs.enabled_boards
-        for wrong, marker, label in ((enabled == 0, "o", "none"), (enabled > 1, "^", "several")):
-            marked = distinct_markers(wrong)
-            marked = marked[wrong[marked]]
+        for failed, marker, label in ((enabled == 0, "o", "none"), (enabled > 1, "^", "several")):
+            marked = distinct_markers(failed)
+            marked = marked[failed[marked]]
             axes.plot(
                 times_s[marked],
                 np.full(len(marked), float(top)),
@@ -181,7 +183,7 @@ def _draw_enabled(axes: Axes, run: Strips) -> None:
                 markerfacecolor="white" if marker == "o" else INK,
                 markeredgecolor=INK,
                 markeredgewidth=0.7,
-                label=f"{label} enabled: {int(wrong.sum())} of {len(wrong)} epochs",
+                label=f"{label} enabled: {int(failed.sum())} of {len(failed)} epochs",
                 clip_on=False,
             )
         add_legend(
@@ -198,11 +200,11 @@ def _draw_enabled(axes: Axes, run: Strips) -> None:
     _name_rows(axes, names)
     labels = legend_entries(axes)[1]
     legend_in = sum(width_in(label, ROW_SIZE) + KEY_IN for label in labels)
-    _title(axes, "Enabled boards", beside_in=legend_in)
+    _title(axes, "Enabled boards", legend_in=legend_in)
 
 
 def _draw_w(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> None:
-    """Each w over the epochs, on a logarithmic scale."""
+    """Draw each board's urgency w per epoch, on a logarithmic scale."""
     joints, times_s = _joints(run), epochs.first_tick * _tick_s(run)
     w_deg = np.maximum(np.degrees(epochs.w_rad), W_FLOOR_DEG)
     few = len(times_s) <= MARKS_MANY
@@ -229,7 +231,7 @@ def _draw_w(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> None:
 
 
 def _draw_rounds(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> None:
-    """After how many rounds all knew the maximum, a dot for each epoch."""
+    """Draw the rounds to agreement, with one marker per epoch."""
     marked = distinct_markers(epochs.rounds_to_agreement)
     times_s, agreed = epochs.first_tick[marked] * _tick_s(run), epochs.rounds_to_agreement[marked]
     never, top = agreed == NOT_KNOWN, 1.3 * shared.rounds
@@ -245,8 +247,8 @@ def _draw_rounds(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> Non
         clip_on=False,
     )
     step = 1 + shared.rounds // 5
-    every = range(0, shared.rounds + 1, step)
-    axes.set_yticks([*every, top], [*map(str, every), "never"])
+    labelled = range(0, shared.rounds + 1, step)
+    axes.set_yticks([*labelled, top], [*map(str, labelled), "never"])
     axes.set_ylim(-0.06 * top, 1.06 * top)
     axes.tick_params(axis="y", labelsize=6.0)
     axes.grid(visible=True, axis="y", color=PALE, linewidth=0.4)
@@ -255,7 +257,7 @@ def _draw_rounds(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> Non
 
 
 def _draw_missed(axes: Axes, run: Strips, limits_s: tuple[float, float]) -> None:
-    """One row per directed link: the darker, the more frames were lost or void."""
+    """Draw one row per directed link; darker cells have more lost or void frames."""
     trajectory = run.recording.trajectory
     election = trajectory.scenario.election
     bin_ticks = election.period_ticks if run.epochs else max(1, round(MISSED_BIN_S / _tick_s(run)))
@@ -283,10 +285,10 @@ def _draw_missed(axes: Axes, run: Strips, limits_s: tuple[float, float]) -> None
 def _draw_support(axes: Axes, support: Floats, run: Trajectory) -> None:
     """Draw the tilt and the translation of the support on one scale, unless they are zero."""
     rows, kept = min_max(len(support), lambda block: support[block, ::2])
-    tilt_s, way_s = (run.start_tick + rows.T) * run.tick_s
+    tilt_s, translation_s = (run.start_tick + rows.T) * run.tick_s
     for times_s, values, line, label in (
         (tilt_s, np.degrees(kept[:, 0]), "-", "tilt (°)"),
-        (way_s, 100.0 * kept[:, 1], "--", "translation (cm)"),
+        (translation_s, 100.0 * kept[:, 1], "--", "translation (cm)"),
     ):
         if values.any():
             axes.plot(times_s, values, line, color=INK, linewidth=0.8, label=label)

@@ -1,10 +1,9 @@
-"""What happened to a robot, drawn as a timeline: a lane for each thing that it happened to.
+"""A timeline chart of a run's faults and commands, with one lane per affected item.
 
-Rule 1: a label is written where it has room, cut short where it has little, left out where it has
-        none: the table of happenings has them all.
-Rule 2: a delay line that is filled in no time has no label: it would be taken for that of the gap
-        before it.
-Rule 3: kinds differ in lightness and hatching, not in colour alone; colours are no board's.
+A label is truncated or omitted if space is short; the event table has the full text. A very short
+syncing span gets no label, which would be mistaken for that of the absence before it.
+
+Span kinds differ in lightness and hatching as well as in colour, and no board colour is used.
 """
 
 from collections.abc import Sequence
@@ -20,12 +19,12 @@ from decmesh.plots.text_size import shortened, width_in
 from decmesh.report.sections.event_timeline import Span, SpanKind
 
 SIZE = 5.5
-"""Of the letters of a label, in points."""
+"""The font size of a label, in points."""
 GAP_IN = 0.05
-"""Before and behind a label."""
+"""The padding before and after a label."""
 SHORTENED_LETTERS_MIN = 12
 HALO = {"facecolor": "white", "edgecolor": "none", "pad": 0.8}
-"""Behind a label on hatching."""
+"""The background of a label on a hatched span."""
 LOOKS: dict[SpanKind, dict[str, Any]] = {
     SpanKind.CUT: {"facecolor": "#222222", "edgecolor": "none"},
     SpanKind.FAULTS: {"facecolor": "#ddcc77", "edgecolor": "none"},
@@ -40,23 +39,23 @@ LOOKS: dict[SpanKind, dict[str, Any]] = {
 ON_DARK = {SpanKind.CUT, SpanKind.PUSH, SpanKind.FAULT}
 
 
-def lanes_of(happened: Sequence[Span]) -> list[str]:
-    """Names of the lanes, from the top down."""
-    return list(dict.fromkeys(span.lane for span in happened))
+def lanes_of(spans: Sequence[Span]) -> list[str]:
+    """Return the names of the lanes, from top to bottom."""
+    return list(dict.fromkeys(span.lane for span in spans))
 
 
 def draw_timeline(
     axes: Axes,
-    happened: Sequence[Span],
+    all_spans: Sequence[Span],
     tick_s: float,
     limits_s: tuple[float, float],
     plot_in: float,
 ) -> None:
-    """Draw all spans on axes that are `plot_in` wide and cover `limits_s`; name no lanes."""
+    """Draw all spans on axes that are `plot_in` wide and cover `limits_s`, without lane labels."""
     end_s, shown_s = limits_s[1], limits_s[1] - limits_s[0]
     s_per_in = shown_s / plot_in
-    for row, lane in enumerate(reversed(lanes_of(happened))):
-        spans = [span for span in happened if span.lane == lane]
+    for row, lane in enumerate(reversed(lanes_of(all_spans))):
+        spans = [span for span in all_spans if span.lane == lane]
         if len(spans) > MARKER_BINS:
             spans = _merged(spans, shown_s / tick_s / MARKER_BINS)
         for span in spans:
@@ -71,20 +70,20 @@ def draw_timeline(
             for span in spans
             if span.kind is not SpanKind.SYNCING or _ticks(span) * tick_s > GAP_IN * s_per_in
         ]
-        afters = [*labelled[1:], None][: len(labelled)]
-        for span, after in zip(labelled, afters, strict=True):
+        successors = [*labelled[1:], None][: len(labelled)]
+        for span, successor in zip(labelled, successors, strict=True):
             start_s, length_s = span.first_tick * tick_s, _ticks(span) * tick_s
-            next_s = end_s if after is None else after.first_tick * tick_s
+            next_s = end_s if successor is None else successor.first_tick * tick_s
             within_in = length_s / s_per_in - 2.0 * GAP_IN
-            behind_in = (next_s - start_s - length_s) / s_per_in - 2.0 * GAP_IN
-            inside = within_in >= min(width_in(span.label, SIZE), behind_in)
+            after_in = (next_s - start_s - length_s) / s_per_in - 2.0 * GAP_IN
+            inside = within_in >= min(width_in(span.label, SIZE), after_in)
             axes.text(
                 start_s + GAP_IN * s_per_in + (0.0 if inside else length_s),
                 row,
                 shortened(
                     span.label,
                     SIZE,
-                    within_in if inside else behind_in,
+                    within_in if inside else after_in,
                     letters_min=SHORTENED_LETTERS_MIN,
                 ),
                 size=SIZE,
@@ -96,7 +95,7 @@ def draw_timeline(
 
 
 def _merged(spans: Sequence[Span], gap_ticks: float) -> list[Span]:
-    """Join the spans of each kind that are too close to tell apart, and drop the labels."""
+    """Merge the spans of each kind that are too close to distinguish, and drop the labels."""
     merged: list[Span] = []
     for span in sorted(spans, key=lambda span: (span.kind, span.first_tick)):
         last = merged[-1] if merged else None

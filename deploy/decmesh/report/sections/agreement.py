@@ -38,9 +38,9 @@ PER_BOARD_IN_REALTIME = "The Realtime section has the rounds and decision times 
 
 
 def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
-    """Rounds and times, as figures and as numbers; or why there are none."""
-    ticking = [run for run in runs if not run.in_realtime]
-    electing = [run for run in ticking if run.epochs is not None and len(run.epochs.number)]
+    """Build the section on rounds and latency, with remarks on runs that have no such data."""
+    lockstep = [run for run in runs if not run.in_realtime]
+    electing = [run for run in lockstep if run.epochs is not None and len(run.epochs.number)]
     timed = [run for run in electing if run.timed]
     blocks: list[Block] = [
         *_leader_tables(runs),
@@ -64,8 +64,8 @@ def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     if timed:
         blocks.append(_decision_table(runs, timed))
     blocks += remarks(runs, [run for run in electing if not run.timed], NO_WALL_TIME)
-    silent = [run for run in ticking if run not in electing]
-    blocks += remarks(runs, silent, "This run has no completed elections.")
+    without_elections = [run for run in lockstep if run not in electing]
+    blocks += remarks(runs, without_elections, "This run has no completed elections.")
     blocks += remarks(runs, [run for run in runs if run.in_realtime], PER_BOARD_IN_REALTIME)
     return Section("agreement", "Consensus rounds and latency", blocks)
 
@@ -122,18 +122,18 @@ def _rounds_matrix(run: ReportedRun) -> Drawing:
 
 
 def _decision_figures(timed: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:
-    taken_ms = {run.number: _decisions_ms(run) for run in timed}
-    shared = log_limits(list(taken_ms.values()))
-    if shared is None:
+    latency_ms = {run.number: _decisions_ms(run) for run in timed}
+    limits_ms = log_limits(list(latency_ms.values()))
+    if limits_ms is None:
         return []
 
     def draw(run: ReportedRun) -> Drawing:
         boards = len(run.joints)
         groups = [
-            Group(joint, board_colour(board, boards), taken_ms[run.number][:, board])
+            Group(joint, board_colour(board, boards), latency_ms[run.number][:, board])
             for board, joint in enumerate(run.joints)
         ]
-        return charts.histogram(groups, shared, "Wall time to decision (ms)")
+        return charts.histogram(groups, limits_ms, "Wall time to decision (ms)")
 
     return pictures.each(
         "decisions",
@@ -149,21 +149,21 @@ def _decision_figures(timed: Sequence[ReportedRun], pictures: Pictures) -> list[
 
 def _decisions_ms(run: ReportedRun) -> Floats:
     assert run.epochs is not None
-    taken_ms: Floats = decisions_ns(run.recording, run.epochs) / NS_PER_MS
-    return taken_ms
+    latency_ms: Floats = decisions_ns(run.recording, run.epochs) / NS_PER_MS
+    return latency_ms
 
 
 def _rounds_table(runs: Sequence[ReportedRun], electing: Sequence[ReportedRun]) -> PageTable:
     rows = []
     for run in electing:
         assert run.epochs is not None
-        after_each = [
+        by_board = [
             (joint, run.epochs.known_after[run.epochs.members[:, board], board])
             for board, joint in enumerate(run.joints)
         ]
-        for name, after in [*after_each, ("all boards", run.epochs.rounds_to_agreement)]:
-            known = after[after != NOT_KNOWN].astype(np.float64)
-            cells = [name, *spread_cells(known, "g"), str(len(after) - len(known))]
+        for name, rounds in [*by_board, ("all boards", run.epochs.rounds_to_agreement)]:
+            agreed = rounds[rounds != NOT_KNOWN].astype(np.float64)
+            cells = [name, *spread_cells(agreed, "g"), str(len(rounds) - len(agreed))]
             rows.append((run, cells))
     return run_table(
         runs,
@@ -179,9 +179,9 @@ def _rounds_table(runs: Sequence[ReportedRun], electing: Sequence[ReportedRun]) 
 def _decision_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> PageTable:
     rows = []
     for run in timed:
-        taken_ms = _decisions_ms(run)
-        by_board = [(joint, taken_ms[:, board]) for board, joint in enumerate(run.joints)]
-        for name, values in [*by_board, ("all boards", taken_ms)]:
+        latency_ms = _decisions_ms(run)
+        by_board = [(joint, latency_ms[:, board]) for board, joint in enumerate(run.joints)]
+        for name, values in [*by_board, ("all boards", latency_ms)]:
             rows.append((run, [name, *spread_cells(values, ".3f")]))
     return run_table(
         runs,

@@ -17,15 +17,17 @@ HEADER = ("link", "queued", "delivered", "late", "dropped", "mean delay", "max d
 
 def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> Iterator[Section]:
     """Yield the section if any of the runs had a bus; `epoch` selects the election to draw."""
-    shown = [run for run in runs if run.recording.trajectory.bus and run.summary["bus"]["sent"]]
-    if not shown:
+    with_bus = [run for run in runs if run.recording.trajectory.bus and run.summary["bus"]["sent"]]
+    if not with_bus:
         return
     blocks: list[Block] = [
-        remark for run in shown for remark in remarks(runs, [run], *bus_lines(run.summary["bus"]))
+        remark
+        for run in with_bus
+        for remark in remarks(runs, [run], *bus_lines(run.summary["bus"]))
     ]
     blocks += pictures.each(
         "bus-load",
-        shown,
+        with_bus,
         lambda run: bus_load(run.recording.trajectory, _history(run)),
         title="Bus load",
         reading="Share of the time in which the bus was busy; with UARTs, the busiest line.",
@@ -33,12 +35,12 @@ def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> I
     )
     votes = {
         run.number: range(scene.first_tick, scene.first_tick + scene.rounds)
-        for run in shown
+        for run in with_bus
         if (scene := shown_epoch(run, epoch)) is not None
     }
     blocks += pictures.each(
         "bus-election",
-        [run for run in shown if run.number in votes],
+        [run for run in with_bus if run.number in votes],
         lambda run: bus_timeline(run.recording, _history(run), votes[run.number]),
         title="One election on the bus",
         reading=(
@@ -55,7 +57,7 @@ def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> I
             "Delay is the time from queuing to arrival, and a gap is a time without any arrival. "
             "Link faults, such as loss, act after the bus and are not counted here.",
             HEADER,
-            [(run, _cells(link)) for run in shown for link in run.summary["bus"]["links"]],
+            [(run, _cells(link)) for run in with_bus for link in run.summary["bus"]["links"]],
         )
     )
     yield Section("bus", "Bus", blocks)

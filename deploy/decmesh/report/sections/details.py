@@ -23,32 +23,32 @@ from decmesh.text.overview import (
 )
 
 SHOWN_MAX = 25
-"""Further differences are shown when asked for."""
+"""Differences beyond this number go into a collapsed table."""
 DIGITS = 12
-"""Shown of a digest; `summary.json` has the whole."""
+"""The number of hash digits shown; `summary.json` has the full hashes."""
 
 
 def glance(runs: Sequence[ReportedRun]) -> Section:
-    """Facts and outcomes, one column for each run."""
+    """Build the table of settings and results, with one column per run."""
     header = ["", *(run.label for run in runs)]
     facts = PageTable(
         "Summary",
         "Settings and main results of each run. Runs with the same trajectory hash have "
         "bit-identical motion.",
         header,
-        [[name, *map(tell, runs)] for name, tell in FACTS.items()],
+        [[name, *map(format_cell, runs)] for name, format_cell in FACTS.items()],
         texts=frozenset(range(len(header))),
     )
     return Section("glance", "Run details", [facts])
 
 
 def differing(runs: Sequence[ReportedRun]) -> Section:
-    """In what several runs differ, one column for each."""
-    found = differences([run.recording for run in runs])
+    """Build the table of differences between runs, with one column per run."""
+    traits = differences([run.recording for run in runs])
     rows = [["recording", *(run.folder for run in runs)]]
-    rows += [[trait.name, *trait.values] for trait in found]
+    rows += [[trait.name, *trait.values] for trait in traits]
     header = ["", *(run.label for run in runs)]
-    shown, more = rows[: SHOWN_MAX + 1], rows[SHOWN_MAX + 1 :]
+    shown, collapsed = rows[: SHOWN_MAX + 1], rows[SHOWN_MAX + 1 :]
     blocks: list[Block] = [
         PageTable(
             "Differences",
@@ -59,18 +59,18 @@ def differing(runs: Sequence[ReportedRun]) -> Section:
             texts=frozenset(range(len(header))),
         )
     ]
-    if more:
+    if collapsed:
         blocks.append(
             PageTable(
-                f"{len(more)} more differences",
+                f"{len(collapsed)} more differences",
                 "Continuation of the table above.",
                 header,
-                more,
+                collapsed,
                 texts=frozenset(range(len(header))),
                 folded=True,
             )
         )
-    if not found:
+    if not traits:
         blocks.append(Remark("The runs have the same scenario, seed and versions."))
     return Section("differences", "How the runs differ", blocks)
 
@@ -90,20 +90,20 @@ def _speed(run: ReportedRun) -> str:
 
 
 def _chatter(run: ReportedRun) -> str:
-    found = run.summary["chatter"]
-    return chatter_line(found, run.end_s) if found else NONE
+    chatter = run.summary["chatter"]
+    return chatter_line(chatter, run.end_s) if chatter else NONE
 
 
-def _seldom(run: ReportedRun, number: Callable[[ReportedRun], int]) -> str:
+def _seldom(run: ReportedRun, count: Callable[[ReportedRun], int]) -> str:
     if run.epochs is None:
         return NONE
-    return f"{number(run)} of {len(run.epochs.number)}"
+    return f"{count(run)} of {len(run.epochs.number)}"
 
 
-def _enabled(run: ReportedRun, least: int, most: int) -> int:
+def _enabled(run: ReportedRun, minimum: int, maximum: int) -> int:
     assert run.epochs is not None
     boards = run.epochs.enabled_boards
-    return int(((boards >= least) & (boards <= most)).sum())
+    return int(((boards >= minimum) & (boards <= maximum)).sum())
 
 
 def _never(run: ReportedRun) -> int:
@@ -115,10 +115,12 @@ def _rounds(run: ReportedRun) -> str:
     if run.epochs is None:
         return NONE
     agreed = run.epochs.rounds_to_agreement
-    found = spread(agreed[agreed != NOT_KNOWN].astype(np.float64))
-    if found is None:
+    rounds = spread(agreed[agreed != NOT_KNOWN].astype(np.float64))
+    if rounds is None:
         return NONE
-    return f"{found.p50:g} (p50), {found.most:g} (max); {coverage_text(found.known, len(agreed))}"
+    return (
+        f"{rounds.p50:g} (p50), {rounds.most:g} (max); {coverage_text(rounds.known, len(agreed))}"
+    )
 
 
 def _missed(run: ReportedRun) -> str:
@@ -153,29 +155,31 @@ def _decision(run: ReportedRun) -> str:
         return NONE
     times = run.recording.realtime
     if times is None:
-        taken_ns = decisions_ns(run.recording, run.epochs)
+        latency_ns = decisions_ns(run.recording, run.epochs)
         due = int(run.epochs.members.sum())
     else:
-        taken_ns = np.concatenate([board.decision_ms for board in times.boards]) * 1e6
-        due = len(taken_ns)
-    if (found := spread(taken_ns)) is None:
+        latency_ns = np.concatenate([board.decision_ms for board in times.boards]) * 1e6
+        due = len(latency_ns)
+    if (distribution := spread(latency_ns)) is None:
         return NONE
     elections = len(run.epochs.number)
-    covered = f"{found.known:,} of {due:,} decisions in {coverage_text(elections, elections)}"
-    return f"{_ms(found)}; {covered}"
+    covered = (
+        f"{distribution.known:,} of {due:,} decisions in {coverage_text(elections, elections)}"
+    )
+    return f"{_ms(distribution)}; {covered}"
 
 
-def _ms(found: Distribution | None) -> str:
-    if found is None:
+def _ms(distribution: Distribution | None) -> str:
+    if distribution is None:
         return NONE
-    return f"{found.p50 / 1e6:.2f} ms (p50), {found.p99 / 1e6:.2f} ms (p99)"
+    return f"{distribution.p50 / 1e6:.2f} ms (p50), {distribution.p99 / 1e6:.2f} ms (p99)"
 
 
-def _frames(run: ReportedRun, *counted: DeliveryStatus) -> str:
-    sent, fates = total(run.links)
+def _frames(run: ReportedRun, *statuses: DeliveryStatus) -> str:
+    sent, deliveries = total(run.links)
     if not sent:
         return NONE
-    frames = sum(fates[fate] for fate in counted)
+    frames = sum(deliveries[delivery] for delivery in statuses)
     return f"{frames:,} ({100.0 * frames / sent:.2f} %)"
 
 
@@ -194,8 +198,10 @@ FACTS: dict[str, Callable[[ReportedRun], str]] = {
     "energy, positive": lambda run: f"{run.summary['energy_j']['positive']:.2f} J",
     "rounds to agreement": _rounds,
     "elections without agreement": lambda run: _seldom(run, _never),
-    "elections with no winner": lambda run: _seldom(run, lambda of: _enabled(of, 0, 0)),
-    "elections with several winners": lambda run: _seldom(run, lambda of: _enabled(of, 2, 10**6)),
+    "elections with no winner": lambda run: _seldom(run, lambda reported: _enabled(reported, 0, 0)),
+    "elections with several winners": lambda run: _seldom(
+        run, lambda reported: _enabled(reported, 2, 10**6)
+    ),
     "time to agreement (simulated)": lambda run: _simulated(run, "latency_ms"),
     "time to decision (simulated)": lambda run: _simulated(run, "decision_ms"),
     "time to leader (simulated)": _time_to_leader,

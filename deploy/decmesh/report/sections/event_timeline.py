@@ -1,8 +1,7 @@
-"""What happened to a robot: as lanes of a timeline, and as a list.
+"""The events of a run, as spans in the lanes of a timeline and as a list.
 
-Rule 1: faults of links are what the commands made of them, tick by tick; what boards do, or that
-        there is none, is what their answers say. Nothing is taken from the scenario's plan but its
-        start.
+Link faults are derived from the recorded commands, and board states and absences from the recorded
+torque frames. Only the initial conditions are taken from the scenario.
 """
 
 from collections.abc import Iterator
@@ -52,7 +51,7 @@ PUSHED, SUPPORT, REFERENCE, MASS = "pushed", "support", "reference", "mass"
 
 
 class SpanKind(StrEnum):
-    """What a span of the timeline shows."""
+    """The kind of a timeline span."""
 
     CUT = "cut"
     FAULTS = "faults"
@@ -64,7 +63,7 @@ class SpanKind(StrEnum):
     SUPPORT = "moving support"
     APART = "partitioned"
     MOMENT = "moment"
-    """At one tick: it ends when it begins."""
+    """An instantaneous event, whose span has zero length."""
 
 
 STATES = {
@@ -73,16 +72,16 @@ STATES = {
     SpanKind.SAFE: State.SAFE,
     SpanKind.FAULT: State.FAULT,
 }
-"""In which a board does not drive."""
+"""The recorded state for each kind of span in which a board does not drive its joint."""
 
 
 def absence(scenario: Scenario) -> str:
-    """Name what a board is that says nothing: in realtime it may be there, and too late."""
+    """Return the label for a board that sent nothing. In realtime it may be present but late."""
     return SpanKind.AWAY if scenario.realtime is None else "silent"
 
 
 class Span(NamedTuple):
-    """Something that went on from one tick to another."""
+    """A labelled interval of ticks in one lane of the timeline."""
 
     lane: str
     first_tick: int
@@ -92,18 +91,18 @@ class Span(NamedTuple):
 
 
 class EventEntry(NamedTuple):
-    """One event, in words."""
+    """An event with its description."""
 
     tick: int
     words: str
     trouble: bool = False
-    """Whether it is something that nobody has ordered."""
+    """Whether the event is a problem that no command requested."""
 
 
 def timeline(trajectory: Trajectory) -> list[Span]:
     """Return the spans within the time range, by lane: links, boards, partitions, stimuli."""
     start, end = trajectory.start_tick, trajectory.end_tick
-    found = [
+    spans = [
         *_link_spans(trajectory),
         *_board_spans(trajectory),
         *_sensor_spans(trajectory),
@@ -114,101 +113,102 @@ def timeline(trajectory: Trajectory) -> list[Span]:
         span._replace(
             first_tick=max(span.first_tick, start), end_tick=min(max(span.end_tick, start), end)
         )
-        for span in found
+        for span in spans
         if _in_range(trajectory, span.first_tick) or span.first_tick < start < span.end_tick
     ]
 
 
 def _in_range(trajectory: Trajectory, tick: int) -> bool:
-    """Whether a tick is in the time range; the warm-up counts as tick 0."""
+    """Return whether a tick is in the time range; the warm-up counts as tick 0."""
     return trajectory.start_tick <= max(tick, 0) <= trajectory.end_tick
 
 
 def happenings(trajectory: Trajectory) -> list[EventEntry]:
-    """Every event in words, but for the boards that were there from the start.
+    """Describe every event except the admissions before tick 0.
 
-    Before them what was bad from the start, after them how it ended if it did not complete.
+    The list starts with the initial faults, and ends with the termination reason if the run did not
+    complete.
     """
-    tell = EventFormatter.of(trajectory.scenario)
-    happened = [EventEntry(0, words) for words in tell.standing()]
-    happened += [
-        EventEntry(tick, tell.event(event), isinstance(event, Trouble))
+    formatter = EventFormatter.of(trajectory.scenario)
+    entries = [EventEntry(0, text) for text in formatter.standing()]
+    entries += [
+        EventEntry(tick, formatter.event(event), isinstance(event, Trouble))
         for tick, event in trajectory.events
         if _in_range(trajectory, tick) and (tick >= 0 or not isinstance(event, Admission))
     ]
     if trajectory.ending not in (COMPLETE, EXCERPT):
-        words = f"the run ended: {trajectory.ending}"
-        happened.append(EventEntry(trajectory.end_tick, words, trouble=True))
-    return happened
+        text = f"the run ended: {trajectory.ending}"
+        entries.append(EventEntry(trajectory.end_tick, text, trouble=True))
+    return entries
 
 
 def _link_spans(trajectory: Trajectory) -> Iterator[Span]:
-    """Join spans of links that have the same faults at the same time."""
+    """Yield link fault spans, combining links that have the same faults at the same time."""
     joints = trajectory.scenario.joints
-    alike: dict[tuple[int, int, LinkParameters], list[Pair]] = {}
+    pairs_by_fault: dict[tuple[int, int, LinkParameters], list[Pair]] = {}
     pairs = list(all_pairs(trajectory.scenario.near))
     for pair in pairs:
-        for found in link_faults(trajectory, pair):
-            alike.setdefault(found, []).append(pair)
+        for fault in link_faults(trajectory, pair):
+            pairs_by_fault.setdefault(fault, []).append(pair)
     rows = []
-    for (first, end, parameters), bad in alike.items():
+    for (first, end, parameters), faulty in pairs_by_fault.items():
         kind = SpanKind.CUT if parameters.cut else SpanKind.FAULTS
         label = faults_in_words(parameters._asdict(), trajectory.tick_s)
-        lanes = {ALL_LINKS: -1} if bad == pairs else lanes_in_words(bad, joints)
+        lanes = {ALL_LINKS: -1} if faulty == pairs else lanes_in_words(faulty, joints)
         rows += [(order, Span(lane, first, end, kind, label)) for lane, order in lanes.items()]
     yield from (span for _order, span in sorted(rows))
 
 
 def link_faults(trajectory: Trajectory, pair: Pair) -> Iterator[tuple[int, int, LinkParameters]]:
-    """From which tick to which a directed link had which faults."""
-    now = trajectory.scenario.standing_link(*pair)
+    """Yield the first tick, end tick and parameters of each faulty interval of a directed link."""
+    current = trajectory.scenario.standing_link(*pair)
     since = 0
     for tick, event in trajectory.events:
         if not isinstance(event, LinkCommand) or not concerns(event, *pair):
             continue
-        then = parameters_after(event, now)
-        if then != now:
-            if now != PERFECT and tick > since:
-                yield since, tick, now
-            now, since = then, max(tick, 0)
-    if now != PERFECT and trajectory.end_tick > since:
-        yield since, trajectory.end_tick, now
+        updated = parameters_after(event, current)
+        if updated != current:
+            if current != PERFECT and tick > since:
+                yield since, tick, current
+            current, since = updated, max(tick, 0)
+    if current != PERFECT and trajectory.end_tick > since:
+        yield since, trajectory.end_tick, current
 
 
 def _board_spans(trajectory: Trajectory) -> Iterator[Span]:
-    """While a board did not drive, or there was none; a fault with its code."""
-    away, start = absence(trajectory.scenario), trajectory.start_tick
+    """Yield the spans in which a board was absent or not driving; label faults with their code."""
+    absent_label, start = absence(trajectory.scenario), trajectory.start_tick
     for board, joint in enumerate(trajectory.scenario.joints):
-        found = [
+        spans = [
             Span(
                 joint,
                 start + first,
                 start + end,
                 kind,
-                away if kind is SpanKind.AWAY else kind,
+                absent_label if kind is SpanKind.AWAY else kind,
             )
             for kind, state in STATES.items()
             for first, end in matching_spans(trajectory.state[:, board], state)
             if start + first > 0
-            or kind is not SpanKind.SYNCING  # In realtime what was said in warm-up holds.
+            or kind is not SpanKind.SYNCING  # In realtime, the state from warm-up lingers.
         ]
-        why = dict(_failures(trajectory, board))
-        for span in sorted(found, key=lambda span: span.first_tick):
-            since = [tick for tick in why if tick <= span.first_tick]
-            known = span.kind is SpanKind.FAULT and since
-            yield span._replace(label=why[since[-1]]) if known else span
+        fault_labels = dict(_failures(trajectory, board))
+        for span in sorted(spans, key=lambda span: span.first_tick):
+            fault_ticks = [tick for tick in fault_labels if tick <= span.first_tick]
+            has_code = span.kind is SpanKind.FAULT and fault_ticks
+            yield span._replace(label=fault_labels[fault_ticks[-1]]) if has_code else span
 
 
 def _sensor_spans(trajectory: Trajectory) -> Iterator[Span]:
-    """While a sensor had to fail: until its time was over, or another command came."""
+    """Yield injected sensor faults, each until it expired or another command replaced it."""
     joints = trajectory.scenario.joints
     faults = [(tick, event) for tick, event in trajectory.events if isinstance(event, SensorFault)]
-    for at, (tick, event) in enumerate(faults):
+    for index, (tick, event) in enumerate(faults):
         sensor = event.sensor
         ends = [tick + event.ticks] if event.ticks else []
         ends += [
-            then
-            for then, later in faults[at + 1 :]
+            later_tick
+            for later_tick, later in faults[index + 1 :]
             if later.board == event.board
             and (sensor == later.sensor or ALL in (sensor, later.sensor))
         ]
@@ -234,27 +234,26 @@ def _side_spans(trajectory: Trajectory) -> Iterator[Span]:
 
 
 def _moments_and_pushes(trajectory: Trajectory) -> Iterator[Span]:
-    tell = EventFormatter.of(trajectory.scenario)
+    formatter = EventFormatter.of(trajectory.scenario)
     for tick, event in trajectory.events:
         if isinstance(event, Disturbance | SupportCommand):
             end = min(tick + _duration_ticks(event, trajectory.tick_s), trajectory.end_tick)
             first = min(max(tick, 0), end)
             if isinstance(event, SupportCommand):
-                label = tell.moved(event)
+                label = formatter.moved(event)
                 yield Span(SUPPORT, first, end, SpanKind.SUPPORT, label)
             else:
-                yield Span(PUSHED, first, end, SpanKind.PUSH, tell.label(event))
+                yield Span(PUSHED, first, end, SpanKind.PUSH, formatter.label(event))
         elif isinstance(event, ReferenceChange):
-            label = f"{tell.joints[event.board]} {degrees(event.reference_rad):g}°"
+            label = f"{formatter.joints[event.board]} {degrees(event.reference_rad):g}°"
             yield Span(REFERENCE, tick, tick, SpanKind.MOMENT, label)
         elif isinstance(event, Refit):
             mass = "detached" if event.sheet == PLACEHOLDER else f"{event.mass_kg:.4g} kg"
-            label = f"{tell.segments[event.link]} {mass}"
+            label = f"{formatter.segments[event.link]} {mass}"
             yield Span(MASS, tick, tick, SpanKind.MOMENT, label)
 
 
 def _duration_ticks(event: Disturbance | SupportCommand, tick_s: float) -> int:
-    """How long it goes on."""
     if isinstance(event, Push):
         return event.ticks
     return ceil(event.stimulus.duration_s / tick_s)

@@ -1,4 +1,4 @@
-"""The foot in a report: where the pressure under it was, and how far from an edge of the sole."""
+"""Report blocks on the foot: the centre of pressure and its distance from the sole's edges."""
 
 from collections.abc import Sequence
 
@@ -23,26 +23,26 @@ from decmesh.tabular.columns import Floats
 HEIGHT_IN = 1.7
 SOLE = "#ebebe7"
 EDGE_MM = 1e-3
-"""A centre of pressure this close to an edge is at it."""
+"""A centre of pressure this close to an edge counts as being on it."""
 BEYOND = 0.2
-"""So much more than the sole is shown, of its length."""
+"""The plot margin beyond each edge of the sole, as a fraction of its length."""
 
 
 def foot(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Block]:
-    """The centre of pressure over time, and its margin; nothing of bodies without a foot."""
-    standing = [run for run in runs if run.summary["foot"] is not None]
-    if not standing:
+    """Build the foot figures and the tipping margin table for the runs that have a foot."""
+    with_foot = [run for run in runs if run.summary["foot"] is not None]
+    if not with_foot:
         return []
     rows = []
-    for run in standing:
-        found = run.summary["foot"]
-        least_m = found["margin_min_m"]
-        least = NONE if least_m is None else f"{1e3 * least_m:.1f}"
-        rows.append((run, ["sole", least, f"{found['tipping_ticks']:,}"]))
+    for run in with_foot:
+        foot_summary = run.summary["foot"]
+        margin_m = foot_summary["margin_min_m"]
+        margin_text = NONE if margin_m is None else f"{1e3 * margin_m:.1f}"
+        rows.append((run, ["sole", margin_text, f"{foot_summary['tipping_ticks']:,}"]))
     return [
         *pictures.each(
             "foot",
-            standing,
+            with_foot,
             draw_foot,
             title="Centre of pressure",
             reading=(
@@ -54,7 +54,7 @@ def foot(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Block]:
         ),
         *pictures.each(
             "free-foot",
-            [run for run in standing if run.recording.trajectory.foot is not None],
+            [run for run in with_foot if run.recording.trajectory.foot is not None],
             draw_free_foot,
             title="Free foot",
             reading=(
@@ -76,7 +76,7 @@ def foot(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Block]:
 
 
 def draw_foot(run: ReportedRun) -> Figure:
-    """Draw the centre of pressure of one run over its time, within the sole."""
+    """Draw the centre of pressure of one run over time, against the extent of the sole."""
     trajectory = run.recording.trajectory
     sole = trajectory.scenario.boards[0].foot
     assert sole is not None, "only runs with a foot are drawn"
@@ -103,8 +103,8 @@ def draw_foot(run: ReportedRun) -> Figure:
         markersize=5,
         label="tipping",
     )
-    room_mm = BEYOND * (ahead_mm - behind_mm)
-    axes.set_ylim(behind_mm - room_mm, ahead_mm + room_mm)
+    margin_mm = BEYOND * (ahead_mm - behind_mm)
+    axes.set_ylim(behind_mm - margin_mm, ahead_mm + margin_mm)
     axes.set_xlim(time_limits_s(trajectory))
     axes.set_xlabel("Time (s)")
     axes.set_ylabel("Forward (mm)")

@@ -1,4 +1,4 @@
-"""What became of the frames of a run, link by link, and how long they were on their way."""
+"""The report's section on links: the delivery status and latency of their frames."""
 
 from collections.abc import Sequence
 
@@ -35,7 +35,9 @@ MEANINGS = {
     DeliveryStatus.CUT: "the link was cut",
     DeliveryStatus.DROPPED: "dropped by the bus, because its queue overflowed or it timed out",
     DeliveryStatus.SKIPPED: "not put on the bus, because of bus.every_ticks",
-    DeliveryStatus.NOBODY: "the receiving board was absent or had restarted ('nobody' in exported data)",
+    DeliveryStatus.NOBODY: (
+        "the receiving board was absent or had restarted ('nobody' in exported data)"
+    ),
     DeliveryStatus.VOID: (
         "the sender died during or just after that tick, or the plant instructed the receiver to "
         "continue without the frame"
@@ -43,7 +45,7 @@ MEANINGS = {
     DeliveryStatus.PENDING: "the recording ends before it was due",
 }
 ALWAYS_COUNTED = {DeliveryStatus.HEARD, DeliveryStatus.LATE, DeliveryStatus.LOST}
-"""Also where no frame has come to that."""
+"""Statuses that get a column even if no frame has them."""
 NO_SHARED_CLOCK = (
     "One-way latency is unavailable: the processes do not report a shared clock, so their "
     "timestamps cannot be compared."
@@ -52,9 +54,9 @@ NOT_TIMED = "One-way latency is unavailable: the boards reported no timestamps."
 
 
 def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
-    """Fates and one-way times, as figures and as numbers; or why there are none."""
+    """Build the section on delivery and one-way latency, with remarks on runs without such data."""
     linked = [run for run in runs if any(link.sent for link in run.links)]
-    ways = {run.number: found for run in linked if (found := _ways_ms(run))}
+    latencies = {run.number: by_link for run in linked if (by_link := _ways_ms(run))}
     blocks: list[Block] = [
         *pictures.each(
             "fates",
@@ -66,32 +68,36 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
                 "is consumed in the tick after it was sent."
             ),
         ),
-        *_way_figures(linked, ways, pictures),
+        *_way_figures(linked, latencies, pictures),
     ]
     if linked:
         blocks += [_links_table(runs, linked), *_refused_table(runs)]
-    if ways:
-        blocks.append(_ways_table(runs, ways))
+    if latencies:
+        blocks.append(_ways_table(runs, latencies))
     blocks += remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER)
-    alone = [run for run in runs if not run.links and not run.in_realtime]
-    blocks += remarks(runs, alone, "A robot with one board has no links.")
-    quiet = [run for run in runs if run.links and run not in linked]
-    blocks += remarks(runs, quiet, "The run ended before the first frame was sent.")
-    silent = [run for run in linked if run.number not in ways]
-    for why in (NO_WALL_TIME, NO_SHARED_CLOCK, NOT_TIMED):
-        blocks += remarks(runs, [run for run in silent if _why_untimed(run) == why], why)
+    single_board = [run for run in runs if not run.links and not run.in_realtime]
+    blocks += remarks(runs, single_board, "A robot with one board has no links.")
+    without_frames = [run for run in runs if run.links and run not in linked]
+    blocks += remarks(runs, without_frames, "The run ended before the first frame was sent.")
+    untimed = [run for run in linked if run.number not in latencies]
+    for reason in (NO_WALL_TIME, NO_SHARED_CLOCK, NOT_TIMED):
+        blocks += remarks(runs, [run for run in untimed if _why_untimed(run) == reason], reason)
     return Section("links", "Links", blocks)
 
 
 def _ways_ms(run: ReportedRun) -> list[tuple[str, Floats]]:
-    """One-way times of each link that has any."""
+    """Return the one-way latencies of each link that has any."""
     if not run.recording.clocks_shared:
         return []
-    found = [
+    by_link = [
         (run.link_name(*pair), in_ms(ways_ns(link)))
         for pair, link in sorted(run.recording.links.items())
     ]
-    return [(name, ways_ms) for name, ways_ms in found if matching_rows(ways_ms, np.isfinite)]
+    return [
+        (name, latencies_ms)
+        for name, latencies_ms in by_link
+        if matching_rows(latencies_ms, np.isfinite)
+    ]
 
 
 def _why_untimed(run: ReportedRun) -> str:
@@ -101,20 +107,27 @@ def _why_untimed(run: ReportedRun) -> str:
 
 
 def _way_figures(
-    runs: Sequence[ReportedRun], ways: dict[int, list[tuple[str, Floats]]], pictures: Pictures
+    runs: Sequence[ReportedRun], latencies: dict[int, list[tuple[str, Floats]]], pictures: Pictures
 ) -> list[Figure]:
     rows: dict[int, list[tuple[str, Distribution]]] = {
-        number: [(name, times) for name, of in found if (times := spread(of)) is not None]
-        for number, found in ways.items()
+        number: [
+            (name, times)
+            for name, latencies_ms in by_link
+            if (times := spread(latencies_ms)) is not None
+        ]
+        for number, by_link in latencies.items()
     }
-    ends = [np.array([(of.p50, of.most) for _, of in found]) for found in rows.values()]
-    shared = log_limits(ends)
-    if shared is None:
+    ends = [
+        np.array([(distribution.p50, distribution.most) for _, distribution in by_link])
+        for by_link in rows.values()
+    ]
+    limits_ms = log_limits(ends)
+    if limits_ms is None:
         return []
     return pictures.each(
         "ways",
         [run for run in runs if run.number in rows],
-        lambda run: charts.ranges(rows[run.number], shared, "One-way latency (ms, log scale)"),
+        lambda run: charts.ranges(rows[run.number], limits_ms, "One-way latency (ms, log scale)"),
         title="Link latency",
         reading=(
             "Percentiles of the time from the start of transmission to arrival, for each "
@@ -124,15 +137,21 @@ def _way_figures(
 
 
 def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> PageTable:
-    found = {fate for run in linked for link in run.links for fate in FATES if link.fates[fate]}
-    used = [fate for fate in FATES if fate in found | ALWAYS_COUNTED]
+    occurring = {
+        delivery
+        for run in linked
+        for link in run.links
+        for delivery in FATES
+        if link.fates[delivery]
+    }
+    used = [delivery for delivery in FATES if delivery in occurring | ALWAYS_COUNTED]
     rows = [
         (
             run,
             [
                 run.link_name(link.sender, link.receiver),
                 f"{link.sent:,}",
-                *(f"{link.fates[fate]:,}" for fate in used),
+                *(f"{link.fates[delivery]:,}" for delivery in used),
                 f"{link.bytes_sent:,}",
                 _reasons(link.refused),
             ],
@@ -145,20 +164,20 @@ def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> 
         "Frames per directed link",
         "The delivery status columns add up to the frames sent. The last column counts frames "
         "that failed the receiver's checks, by reason, including during warm-up.",
-        ["link", "sent", *(delivery_label(fate) for fate in used), "bytes", "rejected"],
+        ["link", "sent", *(delivery_label(delivery) for delivery in used), "bytes", "rejected"],
         rows,
         last_is_text=True,
-        notes=[(delivery_label(fate), MEANINGS[fate]) for fate in used],
+        notes=[(delivery_label(delivery), MEANINGS[delivery]) for delivery in used],
     )
 
 
 def _refused_table(runs: Sequence[ReportedRun]) -> list[PageTable]:
-    """What boards refused though no link model had touched it: trouble of the real network."""
+    """Tabulate rejected frames that no injected fault explains, which indicate network problems."""
     rows = [
-        (run, [joint, _reasons(refused)])
+        (run, [joint, _reasons(rejected)])
         for run in runs
-        for joint, refused in zip(run.joints, run.recording.refused_by_network, strict=True)
-        if any(refused.values())
+        for joint, rejected in zip(run.joints, run.recording.refused_by_network, strict=True)
+        if any(rejected.values())
     ]
     if not rows:
         return []
@@ -171,12 +190,12 @@ def _refused_table(runs: Sequence[ReportedRun]) -> list[PageTable]:
 
 
 def _ways_table(
-    runs: Sequence[ReportedRun], ways: dict[int, list[tuple[str, Floats]]]
+    runs: Sequence[ReportedRun], latencies: dict[int, list[tuple[str, Floats]]]
 ) -> PageTable:
     rows = [
-        (run, [name, *spread_cells(ways_ms, ".3f")])
+        (run, [name, *spread_cells(latencies_ms, ".3f")])
         for run in runs
-        for name, ways_ms in ways.get(run.number, [])
+        for name, latencies_ms in latencies.get(run.number, [])
     ]
     return run_table(
         runs,
@@ -187,6 +206,6 @@ def _ways_table(
     )
 
 
-def _reasons(refused: dict[str, int]) -> str:
-    counted = [f"{reason} {number:,}" for reason, number in refused.items() if number]
-    return ", ".join(counted) or NONE
+def _reasons(rejected: dict[str, int]) -> str:
+    parts = [f"{reason} {count:,}" for reason, count in rejected.items() if count]
+    return ", ".join(parts) or NONE

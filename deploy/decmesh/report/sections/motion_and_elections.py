@@ -1,6 +1,6 @@
-"""What a report tells of a run: its motion, its elections, one epoch, and what happened to it.
+"""The report's sections on motion, elections, one epoch in detail, and events.
 
-Rule: a section takes all runs of the report, so that they stand beside each other by subject.
+Each section takes all runs of the report, so that they appear side by side under each topic.
 """
 
 from collections.abc import Sequence
@@ -23,7 +23,7 @@ from decmesh.text.abbreviations import explained
 from protocol.process.exit_codes import ExitCode
 
 FOLDED_FROM = 25
-"""A table with more rows is shown when asked for."""
+"""Tables with more rows are collapsed."""
 EVENTS_MAX = 2000
 NOBODY_ELECTED = "Elections are disabled: all joints move at once."
 QUORUM = (
@@ -34,7 +34,7 @@ QUORUM = (
 
 
 def motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
-    """The paper's three panels and its table, and the foot of bodies that have one."""
+    """Build the section with the paper's three panels and its table, and the foot if present."""
     motions = [(run.label if len(runs) > 1 else "", run.recording.trajectory) for run in runs]
     strip = any(run.epochs is not None for run in runs)
     segments = {name for _, trajectory in motions for name in trajectory.scenario.link_names}
@@ -52,21 +52,23 @@ def motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
 
 
 def _indices(runs: Sequence[ReportedRun]) -> PageTable:
-    """Table II, the paper's numbers before ours where the run is of the paper's experiment."""
+    """Build the paper's Table II, with the published values for runs of its experiment."""
     columns = [
         table.ColumnRun(int(run.summary["controller"] == "distributed"), run.summary)
         for run in runs
     ]
-    papers = [run for run in columns if run.summary["papers"]]
+    with_published = [run for run in columns if run.summary["papers"]]
     header = ["variable", "index"]
     for run, column in zip(runs, columns, strict=True):
-        header += [f"published, {run.summary['controller']}"] * (column in papers) + [run.label]
+        header += [f"published, {run.summary['controller']}"] * (column in with_published) + [
+            run.label
+        ]
     rows = []
     for name, indices in table.sections(columns):
         for index in indices:
             cells = [name or "energy", index.label.removeprefix("energy, ")]
             for column in columns:
-                if column in papers:
+                if column in with_published:
                     cells += [cell.plain for cell in table.cells(name, index, column)]
                 else:
                     cells.append(table.measured(name, index, column))
@@ -86,13 +88,13 @@ def _indices(runs: Sequence[ReportedRun]) -> PageTable:
 
 
 def elections(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
-    """Who was enabled, w, rounds, frames and faults over time."""
-    drawn = {run.number: Strips(run.recording, run.epochs, run.happened) for run in runs}
-    shared = limits(list(drawn.values()))
+    """Build the section on enabled boards, w, rounds, packet loss and faults over time."""
+    strip_data = {run.number: Strips(run.recording, run.epochs, run.happened) for run in runs}
+    shared_limits = limits(list(strip_data.values()))
     over_time = pictures.each(
         "elections",
         runs,
-        lambda run: strips(drawn[run.number], shared),
+        lambda run: strips(strip_data[run.number], shared_limits),
         title="Elections over time",
         reading=(
             "All panels share the time axis. A mark in the top row is an election with no winner "
@@ -101,17 +103,17 @@ def elections(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         ),
         wide=True,
     )
-    without = remarks(runs, [run for run in runs if run.epochs is None], NOBODY_ELECTED)
-    return Section("elections", "Elections", [*over_time, *without])
+    no_elections = remarks(runs, [run for run in runs if run.epochs is None], NOBODY_ELECTED)
+    return Section("elections", "Elections", [*over_time, *no_elections])
 
 
 def one_epoch(runs: Sequence[ReportedRun], pictures: Pictures, number: int | None) -> Section:
-    """One epoch as a space-time diagram: the one asked for, else one that lost a frame."""
-    ticking = [run for run in runs if not run.in_realtime]
+    """Build the space-time diagram of epoch `number`, by default the first with a missed frame."""
+    lockstep = [run for run in runs if not run.in_realtime]
     scenes = {
-        run.number: scene for run in ticking if (scene := shown_epoch(run, number)) is not None
+        run.number: scene for run in lockstep if (scene := shown_epoch(run, number)) is not None
     }
-    drawn = pictures.each(
+    diagrams = pictures.each(
         "epoch",
         [run for run in runs if run.number in scenes],
         lambda run: spacetime(scenes[run.number]),
@@ -128,13 +130,13 @@ def one_epoch(runs: Sequence[ReportedRun], pictures: Pictures, number: int | Non
         "epoch",
         "Max-consensus in detail",
         [
-            *drawn,
-            *remarks(runs, [run for run in ticking if _has_quorum(run)], QUORUM),
-            *remarks(runs, [run for run in ticking if run.epochs is None], NOBODY_ELECTED),
+            *diagrams,
+            *remarks(runs, [run for run in lockstep if _has_quorum(run)], QUORUM),
+            *remarks(runs, [run for run in lockstep if run.epochs is None], NOBODY_ELECTED),
             *remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER),
             *remarks(
                 runs,
-                [run for run in ticking if run.epochs is not None and run.number not in scenes],
+                [run for run in lockstep if run.epochs is not None and run.number not in scenes],
                 "The run ended before the first election was completed.",
             ),
         ],
@@ -146,28 +148,28 @@ def _has_quorum(run: ReportedRun) -> bool:
 
 
 def shown_epoch(run: ReportedRun, number: int | None) -> Scene | None:
-    """Select the election to draw; None if there is none. Raises `FailedError`."""
+    """Select the election to draw, or return None if there is none. Raises `FailedError`."""
     epochs = run.epochs
     if epochs is None or not len(epochs.number):
         return None
     if number is None:
         return Scene(run.recording, epochs, telling_epoch(run.recording, epochs))
-    found = np.flatnonzero(epochs.number == number)
-    if not len(found):
-        known = f"{epochs.number[0]} to {epochs.number[-1]}"
-        line = f"{run.label} has no epoch {number}; choose --epoch from {known}"
-        raise FailedError(ExitCode.BAD_INPUT, line)
-    return Scene(run.recording, epochs, int(found[0]))
+    rows = np.flatnonzero(epochs.number == number)
+    if not len(rows):
+        available = f"{epochs.number[0]} to {epochs.number[-1]}"
+        message = f"{run.label} has no epoch {number}; choose --epoch from {available}"
+        raise FailedError(ExitCode.BAD_INPUT, message)
+    return Scene(run.recording, epochs, int(rows[0]))
 
 
 def happenings(runs: Sequence[ReportedRun]) -> Section:
-    """Every fault and command, in words."""
+    """Build the section that lists every fault and command."""
     blocks: list[Block] = []
     for run in runs:
         tick_s = run.recording.trajectory.tick_s
         rows = [
-            [f"{tick * tick_s:.3f}", f"{tick:,}", words]
-            for tick, words, _ in run.happenings[:EVENTS_MAX]
+            [f"{tick * tick_s:.3f}", f"{tick:,}", text]
+            for tick, text, _ in run.happenings[:EVENTS_MAX]
         ]
         if rows:
             blocks.append(
@@ -188,6 +190,6 @@ def happenings(runs: Sequence[ReportedRun]) -> Section:
                 "later ones with --start, or list all with decmesh export."
             )
             blocks += remarks(runs, [run], omitted)
-    quiet = "No commands or faults occurred, and no board joined or left."
-    blocks += remarks(runs, [run for run in runs if not run.happenings], quiet)
+    no_events = "No commands or faults occurred, and no board joined or left."
+    blocks += remarks(runs, [run for run in runs if not run.happenings], no_events)
     return Section("happenings", "Faults and commands", blocks)

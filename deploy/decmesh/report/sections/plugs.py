@@ -9,7 +9,7 @@ from decmesh.report.runs import ReportedRun
 from decmesh.report.sections.run_table import NONE, run_table
 
 ROWS_MAX = 200
-"""For each run."""
+"""The largest number of table rows per run."""
 
 
 def plugs(runs: Sequence[ReportedRun]) -> Iterator[Section]:
@@ -21,13 +21,13 @@ def plugs(runs: Sequence[ReportedRun]) -> Iterator[Section]:
     ]
     if not rows:
         return
-    reading = (
+    caption = (
         "Simulated time from each plug until the board first drove its joint, and until the "
         "decision of the first election, and of the first correct one, that it took part in. A "
         "correct election has agreement and exactly one winner."
     )
     if any(len(run.summary["plugs"]) > ROWS_MAX for run in runs):
-        reading += f" The table shows the first {ROWS_MAX} of a run; summary.json has all."
+        caption += f" The table shows the first {ROWS_MAX} of a run; summary.json has all."
     header = [
         "joint",
         "time (s)",
@@ -36,7 +36,7 @@ def plugs(runs: Sequence[ReportedRun]) -> Iterator[Section]:
         "correct election (ms)",
         "module",
     ]
-    table = run_table(runs, "Start-up times", reading, header, rows, last_is_text=True)
+    table = run_table(runs, "Start-up times", caption, header, rows, last_is_text=True)
     yield Section("plugs", "Hot-plug", [table])
 
 
@@ -57,15 +57,15 @@ def heal_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
             heal, tick_s = HealTiming(**entry), run.recording.trajectory.tick_s
             links = ", ".join(heal.links) or "all"
             rows.append((run, [links, f"{heal.tick * tick_s:.3f}", _ms(heal.correct_election_s)]))
-    reading = (
+    caption = (
         "Simulated time from each heal until the next election was decided with agreement and "
         "exactly one winner."
     )
     if any(len(run.summary["heals"]) > ROWS_MAX for run in runs):
-        reading += f" The table shows the first {ROWS_MAX} of a run; summary.json has all."
+        caption += f" The table shows the first {ROWS_MAX} of a run; summary.json has all."
     if rows:
         header = ["links", "time (s)", "correct election (ms)"]
-        yield run_table(runs, "Recovery after a heal", reading, header, rows)
+        yield run_table(runs, "Recovery after a heal", caption, header, rows)
 
 
 def _ms(time_s: float | None) -> str:

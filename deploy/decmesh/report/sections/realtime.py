@@ -1,4 +1,4 @@
-"""How the boards of a run in realtime kept their time: deadlines, ages, elections."""
+"""The report's section on realtime runs: deadlines, data ages and elections."""
 
 from collections.abc import Callable, Iterator, Sequence
 
@@ -26,19 +26,19 @@ from decmesh.text.realtime_table import verdict
 
 POLICIES = {"skip": "skip", "catch-up": "catch up (at most 10 periods)"}
 BIN_S = 0.1
-"""Missed deadlines are counted in stretches of this length."""
+"""The bin width for counting missed deadlines."""
 Of = Callable[[RealtimeBoardTimes], Floats]
 
 
 def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
-    """Everything about the runs in realtime."""
-    kept = [run for run in runs if run.in_realtime]
+    """Build the section for the realtime runs."""
+    realtime_runs = [run for run in runs if run.in_realtime]
     blocks: list[Block] = [
-        *_verdicts(runs, kept),
-        *_missed_figures(kept, pictures),
+        *_verdicts(runs, realtime_runs),
+        *_missed_figures(realtime_runs, pictures),
         *_histograms(
             "loop-periods",
-            kept,
+            realtime_runs,
             pictures,
             lambda board: board.period_ms,
             label="Loop period (ms)",
@@ -51,7 +51,7 @@ def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         ),
         *_histograms(
             "computing",
-            kept,
+            realtime_runs,
             pictures,
             lambda board: board.busy_ms,
             label="Wake-up to torque command (ms)",
@@ -61,10 +61,10 @@ def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
                 "preemption (log-log). An iteration longer than the period misses its deadline."
             ),
         ),
-        *_age_figures(kept, pictures),
+        *_age_figures(realtime_runs, pictures),
         *_histograms(
             "realtime-decisions",
-            [run for run in kept if run.epochs is not None],
+            [run for run in realtime_runs if run.epochs is not None],
             pictures,
             lambda board: board.decision_ms,
             label="Consensus latency (ms)",
@@ -75,10 +75,10 @@ def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
                 "and the compute time."
             ),
         ),
-        _deadline_table(runs, kept),
-        _loop_table(runs, kept),
-        _age_table(runs, kept),
-        *_election_tables(runs, kept),
+        _deadline_table(runs, realtime_runs),
+        _loop_table(runs, realtime_runs),
+        _age_table(runs, realtime_runs),
+        *_election_tables(runs, realtime_runs),
     ]
     blocks += remarks(
         runs, [run for run in runs if not run.in_realtime], "This run used lockstep mode."
@@ -96,13 +96,15 @@ def _boards(run: ReportedRun) -> Iterator[tuple[str, RealtimeBoardTimes]]:
     return zip(run.joints, _times(run).boards, strict=True)
 
 
-def _verdicts(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) -> Iterator[Remark]:
-    for run in kept:
+def _verdicts(
+    runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]
+) -> Iterator[Remark]:
+    for run in realtime_runs:
         yield from remarks(runs, [run], verdict(run.summary["realtime"]))
 
 
-def _missed_figures(kept: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:
-    limits_s = time_limits_s(*(run.recording.trajectory for run in kept))
+def _missed_figures(realtime_runs: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:
+    limits_s = time_limits_s(*(run.recording.trajectory for run in realtime_runs))
 
     def draw(run: ReportedRun) -> Drawing:
         shares = [_missed_shares(board, run.start_s, run.end_s) for _, board in _boards(run)]
@@ -110,7 +112,7 @@ def _missed_figures(kept: Sequence[ReportedRun], pictures: Pictures) -> list[Fig
 
     return pictures.each(
         "deadlines",
-        kept,
+        realtime_runs,
         draw,
         title="Deadlines missed over time",
         reading=(
@@ -121,66 +123,74 @@ def _missed_figures(kept: Sequence[ReportedRun], pictures: Pictures) -> list[Fig
 
 
 def _missed_shares(board: RealtimeBoardTimes, start_s: float, end_s: float) -> Floats:
-    """Share of the deadlines missed in each stretch of `BIN_S`; NaN where the board had none."""
+    """Return the share of missed deadlines per `BIN_S`; NaN for bins without deadlines."""
     bins = max(1, int(np.ceil((end_s - start_s) / BIN_S - 1e-9)))
     periods, missed = np.zeros((2, bins))
     for block in blocks(len(board.due_s)):
-        where = np.clip(((board.due_s[block] - start_s) / BIN_S).astype(np.int64), 0, bins - 1)
+        bin_indices = np.clip(
+            ((board.due_s[block] - start_s) / BIN_S).astype(np.int64), 0, bins - 1
+        )
         skipped = board.skipped[block]
-        periods += np.bincount(where, weights=1 + skipped, minlength=bins)
-        missed += np.bincount(where, weights=board.late[block] + skipped, minlength=bins)
+        periods += np.bincount(bin_indices, weights=1 + skipped, minlength=bins)
+        missed += np.bincount(bin_indices, weights=board.late[block] + skipped, minlength=bins)
     share: Floats = np.divide(missed, periods, out=np.full(bins, np.nan), where=periods > 0)
     return share
 
 
 def _histograms(
     name: str,
-    kept: Sequence[ReportedRun],
+    realtime_runs: Sequence[ReportedRun],
     pictures: Pictures,
-    of: Of,
+    select: Of,
     *,
     label: str,
     title: str,
     reading: str,
 ) -> list[Figure]:
-    """The same of every run, a line for each board."""
-    shared = log_limits([of(board) for run in kept for _, board in _boards(run)])
-    if shared is None:
+    """Add a histogram of one quantity for every run, with one line per board."""
+    limits_ms = log_limits([select(board) for run in realtime_runs for _, board in _boards(run)])
+    if limits_ms is None:
         return []
 
     def draw(run: ReportedRun) -> Drawing:
         groups = [
-            Group(joint, board_colour(number, len(run.joints)), of(board))
-            for number, (joint, board) in enumerate(_boards(run))
+            Group(joint, board_colour(index, len(run.joints)), select(board))
+            for index, (joint, board) in enumerate(_boards(run))
         ]
-        return charts.tails(groups, shared, label)
+        return charts.tails(groups, limits_ms, label)
 
-    return pictures.each(name, kept, draw, title=title, reading=reading)
+    return pictures.each(name, realtime_runs, draw, title=title, reading=reading)
 
 
 def _ages(run: ReportedRun) -> Iterator[tuple[str, Floats]]:
-    """Everything that has an age when it is used, by what and where."""
+    """Yield the name and the ages at use of every input of the boards and the plant."""
     for joint, board in _boards(run):
         yield f"{joint}: observation", board.observation_age_ms
-        for other, ages_ms in board.neighbour_age_ms.items():
-            yield f"{joint}: frame from {run.joints[other]}", ages_ms
+        for neighbour, ages_ms in board.neighbour_age_ms.items():
+            yield f"{joint}: frame from {run.joints[neighbour]}", ages_ms
     for joint, board in _boards(run):
         yield f"plant: torque from {joint}", board.torque_age_ms
 
 
-def _age_figures(kept: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:
+def _age_figures(realtime_runs: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:
     rows: dict[int, list[tuple[str, Distribution]]] = {
-        run.number: [(name, found) for name, of in _ages(run) if (found := spread(of)) is not None]
-        for run in kept
+        run.number: [
+            (name, distribution)
+            for name, ages_ms in _ages(run)
+            if (distribution := spread(ages_ms)) is not None
+        ]
+        for run in realtime_runs
     }
-    every = [np.array(found[1:]) for of in rows.values() for _, found in of]
-    shared = log_limits(every)
-    if shared is None:
+    percentiles = [
+        np.array(distribution[1:]) for run_rows in rows.values() for _, distribution in run_rows
+    ]
+    limits_ms = log_limits(percentiles)
+    if limits_ms is None:
         return []
     return pictures.each(
         "ages",
-        [run for run in kept if rows[run.number]],
-        lambda run: charts.ranges(rows[run.number][::-1], shared, "Age when used (ms)"),
+        [run for run in realtime_runs if rows[run.number]],
+        lambda run: charts.ranges(rows[run.number][::-1], limits_ms, "Age when used (ms)"),
         title="Data age",
         reading=(
             "Age of each input when used, from median to maximum: observations and frames at the "
@@ -190,9 +200,9 @@ def _age_figures(kept: Sequence[ReportedRun], pictures: Pictures) -> list[Figure
     )
 
 
-def _deadline_table(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) -> PageTable:
+def _deadline_table(runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]) -> PageTable:
     rows = []
-    for run in kept:
+    for run in realtime_runs:
         policy = POLICIES[_times(run).policy]
         for joint, board in _boards(run):
             late, skipped = integer_sum(board.late), integer_sum(board.skipped)
@@ -222,9 +232,9 @@ def _deadline_table(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) ->
     )
 
 
-def _loop_table(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) -> PageTable:
+def _loop_table(runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]) -> PageTable:
     rows = []
-    for run in kept:
+    for run in realtime_runs:
         for joint, board in _boards(run):
             for name, values_ms in (
                 ("period", board.period_ms),
@@ -242,9 +252,11 @@ def _loop_table(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) -> Pag
     )
 
 
-def _age_table(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) -> PageTable:
+def _age_table(runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]) -> PageTable:
     rows = [
-        (run, [name, *spread_cells(ages_ms, ".3f")]) for run in kept for name, ages_ms in _ages(run)
+        (run, [name, *spread_cells(ages_ms, ".3f")])
+        for run in realtime_runs
+        for name, ages_ms in _ages(run)
     ]
     return run_table(
         runs,
@@ -257,21 +269,21 @@ def _age_table(runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]) -> Page
 
 
 def _election_tables(
-    runs: Sequence[ReportedRun], kept: Sequence[ReportedRun]
+    runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]
 ) -> Iterator[PageTable]:
     rows = []
-    for run in kept:
+    for run in realtime_runs:
         epochs = run.epochs
         if epochs is None:
             continue
-        for number, (joint, board) in enumerate(_boards(run)):
+        for index, (joint, board) in enumerate(_boards(run)):
             decided = int(np.isfinite(board.decision_ms).sum())
-            known = epochs.known_after[epochs.members[:, number], number]
-            rounds = spread(known[known != NOT_KNOWN].astype(np.float64))
-            after = NONE if rounds is None else f"{rounds.p50:g} / {rounds.most:g}"
+            board_rounds = epochs.known_after[epochs.members[:, index], index]
+            rounds = spread(board_rounds[board_rounds != NOT_KNOWN].astype(np.float64))
+            rounds_text = NONE if rounds is None else f"{rounds.p50:g} / {rounds.most:g}"
             missed = f"{len(board.decision_ms) - decided:,}"
             counts = [f"{decided:,}", missed] if board.traced else [NONE, NONE]
-            cells = [joint, *counts, after]
+            cells = [joint, *counts, rounds_text]
             rows.append((run, [*cells, *spread_cells(board.decision_ms, ".3f")[1:]]))
     if rows:
         yield run_table(

@@ -1,4 +1,4 @@
-"""Tables with a few rows for each run, and how spreads and gaps are written in them."""
+"""Tables with a few rows per run, and the formatting of distributions and missing values."""
 
 from collections.abc import Sequence
 
@@ -29,16 +29,16 @@ def run_table(
     last_is_text: bool = False,
     notes: Sequence[tuple[str, str]] = (),
 ) -> PageTable:
-    """Make a table whose first column names the run, where the report is of several."""
+    """Build a table. In a report of several runs, an extra first column names the run."""
     several = len(runs) > 1
-    texts = {*range(1 + several), *([len(header) - 1 + several] if last_is_text else [])}
+    text_columns = {*range(1 + several), *([len(header) - 1 + several] if last_is_text else [])}
     return PageTable(
         title,
         reading,
         [*["run"] * several, *header],
         [[*[run.label] * several, *cells] for run, cells in rows],
         notes=notes,
-        texts=frozenset(texts),
+        texts=frozenset(text_columns),
     )
 
 
@@ -48,8 +48,8 @@ def in_ms(values_ns: Floats) -> Floats:
 
 
 def spread_cells(values: Floats, digits: str) -> list[str]:
-    """Write how values lie, below `SPREAD_HEADER`."""
-    found: Distribution | None = spread(values)
-    if found is None:
+    """Format the sample count and percentiles of `values` as cells under `SPREAD_HEADER`."""
+    distribution: Distribution | None = spread(values)
+    if distribution is None:
         return ["0", *[NONE] * 4]
-    return [f"{found.known:,}", *(format(value, digits) for value in found[1:])]
+    return [f"{distribution.known:,}", *(format(value, digits) for value in distribution[1:])]

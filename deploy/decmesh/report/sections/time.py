@@ -1,4 +1,4 @@
-"""Where the wall time of a run went: ticks, the board that was waited for, and the processes."""
+"""The report's section on wall time: tick durations, the slowest board, and process resources."""
 
 from collections.abc import Sequence
 
@@ -20,18 +20,20 @@ from decmesh.report.sections.run_table import (
 
 
 def effort(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
-    """Times and effort, as figures and as numbers; or why there are none."""
-    ticking = [run for run in runs if not run.in_realtime]
-    timed = [run for run in ticking if run.timed]
-    taken_ms = {run.number: in_ms(ticks_ns(run.recording)) for run in timed}
-    shared = log_limits(list(taken_ms.values()))
+    """Build the section on timing and resources, with remarks on runs that have no wall times."""
+    lockstep = [run for run in runs if not run.in_realtime]
+    timed = [run for run in lockstep if run.timed]
+    durations_ms = {run.number: in_ms(ticks_ns(run.recording)) for run in timed}
+    limits_ms = log_limits(list(durations_ms.values()))
     blocks: list[Block] = []
-    if shared is not None:
+    if limits_ms is not None:
         blocks += pictures.each(
             "ticks",
             timed,
             lambda run: charts.histogram(
-                [Group("", "0.6", taken_ms[run.number])], shared, "Tick duration (ms, log scale)"
+                [Group("", "0.6", durations_ms[run.number])],
+                limits_ms,
+                "Tick duration (ms, log scale)",
             ),
             title="Wall time per tick",
             reading=(
@@ -51,7 +53,7 @@ def effort(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         )
         blocks += [_time_table(runs, timed), _waits_table(runs, timed)]
         blocks += _effort_table(runs, timed)
-    blocks += remarks(runs, [run for run in ticking if not run.timed], NO_WALL_TIME)
+    blocks += remarks(runs, [run for run in lockstep if not run.timed], NO_WALL_TIME)
     blocks += remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER)
     return Section("time", "Timing and resources", blocks)
 
@@ -78,11 +80,13 @@ def _time_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> Pa
 def _waits_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> PageTable:
     rows = []
     for run in timed:
-        found = waits(run.recording)
+        run_waits = waits(run.recording)
         for board, joint in enumerate(run.joints):
-            share = 100.0 * found.last[board] / max(found.ticks, 1)
-            _known, *alone = spread_cells(in_ms(found.of_board_ns(board)), ".3f")
-            rows.append((run, [joint, f"{found.last[board]:,}", f"{share:.1f} %", *alone]))
+            share = 100.0 * run_waits.last[board] / max(run_waits.ticks, 1)
+            _samples, *percentiles = spread_cells(in_ms(run_waits.of_board_ns(board)), ".3f")
+            rows.append(
+                (run, [joint, f"{run_waits.last[board]:,}", f"{share:.1f} %", *percentiles])
+            )
     return run_table(
         runs,
         "Wait for the slowest board (ms)",

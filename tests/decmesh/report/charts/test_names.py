@@ -1,4 +1,4 @@
-"""Names of as many letters as there may be: every figure has room, and no legend hides a curve."""
+"""With names of maximum length, all text fits into its figure and no legend hides a curve."""
 
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -24,13 +24,15 @@ from tests.realtime.robot import MS, Host, RealtimeRobot
 pytestmark = pytest.mark.slow
 
 TOUCH_PIXELS = 1.0
-"""Drawn at 300 dots an inch: less is rounding."""
+"""At 300 dpi, a smaller overlap is a rounding error."""
 Makes = dict[str, Callable[[], Figure]]
 
 
 def makes(*recordings: Recording) -> Makes:
-    """What draws each picture of a report."""
-    runs = [look_at(of, f"run {number}", number) for number, of in enumerate(recordings, 1)]
+    """Return the function that draws each picture of a report, by name."""
+    runs = [
+        look_at(recorded, f"run {number}", number) for number, recorded in enumerate(recordings, 1)
+    ]
     _page, pictures = compose(runs)
     return {image.name: make for image, make in zip(pictures.images, pictures.makes, strict=True)}
 
@@ -42,10 +44,10 @@ def by_the_wall(name: str) -> Recording:
 
 @pytest.fixture(scope="module")
 def drawn(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Figure]:
-    """Every picture of runs in lockstep and in realtime, and of a chain of eleven boards."""
+    """All figures of a lockstep run, a realtime run and a chain of eleven boards."""
     name = long_names(tmp_path_factory.mktemp("names"))
     folder = tmp_path_factory.mktemp("chain")
-    found = {
+    factories = {
         **makes(recording(run(name, *SHORT["storm"]))),
         **{f"realtime {key}": make for key, make in makes(by_the_wall(name)).items()},
         **{f"chain {key}": make for key, make in makes(recording(chain(folder, 11, 2.0))).items()},
@@ -55,27 +57,27 @@ def drawn(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Figure]:
         ],
     }
     with style.context(["default", STYLE]):
-        figures = {key: make() for key, make in found.items()}
+        figures = {key: make() for key, make in factories.items()}
         for figure in figures.values():
             FigureCanvasAgg(figure).draw()  # type: ignore[no-untyped-call]
     return figures
 
 
 def shown(figure: Figure) -> Iterator[tuple[str, Bbox]]:
-    """Every text that is on a figure, and where."""
-    beyond = _beyond(figure)
+    """Yield each visible text of a figure with its bounding box."""
+    hidden = _beyond(figure)
     for text in figure.findobj(Text):
         assert isinstance(text, Text)
-        if text.get_visible() and text.get_text().strip() and text not in beyond:
+        if text.get_visible() and text.get_text().strip() and text not in hidden:
             yield text.get_text(), text.get_window_extent()
 
 
 def _beyond(figure: Figure) -> set[Text]:
-    """Numbers of axes that lie outside of the axes' limits: they are there, and not drawn."""
-    axes = [axis for one in figure.axes for axis in (one.xaxis, one.yaxis)]
-    every = {tick for axis in axes for tick in (*axis.majorTicks, *axis.minorTicks)}
-    drawn = {tick for axis in axes for tick in axis._update_ticks()}  # type: ignore[union-attr]
-    return {label for tick in every - drawn for label in (tick.label1, tick.label2)}
+    """Return the tick labels outside the axis limits, which exist but are not drawn."""
+    axes = [axis for panel in figure.axes for axis in (panel.xaxis, panel.yaxis)]
+    all_ticks = {tick for axis in axes for tick in (*axis.majorTicks, *axis.minorTicks)}
+    drawn_ticks = {tick for axis in axes for tick in axis._update_ticks()}  # type: ignore[union-attr]
+    return {label for tick in all_ticks - drawn_ticks for label in (tick.label1, tick.label2)}
 
 
 def test_every_text_is_within_its_figure(drawn: dict[str, Figure]) -> None:
@@ -83,15 +85,17 @@ def test_every_text_is_within_its_figure(drawn: dict[str, Figure]) -> None:
     for name, figure in drawn.items():
         width, height = figure.get_size_inches() * figure.dpi
         for text, box in shown(figure):
-            place = (round(box.x0), round(box.y0), round(box.x1), round(box.y1))
-            assert box.x0 >= -TOUCH_PIXELS, f"{name}: {text!r} is cut on the left, {place}"
-            assert box.x1 <= width + TOUCH_PIXELS, f"{name}: {text!r} is cut on the right, {place}"
-            assert box.y0 >= -TOUCH_PIXELS, f"{name}: {text!r} is cut below, {place}"
-            assert box.y1 <= height + TOUCH_PIXELS, f"{name}: {text!r} is cut above, {place}"
+            corners = (round(box.x0), round(box.y0), round(box.x1), round(box.y1))
+            assert box.x0 >= -TOUCH_PIXELS, f"{name}: {text!r} is cut on the left, {corners}"
+            assert box.x1 <= width + TOUCH_PIXELS, (
+                f"{name}: {text!r} is cut on the right, {corners}"
+            )
+            assert box.y0 >= -TOUCH_PIXELS, f"{name}: {text!r} is cut below, {corners}"
+            assert box.y1 <= height + TOUCH_PIXELS, f"{name}: {text!r} is cut above, {corners}"
 
 
 def curves(axes: Axes) -> Iterator[np.ndarray]:
-    """Points of lines and dots, in pixels, close enough together that none is jumped over."""
+    """Yield the points of lines and markers in pixels, interpolated to leave no large gaps."""
     for line in axes.lines:
         points = line.get_transform().transform(np.column_stack(line.get_data(orig=False)))
         points = points[np.isfinite(points).all(axis=1)]
@@ -106,12 +110,15 @@ def curves(axes: Axes) -> Iterator[np.ndarray]:
 def test_no_legend_hides_a_curve(drawn: dict[str, Figure]) -> None:
     legends = 0
     for name, figure in drawn.items():
-        own = [(axes.get_legend(), [axes]) for axes in figure.axes if axes.get_legend()]
-        for legend, others in [*own, *((legend, figure.axes) for legend in figure.legends)]:
+        axes_legends = [(axes.get_legend(), [axes]) for axes in figure.axes if axes.get_legend()]
+        for legend, panels in [
+            *axes_legends,
+            *((legend, figure.axes) for legend in figure.legends),
+        ]:
             assert legend is not None
             legends += 1
             box = legend.get_window_extent()
-            for axes in others:
+            for axes in panels:
                 for points in curves(axes):
                     hidden = box.contains(*points.T) if len(points) == 1 else _any(box, points)
                     assert not hidden, f"{name}: the legend hides a curve"
@@ -122,7 +129,7 @@ def _any(box: Bbox, points: np.ndarray) -> bool:
     return bool(box.count_contains(points))
 
 
-def test_names_of_rows_do_not_run_into_what_they_name(drawn: dict[str, Figure]) -> None:
+def test_row_labels_do_not_overlap_their_axes(drawn: dict[str, Figure]) -> None:
     for name, figure in drawn.items():
         for axes in figure.axes:
             left = axes.get_window_extent().x0
@@ -131,19 +138,17 @@ def test_names_of_rows_do_not_run_into_what_they_name(drawn: dict[str, Figure]) 
                     assert label.get_window_extent().x1 <= left, f"{name}: {label.get_text()}"
 
 
-def test_shares_of_deadlines_have_a_key(drawn: dict[str, Figure]) -> None:
+def test_deadline_chart_has_a_colour_bar(drawn: dict[str, Figure]) -> None:
     texts = [text for text, _box in shown(drawn["realtime deadlines"])]
     assert {"missed", "0 %", "1 %", "10 %", "100 %"} <= set(texts)
 
 
 @pytest.mark.parametrize("letters", [1, 16])
-def test_the_paper_looks_as_it_did_and_others_get_the_room_that_they_need(
-    letters: int, tmp_path: Path
-) -> None:
+def test_left_margin_grows_only_for_long_names(letters: int, tmp_path: Path) -> None:
     name = "paper" if letters == 1 else long_names(tmp_path)
     settings = ["run.duration_s=0.5"] if letters == 1 else SHORT["storm"]
     with style.context(["default", STYLE]):
         first, *_ = stacked([("", run(name, *settings))], strip=True).axes
-    place = first.get_position()
-    assert (place.x0 * 7.16 == pytest.approx(0.62)) == (letters == 1)
-    assert place.x1 * 7.16 == pytest.approx(0.62 + 2.86)
+    position = first.get_position()
+    assert (position.x0 * 7.16 == pytest.approx(0.62)) == (letters == 1)
+    assert position.x1 * 7.16 == pytest.approx(0.62 + 2.86)

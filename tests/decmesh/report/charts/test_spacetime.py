@@ -14,10 +14,10 @@ from tests.decmesh.recordings import recording, run
 pytestmark = pytest.mark.slow
 
 
-def elected(of: Recording) -> Epochs:
-    found = epochs(of.trajectory)
-    assert found is not None
-    return found
+def elected(recorded: Recording) -> Epochs:
+    all_epochs = epochs(recorded.trajectory)
+    assert all_epochs is not None
+    return all_epochs
 
 
 @pytest.fixture(scope="module")
@@ -30,27 +30,29 @@ def arrows(axes: Axes) -> int:
 
 
 def marks(axes: Axes) -> int:
-    """Marks of frames that broke off: the only single points that are not on a board's line."""
+    """Count the markers of missed frames, the only single points that are not on a board's line."""
     points = [line.get_xydata() for line in axes.lines if line.get_linestyle() == "None"]
     heights = [float(np.asarray(point)[0, 1]) for point in points]
     return sum(height % 1.0 != 0.0 for height in heights)
 
 
-def test_every_frame_of_the_rounds_arrives_or_breaks_off(stormy: Recording) -> None:
-    found = elected(stormy)
+def test_every_frame_of_the_election_has_an_arrow_or_a_marker(stormy: Recording) -> None:
+    all_epochs = elected(stormy)
     for row in (0, 7, 42, 99):
-        rounds = slice(found.first_tick[row], found.latch_tick[row])
-        fates = [
-            DeliveryStatus(fate) for link in stormy.links.values() for fate in link.fate[rounds]
+        rounds = slice(all_epochs.first_tick[row], all_epochs.latch_tick[row])
+        deliveries = [
+            DeliveryStatus(delivery)
+            for link in stormy.links.values()
+            for delivery in link.fate[rounds]
         ]
-        axes = spacetime(Scene(stormy, found, row)).axes[0]
+        axes = spacetime(Scene(stormy, all_epochs, row)).axes[0]
         assert arrows(axes) == sum(
-            fate in (DeliveryStatus.HEARD, DeliveryStatus.LATE) for fate in fates
+            delivery in (DeliveryStatus.HEARD, DeliveryStatus.LATE) for delivery in deliveries
         )
-        assert marks(axes) == sum(fate in MARKS for fate in fates) > 0
+        assert marks(axes) == sum(delivery in MARKS for delivery in deliveries) > 0
 
 
-def test_every_fate_is_an_arrow_a_mark_or_nothing_at_all() -> None:
+def test_every_missed_delivery_status_has_a_marker() -> None:
     arrow, unsent = (
         {DeliveryStatus.HEARD, DeliveryStatus.LATE},
         {DeliveryStatus.UNSAID, DeliveryStatus.SKIPPED},
@@ -59,33 +61,33 @@ def test_every_fate_is_an_arrow_a_mark_or_nothing_at_all() -> None:
 
 
 def test_the_first_epoch_that_lost_a_frame_is_shown(stormy: Recording) -> None:
-    found = elected(stormy)
+    all_epochs = elected(stormy)
     clean_until = 40
     links = {
         pair: replace(
             link,
             fate=np.where(
-                np.arange(len(link.fate)) < found.first_tick[clean_until],
+                np.arange(len(link.fate)) < all_epochs.first_tick[clean_until],
                 DeliveryStatus.LATE,
                 link.fate,
             ),
         )
         for pair, link in stormy.links.items()
     }
-    shown = telling_epoch(replace(stormy, links=links), found)
+    selected = telling_epoch(replace(stormy, links=links), all_epochs)
     lost = [
         row
-        for row in range(len(found.number))
+        for row in range(len(all_epochs.number))
         if any(
-            fate in MISSED
+            delivery in MISSED
             for link in links.values()
-            for fate in link.fate[found.first_tick[row] : found.latch_tick[row]]
+            for delivery in link.fate[all_epochs.first_tick[row] : all_epochs.latch_tick[row]]
         )
     ]
-    assert shown == lost[0] >= clean_until
+    assert selected == lost[0] >= clean_until
 
 
-def test_without_a_lost_frame_it_is_the_first_epoch(stormy: Recording) -> None:
+def test_first_epoch_is_shown_if_no_frame_was_lost(stormy: Recording) -> None:
     links = {
         pair: replace(link, fate=np.full_like(link.fate, DeliveryStatus.HEARD))
         for pair, link in stormy.links.items()
@@ -93,21 +95,24 @@ def test_without_a_lost_frame_it_is_the_first_epoch(stormy: Recording) -> None:
     assert telling_epoch(replace(stormy, links=links), elected(stormy)) == 0
 
 
-def test_the_outcome_of_an_epoch_in_words(stormy: Recording) -> None:
-    found = elected(stormy)
-    assert outcome(Scene(stormy, found, 0)).endswith("7 rounds; enabled: hip")
-    several = int(np.flatnonzero(found.enabled_boards > 1)[0])
-    assert outcome(Scene(stormy, found, several)).count(",") == found.enabled_boards[several] - 1
-    never = int(np.flatnonzero(found.agreed_after == NOT_KNOWN)[0])
-    assert outcome(Scene(stormy, found, never)).startswith("no agreement")
-    none = replace(found, enabled=np.zeros_like(found.enabled))
+def test_outcome_text_gives_agreement_and_winners(stormy: Recording) -> None:
+    all_epochs = elected(stormy)
+    assert outcome(Scene(stormy, all_epochs, 0)).endswith("7 rounds; enabled: hip")
+    several = int(np.flatnonzero(all_epochs.enabled_boards > 1)[0])
+    assert (
+        outcome(Scene(stormy, all_epochs, several)).count(",")
+        == all_epochs.enabled_boards[several] - 1
+    )
+    never = int(np.flatnonzero(all_epochs.agreed_after == NOT_KNOWN)[0])
+    assert outcome(Scene(stormy, all_epochs, never)).startswith("no agreement")
+    none = replace(all_epochs, enabled=np.zeros_like(all_epochs.enabled))
     assert outcome(Scene(stormy, none, 0)).endswith("enabled: none")
 
 
-def test_a_joint_without_a_board_is_drawn_as_such() -> None:
-    """Board 2 is away from tick 3000 on: no knot on its line, and nothing that it says."""
-    of = recording(run("hotplug"))
-    axes = spacetime(Scene(of, elected(of), 35)).axes[0]
+def test_absent_board_is_labelled_and_has_no_dots() -> None:
+    """Board 2 is absent from tick 3000 on, so its line has no dots."""
+    recorded = recording(run("hotplug"))
+    axes = spacetime(Scene(recorded, elected(recorded), 35)).axes[0]
     assert axes.get_yticklabels()[2].get_text() == "hip\nnot voting"
-    knots = [line for line in axes.lines if line.get_marker() == "o"]
-    assert {float(np.asarray(knot.get_ydata())[0]) for knot in knots} == {0.0, 1.0}
+    dots = [line for line in axes.lines if line.get_marker() == "o"]
+    assert {float(np.asarray(dot.get_ydata())[0]) for dot in dots} == {0.0, 1.0}

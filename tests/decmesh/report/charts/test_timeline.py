@@ -1,4 +1,4 @@
-"""Labels of the timeline: each says what its own box is."""
+"""Each label in the timeline chart belongs unambiguously to its own span."""
 
 import pytest
 from matplotlib.figure import Figure
@@ -14,14 +14,14 @@ AWAY, SYNCING, FAULT = (
 
 
 def written(*spans: Span) -> list[str]:
-    """Labels of ten seconds on axes of six inches, in which a letter takes 80 ticks."""
+    """Return the labels drawn for ten seconds on six inches, where a character spans 80 ticks."""
     axes = Figure().add_subplot()
     draw_timeline(axes, spans, 0.001, (0.0, 10.0), 6.0)
     return [text.get_text() for text in axes.texts if text.get_text()]
 
 
 @pytest.mark.parametrize(
-    ("gone", "filled", "labels"),
+    ("absent_until", "syncing_until", "labels"),
     [
         (4500, 4510, [AWAY]),
         (7000, 7010, [AWAY]),
@@ -29,10 +29,15 @@ def written(*spans: Span) -> list[str]:
         (7000, 9900, [AWAY, SYNCING]),
     ],
 )
-def test_a_gap_is_not_taken_for_a_delay_line(gone: int, filled: int, labels: list[str]) -> None:
-    away = Span("hip", 4000, gone, SpanKind.AWAY, AWAY)
-    assert written(away, Span("hip", gone, filled, SpanKind.SYNCING, SYNCING)) == labels
+def test_absence_is_not_labelled_as_syncing(
+    absent_until: int, syncing_until: int, labels: list[str]
+) -> None:
+    absent = Span("hip", 4000, absent_until, SpanKind.AWAY, AWAY)
+    assert (
+        written(absent, Span("hip", absent_until, syncing_until, SpanKind.SYNCING, SYNCING))
+        == labels
+    )
 
 
-def test_a_short_fault_is_named_behind_its_box() -> None:
+def test_short_fault_is_labelled_after_its_span() -> None:
     assert written(Span("hip", 100, 110, SpanKind.FAULT, FAULT)) == [FAULT]

@@ -34,23 +34,23 @@ pytestmark = pytest.mark.slow
 
 
 def lanes(trajectory: Trajectory) -> dict[str, list[Span]]:
-    found: dict[str, list[Span]] = {}
+    by_lane: dict[str, list[Span]] = {}
     for span in timeline(trajectory):
-        found.setdefault(span.lane, []).append(span)
-    return found
+        by_lane.setdefault(span.lane, []).append(span)
+    return by_lane
 
 
 @pytest.mark.parametrize("name", ["storm", "hotplug", "knee-out", "two-arms"])
-def test_spans_of_a_lane_follow_each_other_within_the_run(name: str) -> None:
+def test_spans_of_a_lane_are_disjoint_and_within_the_run(name: str) -> None:
     trajectory = run(name, *SHORT[name])
-    found = lanes(trajectory)
-    assert found
-    for spans in found.values():
+    by_lane = lanes(trajectory)
+    assert by_lane
+    for spans in by_lane.values():
         assert all(0 <= span.first_tick <= span.end_tick <= trajectory.ticks for span in spans)
-        assert all(one.end_tick <= other.first_tick for one, other in pairwise(spans))
+        assert all(earlier.end_tick <= later.first_tick for earlier, later in pairwise(spans))
 
 
-def test_a_cut_ends_what_the_scenario_has_for_good_and_gives_it_back() -> None:
+def test_initial_link_faults_resume_after_a_cut() -> None:
     spans = lanes(run("storm"))["knee-hip"]
     assert [(span.first_tick, span.end_tick, span.kind) for span in spans] == [
         (0, 800, SpanKind.FAULTS),
@@ -63,24 +63,28 @@ def test_a_cut_ends_what_the_scenario_has_for_good_and_gives_it_back() -> None:
 
 
 def test_a_one_way_cut_has_a_lane_of_its_own() -> None:
-    found = lanes(run("one-way"))
-    assert [name for name in found if "→" in name] == ["knee → ankle"]
+    by_lane = lanes(run("one-way"))
+    assert [name for name in by_lane if "→" in name] == ["knee → ankle"]
 
 
-def test_what_is_true_of_all_links_is_one_lane() -> None:
+def test_fault_on_all_links_uses_one_lane() -> None:
     assert list(lanes(run("lossy"))) == ["all links"]
 
 
-def test_a_joint_without_a_board_and_the_sides_that_it_leaves() -> None:
-    found = lanes(run("knee-out"))
-    away, syncing = found["knee"]
-    assert (away.kind, away.first_tick, away.end_tick) == (SpanKind.AWAY, 2000, 4000)
+def test_unplugged_board_gives_absent_syncing_and_partition_spans() -> None:
+    by_lane = lanes(run("knee-out"))
+    absent, syncing = by_lane["knee"]
+    assert (absent.kind, absent.first_tick, absent.end_tick) == (SpanKind.AWAY, 2000, 4000)
     assert (syncing.kind, syncing.first_tick) == (SpanKind.SYNCING, 4000)
-    (apart,) = found["partitioned"]
-    assert (apart.first_tick, apart.end_tick, apart.label) == (2000, 4000, "ankle | hip")
+    (partitioned,) = by_lane["partitioned"]
+    assert (partitioned.first_tick, partitioned.end_tick, partitioned.label) == (
+        2000,
+        4000,
+        "ankle | hip",
+    )
 
 
-def test_a_board_that_failed_says_with_which_code() -> None:
+def test_board_fault_span_is_labelled_with_its_code() -> None:
     trajectory = run("paper", "run.duration_s=0.5")
     state = trajectory.state.copy()
     state[100:200, 2], state[200:300, 2], state[300:310, 2] = State.FAULT, 0, State.SYNCING
@@ -90,29 +94,29 @@ def test_a_board_that_failed_says_with_which_code() -> None:
         (100, BoardFault(2, FaultCode.CONTROLLER_NO_TORQUE, "no torque: nan")),
         (400, BoardFault(2, FaultCode.ELECTION_RAISED, "ValueError: no idea")),
     ]
-    found = lanes(replace(trajectory, events=events, state=state))
-    assert [(span.first_tick, span.end_tick, span.label) for span in found["hip"]] == [
+    by_lane = lanes(replace(trajectory, events=events, state=state))
+    assert [(span.first_tick, span.end_tick, span.label) for span in by_lane["hip"]] == [
         (100, 200, "fault 2: controller no torque"),
         (200, 300, "no board"),
         (300, 310, "filling its delay line"),
         (400, 500, "fault 3: election raised"),
     ]
-    assert found["knee"] == [Span("knee", 50, 60, SpanKind.SAFE, SpanKind.SAFE)]
+    assert by_lane["knee"] == [Span("knee", 50, 60, SpanKind.SAFE, SpanKind.SAFE)]
 
 
-def test_what_is_bad_from_the_start_is_told_before_all_events() -> None:
+def test_initial_faults_are_listed_before_all_events() -> None:
     assert happenings(run("lossy")) == [(0, "all links, from the start: loss 0.2", False)]
     first, second, *_ = happenings(run("storm"))
     assert first.words.startswith("all links, from the start: loss 0.1, ")
     assert second == (800, "knee-hip: cut", False)
 
 
-def test_a_run_that_was_cut_short_says_how_it_ended() -> None:
+def test_early_termination_is_listed_last() -> None:
     trajectory = run("paper", "run.duration_s=0.5")
     assert happenings(replace(trajectory, ending="fell"))[-1] == (500, "the run ended: fell", True)
 
 
-def test_healing_ends_faults_for_good() -> None:
+def test_healing_ends_all_link_fault_spans() -> None:
     trajectory = run("paper", "run.duration_s=0.5")
     events: list[tuple[int, Event]] = [
         (100, LinkChange(((0, 1),), {"loss": 0.5})),
@@ -128,7 +132,7 @@ def test_healing_ends_faults_for_good() -> None:
     ]
 
 
-def test_a_sensor_fails_until_its_time_is_over_or_another_command_comes() -> None:
+def test_sensor_fault_lasts_until_it_expires_or_is_replaced() -> None:
     trajectory = run("paper", "run.duration_s=0.5")
     events: list[tuple[int, Event]] = [
         (100, SensorFault(1, "encoder", "stuck", 0.0, 50)),
@@ -147,7 +151,7 @@ def test_a_sensor_fails_until_its_time_is_over_or_another_command_comes() -> Non
 
 
 @pytest.mark.parametrize(
-    ("event", "words"),
+    ("event", "text"),
     [
         (LinkChange(((0, 1), (1, 0)), {"cut": 1.0}), "ankle-knee: cut"),
         (LinkChange(((2, 1),), {"cut": 0.0}), "hip → knee: cut cleared"),
@@ -186,13 +190,13 @@ def test_a_sensor_fails_until_its_time_is_over_or_another_command_comes() -> Non
         ),
     ],
 )
-def test_every_event_is_told_in_words(event: Event, words: str) -> None:
+def test_every_event_has_a_description(event: Event, text: str) -> None:
     trajectory = run("paper", "run.duration_s=0.5")
-    (found,) = happenings(replace(trajectory, events=[(7, event)]))
-    assert found[:2] == (7, words)
+    (entry,) = happenings(replace(trajectory, events=[(7, event)]))
+    assert entry[:2] == (7, text)
 
 
-def test_boards_that_were_there_from_the_start_are_not_news() -> None:
+def test_initial_admissions_are_not_listed() -> None:
     trajectory = run("paper", "run.duration_s=0.5")
     assert trajectory.events
     assert happenings(trajectory) == []

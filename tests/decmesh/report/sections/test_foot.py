@@ -1,4 +1,4 @@
-"""The foot in a report: within its sole, its margin as in the summary, and only where it is."""
+"""The report's centre-of-pressure figure and tipping margin table."""
 
 import numpy as np
 import pytest
@@ -11,7 +11,7 @@ from decmesh.report.sections.foot import draw_foot, foot
 from tests.decmesh.recordings import recording, run
 
 HEEL = "board.0.foot={ahead_m=0.2, behind_m=0.005}"
-"""So short that the paper's movement tips it."""
+"""A heel so short that the paper's movement tips the foot."""
 
 
 @pytest.fixture(scope="module")
@@ -28,19 +28,19 @@ def test_the_pressure_is_drawn_within_the_sole(tipping: ReportedRun) -> None:
     assert len(np.asarray(marks.get_xdata())) > 0
 
 
-def test_the_margin_is_that_of_the_summary(tipping: ReportedRun) -> None:
+def test_margin_matches_the_summary(tipping: ReportedRun) -> None:
     figure, table = foot([tipping], Pictures(several=False))
-    found = foot_margin(tipping.recording.trajectory)
+    margin = foot_margin(tipping.recording.trajectory)
     assert isinstance(figure, Figure)
     assert isinstance(table, PageTable)
-    assert found is not None
-    assert found.tipping_ticks > 0
-    assert table.rows == [["sole", "0.0", str(found.tipping_ticks)]]
+    assert margin is not None
+    assert margin.tipping_ticks > 0
+    assert table.rows == [["sole", "0.0", str(margin.tipping_ticks)]]
 
 
-def test_a_body_without_a_foot_has_no_word_of_it(tipping: ReportedRun) -> None:
-    bare = look_at(recording(run("paper", "run.duration_s=0.3")), "bare", 2)
-    assert foot([bare], Pictures(several=False)) == []
-    _, table = foot([tipping, bare], Pictures(several=True))
+def test_run_without_a_foot_is_omitted(tipping: ReportedRun) -> None:
+    footless = look_at(recording(run("paper", "run.duration_s=0.3")), "bare", 2)
+    assert foot([footless], Pictures(several=False)) == []
+    _, table = foot([tipping, footless], Pictures(several=True))
     assert isinstance(table, PageTable)
     assert [row[0] for row in table.rows] == ["tipping"]

@@ -1,4 +1,4 @@
-"""The report of a run in realtime: its own section in place of those that need a barrier."""
+"""The report of a realtime run, whose own section replaces the lockstep sections."""
 
 from functools import cache
 
@@ -34,11 +34,11 @@ def by_the_wall(*settings: str) -> Recording:
 
 
 def blocks(page: Page) -> dict[str, Figure | PageTable]:
-    found = [block for section in page.sections for block in section.blocks]
-    return {block.title: block for block in found if isinstance(block, Figure | PageTable)}
+    all_blocks = [block for section in page.sections for block in section.blocks]
+    return {block.title: block for block in all_blocks if isinstance(block, Figure | PageTable)}
 
 
-def test_it_has_a_section_of_its_own_and_none_that_needs_a_barrier() -> None:
+def test_realtime_section_replaces_the_lockstep_sections() -> None:
     page = page_of(by_the_wall(), drawn=True)
     anchors = [section.anchor for section in page.sections]
     assert anchors == ["motion", "elections", "realtime", "happenings", "glance"]
@@ -54,7 +54,7 @@ def test_it_has_a_section_of_its_own_and_none_that_needs_a_barrier() -> None:
         "Elections and consensus latency (ms)",
     } <= set(blocks(page))
     assert page.html()
-    assert not look_at(by_the_wall(), "run").happened, "nothing was done to it"
+    assert not look_at(by_the_wall(), "run").happened, "the run has no faults or commands"
 
 
 def test_every_block_has_a_caption() -> None:
@@ -62,14 +62,14 @@ def test_every_block_has_a_caption() -> None:
         assert block.reading.endswith(".")
 
 
-def test_the_numbers_are_those_of_the_summary() -> None:
-    of = look_at(by_the_wall(), "run")
-    page = blocks(compose([of])[0])
+def test_tables_match_the_summary() -> None:
+    reported = look_at(by_the_wall(), "run")
+    page = blocks(compose([reported])[0])
     deadlines, ages = page["Deadlines"], page["Data age (ms)"]
     assert isinstance(deadlines, PageTable)
     assert isinstance(ages, PageTable)
     for row, (joint, board) in zip(
-        deadlines.rows, of.summary["realtime"]["boards"].items(), strict=True
+        deadlines.rows, reported.summary["realtime"]["boards"].items(), strict=True
     ):
         late, skipped = board["late"], board["skipped"]
         assert row[:6] == [
@@ -78,13 +78,13 @@ def test_the_numbers_are_those_of_the_summary() -> None:
             *map(str, (board["periods"], board["in_time"], late, skipped)),
         ]
         assert row[6] == f"{100 * board['missed_share']:.2f} %"
-    knee = of.summary["realtime"]["boards"]["knee"]
+    knee = reported.summary["realtime"]["boards"]["knee"]
     by_name = {row[0]: row[1:] for row in ages.rows}
     assert float(by_name["knee: frame from hip"][1]) == knee["neighbour_age_ms"]["hip"]["p50"]
     assert float(by_name["plant: torque from knee"][4]) == knee["torque_age_ms"]["max"]
 
 
-def test_beside_a_run_in_lockstep_each_says_what_it_has_not() -> None:
+def test_comparison_with_a_lockstep_run_notes_the_inapplicable_sections() -> None:
     page = page_of(by_the_wall(), recording(run("paper", "run.duration_s=0.3")))
     html = page.html()
     assert html.count(f"run 1: {NO_BARRIER}") == 3
@@ -94,21 +94,21 @@ def test_beside_a_run_in_lockstep_each_says_what_it_has_not() -> None:
     assert deadlines.header[0] == "run"
 
 
-def test_nobody_elected_is_no_table_of_elections() -> None:
+def test_election_table_is_omitted_without_elections() -> None:
     page = page_of(by_the_wall("election.enabled=false"))
     assert "Elections and consensus latency (ms)" not in blocks(page)
     assert "Deadlines" in blocks(page)
 
 
 @pytest.mark.parametrize("kept", [0.0, 0.5])
-def test_a_recording_that_was_cut_off_is_told_as_far_as_it_goes(kept: float) -> None:
+def test_truncated_recording_is_reported_with_a_warning(kept: float) -> None:
     whole = spool()
     ticks = whole.ticks[: 511 + int(kept * 500)]
-    told = whole.realtime[: int(kept * len(whole.realtime))]
-    cut = whole._replace(
-        ticks=ticks, walls=whole.walls[: len(ticks)], realtime=told, outcome=None, complete=False
+    traces = whole.realtime[: int(kept * len(whole.realtime))]
+    truncated = whole._replace(
+        ticks=ticks, walls=whole.walls[: len(ticks)], realtime=traces, outcome=None, complete=False
     )
-    page = page_of(read_back(cut), drawn=True)
+    page = page_of(read_back(truncated), drawn=True)
     assert "incomplete" in page.warnings[0]
     assert page.html()
 
