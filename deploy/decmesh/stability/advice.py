@@ -24,10 +24,10 @@ from protocol.robot.scenario import Scenario, ScenarioError
 
 Overrides = tuple[str, ...]
 Apply = Callable[[Sequence[str]], Scenario]
-"""Loads the scenario with further overrides. Raises `ScenarioError` if they are invalid."""
+"""A function that loads the scenario with further overrides, or raises `ScenarioError`."""
 
 RATIOS_S = np.geomspace(0.004, 1.0, 17).tolist()
-"""Ratios K_d/K_p that are tried."""
+"""The ratios K_d/K_p to try."""
 TICK_DIVISORS = (2, 5, 10)
 ELECTION_REMEDIES: tuple[Overrides, ...] = (
     (),
@@ -42,28 +42,31 @@ WORK_MAX = 1000.0
 
 def stability_with_advice(scenario: Scenario, apply: Apply) -> Stability:
     """Analyse a scenario and, if it is unstable, search for overrides that stabilise it."""
-    found = stability(scenario)
+    result = stability(scenario)
     robot, to_robot = fixed_robot(without_bus(scenario)), partial(_without_sockets, apply)
-    verdicts = found.stable, found.stable_with_elections, _stable_once_fixed(found, to_robot)
+    verdicts = result.stable, result.stable_with_elections, _stable_once_fixed(result, to_robot)
     if False not in verdicts:
-        return found
+        return result
     with np.errstate(all="ignore"):
-        advice = _Search(robot, to_robot).run(found)
+        advice = _Search(robot, to_robot).run(result)
     if advice and scenario.bus is not None:  # The verdicts assume the delays that the bus needs.
         advice += delay_overrides(apply(advice))
-    return found._replace(advice=advice)
+    return result._replace(advice=advice)
 
 
 def _without_sockets(apply: Apply, overrides: Sequence[str]) -> Scenario:
     return fixed_robot(without_bus(apply(overrides)))
 
 
-def _stable_once_fixed(found: Stability, apply: Apply) -> bool | None:
-    """Several winners can hide an instability, which then appears when the elections work."""
-    if found.agreement is None or not found.agreement.fix:
+def _stable_once_fixed(result: Stability, apply: Apply) -> bool | None:
+    """Return the verdict with elections after the agreement fix, or None if there is no fix.
+
+    Several winners can hide an instability, which then appears when the elections work.
+    """
+    if result.agreement is None or not result.agreement.fix:
         return None
     try:
-        return switched_stability(apply(found.agreement.fix)).stable
+        return switched_stability(apply(result.agreement.fix)).stable
     except ScenarioError:  # A resolved scenario accepts no overrides.
         return None
 
@@ -72,9 +75,9 @@ class _Search:
     def __init__(self, scenario: Scenario, apply: Apply) -> None:
         self._scenario, self._apply, self._work = scenario, apply, 0.0
 
-    def run(self, found: Stability) -> Overrides:
+    def run(self, result: Stability) -> Overrides:
         fallback: Overrides = ()
-        for candidate in self._candidates(found):
+        for candidate in self._candidates(result):
             if not self._stable_loop(candidate):
                 continue
             fallback = fallback or (*candidate, "election.enabled=false")
@@ -87,13 +90,13 @@ class _Search:
         self._work = 0.0
         return fallback if fallback and self._stable_loop(fallback) else ()
 
-    def _candidates(self, found: Stability) -> Iterator[Overrides]:
+    def _candidates(self, result: Stability) -> Iterator[Overrides]:
         yield ()
-        yield from _single_joint_changes(self._scenario, found)
-        if found.kd_factor is not None:
-            dampings = [own.kd_nm_s_rad for own in upright_gains(self._scenario.boards)]
+        yield from _single_joint_changes(self._scenario, result)
+        if result.kd_factor is not None:
+            dampings = [gains.kd_nm_s_rad for gains in upright_gains(self._scenario.boards)]
             for margin in (0.5, 0.8, 1.0):
-                values = [margin * found.kd_factor * kd for kd in dampings]
+                values = [margin * result.kd_factor * kd for kd in dampings]
                 yield from _dampings(self._scenario, dict(enumerate(values)))
         for timing in _timings(self._scenario):
             if timing:
@@ -102,11 +105,11 @@ class _Search:
                 yield from self._with_common_ratio((*timing, *stiffness))
 
     def _with_common_ratio(self, overrides: Overrides) -> Iterator[Overrides]:
-        """Add the middle one of the stabilising ratios K_d/K_p, if there are any."""
+        """Yield `overrides` with the median stabilising ratio K_d/K_p, if there is one."""
         scenario = self._loaded(overrides)
         if scenario is None:
             return
-        kps = [own.kp_nm_rad for own in upright_gains(scenario.boards)]
+        kps = [gains.kp_nm_rad for gains in upright_gains(scenario.boards)]
         stabilising = []
         for ratio_s in RATIOS_S:
             forms = _dampings(scenario, {i: ratio_s * kp for i, kp in enumerate(kps)})
@@ -119,7 +122,7 @@ class _Search:
             yield stabilising[len(stabilising) // 2]
 
     def _loaded(self, overrides: Overrides) -> Scenario | None:
-        """Return None if the overrides are invalid or the work limit has been reached."""
+        """Load the scenario; None if it is invalid or unsupported, or the work limit is reached."""
         if self._work > WORK_MAX:
             return None
         self._work += len(self._scenario.boards) / 20
@@ -149,16 +152,18 @@ class _Search:
         return switched_stability(scenario).stable is True
 
 
-def _single_joint_changes(scenario: Scenario, found: Stability) -> Iterator[Overrides]:
-    if found.stable:
+def _single_joint_changes(scenario: Scenario, result: Stability) -> Iterator[Overrides]:
+    if result.stable:
         return
     gains = upright_gains(scenario.boards)
-    for i, joint in sorted(enumerate(found.joints), key=lambda one: one[1].joint != found.culprit):
+    for i, joint in sorted(
+        enumerate(result.joints), key=lambda entry: entry[1].joint != result.culprit
+    ):
         if joint.kd_nm_s_rad is not None:
             yield from _dampings(scenario, {i: _inside(joint.kd_nm_s_rad, gains[i].kd_nm_s_rad)})
         if joint.delay_s_max is not None:
-            least = scenario.structure.heights[i]
-            ticks = max(least, round(joint.delay_s_max / scenario.run.tick_s) // 2)
+            min_ticks = scenario.structure.heights[i]
+            ticks = max(min_ticks, round(joint.delay_s_max / scenario.run.tick_s) // 2)
             yield (f"board.{i}.lumped_delay_ms={1e3 * ticks * scenario.run.tick_s:.12g}",)
 
 
@@ -174,7 +179,7 @@ def _dampings(scenario: Scenario, kd_nm_s_rad: dict[int, float]) -> Iterator[Ove
     """Yield the ways to set K_d by board. Which key is valid depends on the scenario file."""
     gains = upright_gains(scenario.boards)
     automatic = {i for i, board in enumerate(scenario.boards) if board.servo.heard == "gains"}
-    with_kp = {i for i, own in enumerate(gains) if own.kp_nm_rad}
+    with_kp = {i for i, board_gains in enumerate(gains) if board_gains.kp_nm_rad}
     for by_ratio in (automatic, with_kp) if automatic != with_kp else (automatic,):
         ratios = {i: kd / gains[i].kp_nm_rad for i, kd in kd_nm_s_rad.items() if i in by_ratio}
         absolute = {i: kd for i, kd in kd_nm_s_rad.items() if i not in by_ratio}
@@ -184,9 +189,9 @@ def _dampings(scenario: Scenario, kd_nm_s_rad: dict[int, float]) -> Iterator[Ove
 def _stiffnesses(scenario: Scenario) -> Overrides:
     """Set K_p and the load stiffness to m g h wherever the scenario specifies them."""
     loads = dict(enumerate(load_stiffness_nm_rad(scenario.boards)))
-    heard = [board.servo.heard for board in scenario.boards]
-    kp = {i: load for i, load in loads.items() if heard[i] != "gains"}
-    given = {i: load for i, load in loads.items() if heard[i] == "nothing"}
+    load_modes = [board.servo.heard for board in scenario.boards]
+    kp = {i: load for i, load in loads.items() if load_modes[i] != "gains"}
+    given = {i: load for i, load in loads.items() if load_modes[i] == "nothing"}
     return (*_servo(scenario, "kp_nm_rad", kp), *_servo(scenario, "load_stiffness_nm_rad", given))
 
 
@@ -198,7 +203,7 @@ def _servo(scenario: Scenario, key: str, values: dict[int, float]) -> Overrides:
 
 
 def _timings(scenario: Scenario) -> Iterator[Overrides]:
-    """Yield the present timing, shorter delays down to one tick per hop, and shorter ticks."""
+    """Yield the current timing, shorter delays down to one tick per hop, and shorter ticks."""
     hops, tick_ms = scenario.structure.heights, 1e3 * scenario.run.tick_s
     longest = max(board.lumped_delay_ticks for board in scenario.boards)
     yield ()
@@ -206,9 +211,13 @@ def _timings(scenario: Scenario) -> Iterator[Overrides]:
         if ticks < longest:
             yield (f"board.*.lumped_delay_ms={ticks * tick_ms:.12g}",)
     if any(
-        board.lumped_delay_ticks > own for board, own in zip(scenario.boards, hops, strict=True)
+        board.lumped_delay_ticks > board_hops
+        for board, board_hops in zip(scenario.boards, hops, strict=True)
     ):
-        yield tuple(f"board.{i}.lumped_delay_ms={own * tick_ms:.12g}" for i, own in enumerate(hops))
+        yield tuple(
+            f"board.{i}.lumped_delay_ms={board_hops * tick_ms:.12g}"
+            for i, board_hops in enumerate(hops)
+        )
     for divisor in TICK_DIVISORS:
         delay_ms = hops[0] * tick_ms / divisor
         yield (f"run.tick_ms={tick_ms / divisor:.12g}", f"board.*.lumped_delay_ms={delay_ms:.12g}")

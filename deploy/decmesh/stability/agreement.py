@@ -1,8 +1,8 @@
-"""Whether a scenario's links let the elections end with one winner (S13).
+"""Analysis of whether a scenario's links let the elections end with one winner (S13).
 
-Delay and jitter have a cure: enough rounds for the slowest path. Loss leaves a share of epochs with
-several winners. That share depends on which boards are the most urgent, so it is counted in
-simulations of the linearised body from the scenario's initial posture where a model exists.
+Enough rounds for the slowest path compensate for delay and jitter. Loss leaves a share of epochs
+with several winners. That share depends on which boards are the most urgent, so it is estimated by
+simulating the linearised body from the scenario's initial posture, if a model exists.
 
 A quorum election never has several winners; loss leaves a share of its epochs with none.
 
@@ -85,11 +85,11 @@ def agreement(scenario: Scenario) -> Agreement | None:
     election = scenario.election
     if not election.enabled:
         return None
-    whole, with_modules = scenario, _rounds_with_modules(scenario)
+    with_sockets, with_modules = scenario, _rounds_with_modules(scenario)
     bus, scenario = bus_forecast(scenario), fixed_robot(scenario)
     phases = list(_phases(scenario))
     if bus is not None:  # Sockets take part in the bus, but not in this analysis.
-        kept = tuple(one for one in bus.links if max(one[:2]) < len(scenario.boards))
+        kept = tuple(link for link in bus.links if max(link[:2]) < len(scenario.boards))
         bus = bus._replace(links=kept)
         phases = [Phase(tick, _behind(bus, links)) for tick, links in phases]
     slowest = _slowest(phases)
@@ -97,18 +97,18 @@ def agreement(scenario: Scenario) -> Agreement | None:
     needed = None if starved else _rounds_needed(scenario, slowest)
     needed = None if needed is None else max(needed, with_modules)
     if needed is not None and needed > election.rounds and bus is not None:
-        needed = _rounds_with_longer_frames(whole, needed)
+        needed = _rounds_with_longer_frames(with_sockets, needed)
     timing = epoch_timing(scenario)
     late = any(timing.rounds_for(late_ticks_max(link)) > 1 for link in slowest.values())
     never_complete = late and election.incomplete == "keep-last"
     fix = ["election.incomplete=each-side"] if never_complete else []
     if needed is not None and needed > election.rounds:
         fix += _round_overrides(scenario, needed)
-    found = Agreement(needed, tuple(fix), never_complete)
+    result = Agreement(needed, tuple(fix), never_complete)
     worst = max(phases, key=lambda phase: _severity(phase.links))
     if election.in_python_only or len(scenario.boards) > BOARDS_MAX:
-        return found
-    if not found.fails and not _severity(worst.links)[0]:
+        return result
+    if not result.fails and not _severity(worst.links)[0]:
         share, basis = 0.0, "every vote arrives in time"
     else:
         share, basis = _share(scenario, worst.links)
@@ -117,8 +117,8 @@ def agreement(scenario: Scenario) -> Agreement | None:
         if worst.tick:
             basis += f", with the links as from {worst.tick * scenario.run.tick_s:g} s"
     if election.has_quorum:
-        return found._replace(several_winners=0.0, no_winner=share, basis=basis)
-    return found._replace(several_winners=share, basis=basis)
+        return result._replace(several_winners=0.0, no_winner=share, basis=basis)
+    return result._replace(several_winners=share, basis=basis)
 
 
 def _round_overrides(scenario: Scenario, rounds: int) -> Iterator[str]:
@@ -142,14 +142,16 @@ def _rounds_with_longer_frames(scenario: Scenario, rounds: int) -> int | None:
     before, after = largest_frame_sizes(scenario), largest_frame_sizes(advised)
     if all(after[link] <= size for link, size in before.items()):
         return rounds
-    found = agreement(advised)
+    result = agreement(advised)
     return (
-        None if found is None or found.rounds_needed is None else max(rounds, found.rounds_needed)
+        None
+        if result is None or result.rounds_needed is None
+        else max(rounds, result.rounds_needed)
     )
 
 
 def _rounds_with_modules(scenario: Scenario) -> int:
-    """Return the most rounds that a scheduled set of modules needs; 0 if there is none."""
+    """Return the most rounds that any scheduled set of modules needs; 0 if there is none."""
     needed = 0
     for modules in scheduled_modules(scenario):
         robot = fixed_robot(without_bus(scenario), modules)
@@ -162,7 +164,7 @@ def _phases(scenario: Scenario) -> Iterator[Phase]:
     links = dict(scenario.standing_links)
     yield Phase(0, dict(links))
     for tick, events in groupby(scenario.events, key=lambda event: event.tick):
-        commands = [one.command for one in events]
+        commands = [event.command for event in events]
         for command in commands:
             if isinstance(command, LinkChange | LinkRepair):
                 for pair in command.pairs or all_pairs(scenario.near):
@@ -174,7 +176,10 @@ def _phases(scenario: Scenario) -> Iterator[Phase]:
 
 
 def _behind(bus: BusForecast, links: Links) -> Links:
-    return {one[:2]: behind_bus(links.get(one[:2], PERFECT), one) for one in bus.links}
+    return {
+        forecast[:2]: behind_bus(links.get(forecast[:2], PERFECT), forecast)
+        for forecast in bus.links
+    }
 
 
 def _slowest(phases: list[Phase]) -> Links:
@@ -192,12 +197,15 @@ def _severity(links: Links) -> tuple[float, float]:
 
 
 def _rounds_needed(scenario: Scenario, links: Links) -> int | None:
-    """Wireless elections need the rounds that cross the network, and more to silence losers."""
+    """Return the rounds needed for one winner, or None if no such number was found.
+
+    Wireless elections need the rounds that cross the network, and more to silence the losers.
+    """
     crossing, n = rounds_needed(scenario, links), len(scenario.boards)
     if scenario.election.air is None or n > BOARDS_MAX:
         return crossing
-    watched = min((n + 2) * crossing + 4, WIRELESS_ROUNDS_MAX)
-    failed = (wireless_elections.winners(scenario, links, watched) != 1).any(axis=0)
+    simulated_rounds = min((n + 2) * crossing + 4, WIRELESS_ROUNDS_MAX)
+    failed = (wireless_elections.winners(scenario, links, simulated_rounds) != 1).any(axis=0)
     return None if failed[-1] else max(crossing, int(failed.sum()) + 1)
 
 
@@ -236,7 +244,10 @@ def _share_with_body(system: SwitchedLoop, network: Deliveries) -> float:
 
 
 def _share_at_random(network: Deliveries, boards: int) -> float:
-    """Run trajectories of several epochs, because `keep-last` carries y from one to the next."""
+    """Estimate the share of failed elections with random urgencies.
+
+    Each trajectory has several epochs, because `keep-last` carries y from one to the next.
+    """
     random, shares = np.random.default_rng(0), []
     enabled = np.ones((TRAJECTORIES, boards), dtype=bool)
     for _ in range(RANDOM_ELECTIONS // TRAJECTORIES):

@@ -1,8 +1,8 @@
-"""What a scenario's bus will do if every link always sends its largest frame.
+"""Worst-case analysis of a scenario's bus, in which every link always sends its largest frame.
 
-The scheduler is run for a while, with all sockets occupied. On a line with priorities,
+The scheduler is simulated for a limited time, with all sockets occupied. On a line with priorities,
 response-time analysis extends the result to smaller frames and every phase of background traffic.
-The other analyses see the bus as link delay and jitter, which span the ages of the newest frame.
+The other analyses model the bus as link delay and jitter that span the ages of the newest frame.
 """
 
 from collections.abc import Iterator
@@ -38,7 +38,7 @@ class LinkBound(NamedTuple):
 
     delay_ns: int
     age_ns: int
-    """From queuing a delivered frame until the arrival of the next."""
+    """The time from queuing a delivered frame until the arrival of the next."""
 
 
 class LinkForecast(NamedTuple):
@@ -48,12 +48,12 @@ class LinkForecast(NamedTuple):
     receiver: int
     frame_bytes: int
     delay_max_ms: float | None
-    """From queuing to arrival; None if no frame arrives."""
+    """The longest time from queuing to arrival; None if no frame arrives."""
     late_ticks_min: int
     late_ticks: int
     """Fewest and most ticks by which the receiver's newest frame is older than without a bus."""
     dropped: float
-    """Share of the queued frames."""
+    """The share of queued frames that are dropped."""
     starved: bool
 
 
@@ -64,7 +64,7 @@ class BusForecast(NamedTuple):
     load: float
     """Offered load of the busiest line, background included; above 1 is an overload."""
     delay_max_ms: float | None
-    """No frame that arrives takes longer; None if the robot has no links."""
+    """An upper bound on the delay of any delivered frame; None if the robot has no links."""
     links: tuple[LinkForecast, ...]
 
     @property
@@ -112,10 +112,12 @@ def without_bus(scenario: Scenario) -> Scenario:
     if (forecast := bus_forecast(scenario)) is None:
         return scenario
     faults = []
-    for one in forecast.links:
-        link = behind_bus(scenario.standing_link(one.sender, one.receiver), one)._asdict()
+    for link_forecast in forecast.links:
+        link = behind_bus(
+            scenario.standing_link(link_forecast.sender, link_forecast.receiver), link_forecast
+        )._asdict()
         if changes := {key: value for key, value in link.items() if value != getattr(PERFECT, key)}:
-            faults.append(LinkFaults(one.sender, one.receiver, changes))
+            faults.append(LinkFaults(link_forecast.sender, link_forecast.receiver, changes))
     boards = tuple(
         replace(board, lumped_delay_ticks=max(board.lumped_delay_ticks, age))
         for board, age in zip(scenario.boards, _data_ages(scenario, forecast), strict=True)
@@ -134,7 +136,7 @@ def delay_overrides(scenario: Scenario) -> tuple[str, ...]:
 
 
 def starved_control_link(scenario: Scenario) -> str | None:
-    """Return why the loop cannot be analysed, if a servo gets no data from above."""
+    """Return the reason why the loop cannot be analysed if a servo gets no data from above."""
     forecast = bus_forecast(scenario)
     for link in forecast.links if forecast else ():
         if link.starved and link.sender > link.receiver:
@@ -199,9 +201,10 @@ def _simulated(layout: BusLayout, sizes: dict[Link, int]) -> tuple[RobotBus, dic
     """Run the bus; also return the ages, in ticks, that each link's newest frame had."""
     answers = [
         NO_FRAME._replace(
-            incarnation=1, links=tuple(LinkUse(0, 0, 0, sizes[board, other]) for other in near)
+            incarnation=1,
+            links=tuple(LinkUse(0, 0, 0, sizes[board, neighbour]) for neighbour in neighbours),
         )
-        for board, near in enumerate(layout.near)
+        for board, neighbours in enumerate(layout.near)
     ]
     robot, newest = RobotBus(layout), dict.fromkeys(sizes, -1)
     ages: dict[Link, set[int]] = {link: set() for link in sizes}
@@ -209,8 +212,8 @@ def _simulated(layout: BusLayout, sizes: dict[Link, int]) -> tuple[RobotBus, dic
         for (link, sent_tick), status in robot.step(tick, answers).settled.items():
             if status is BusStatus.DELIVERED:
                 newest[link] = sent_tick
-        for link, seen in ages.items():
-            seen.add(min(tick - newest[link], LATE_TICKS_MAX))
+        for link, link_ages in ages.items():
+            link_ages.add(min(tick - newest[link], LATE_TICKS_MAX))
     return robot, ages
 
 
@@ -219,7 +222,10 @@ def _has_slots(bus: BusSettings) -> bool:
 
 
 def _slot_bounds(robot: RobotBus, sizes: dict[Link, int]) -> dict[Link, LinkBound | None]:
-    """Time slots repeat, so the simulation is exact unless a frame's size decides on its drop."""
+    """Bound each link on a bus with time slots.
+
+    Slots repeat, so the simulation is exact unless a frame's size determines whether it is dropped.
+    """
     bus = robot.layout.settings
     bounds: dict[Link, LinkBound | None] = {}
     for link, tally in robot.tallies.items():
@@ -235,30 +241,38 @@ def _bounds(
     bus: BusSettings, sizes: dict[Link, int], period_ns: int
 ) -> dict[Link, LinkBound | None]:
     """Bound each link on lines with priorities; None if higher priorities fill its line."""
-    other = background_frames(bus)
-    first = [] if other is None else [Stream(other.period_ns, (other.length_ns,))]
+    background = background_frames(bus)
+    background_streams = (
+        [] if background is None else [Stream(background.period_ns, (background.length_ns,))]
+    )
     streams = [Stream(period_ns, fragment_times_ns(bus, size)) for size in sizes.values()]
-    lines = [first + streams] if bus.shared else [[*first, stream] for stream in streams]
+    lines = (
+        [background_streams + streams]
+        if bus.shared
+        else [[*background_streams, stream] for stream in streams]
+    )
     bounds = [
         _queue_bound(bus, line, i)
         if delay_ns is None
         else LinkBound(delay_ns, period_ns + delay_ns)
         for line in lines
         for i, delay_ns in enumerate(response_times_ns(line))
-        if i >= len(first)
+        if i >= len(background_streams)
     ]
     return dict(zip(sizes, bounds, strict=True))
 
 
 def _queue_bound(bus: BusSettings, line: list[Stream], index: int) -> LinkBound | None:
     """Bound an overloaded link: a frame starts before newer ones have displaced it, or never."""
-    own, higher = line[index], line[:index]
-    one_ns, two_ns = (completion_ns(count * own.fragments_ns, higher) for count in (1, 2))
-    if one_ns is None or two_ns is None:
+    stream, higher = line[index], line[:index]
+    one_frame_ns, two_frames_ns = (
+        completion_ns(count * stream.fragments_ns, higher) for count in (1, 2)
+    )
+    if one_frame_ns is None or two_frames_ns is None:
         return None
-    queued_ns = bus.queue_frames * own.period_ns
+    queued_ns = bus.queue_frames * stream.period_ns
     blocking_ns = max((max(low.fragments_ns) for low in line[index + 1 :]), default=0)
-    return LinkBound(queued_ns + one_ns, queued_ns + two_ns + blocking_ns)
+    return LinkBound(queued_ns + one_frame_ns, queued_ns + two_frames_ns + blocking_ns)
 
 
 def _data_ages(scenario: Scenario, forecast: BusForecast) -> list[int]:
@@ -273,12 +287,14 @@ def _data_ages(scenario: Scenario, forecast: BusForecast) -> list[int]:
 
 def _remedies(scenario: Scenario, bus: BusSettings) -> str:
     rate = "data_bit_rate" if bus.kind == "can-fd" else "bit_rate"
-    others = [] if bus.kind == "can" and bus.bit_rate == CAN_BIT_RATE_MAX else [f"raise bus.{rate}"]
-    others += ["lower bus.background_load"] * (bus.background_load > 0.0)
-    others.append("choose another bus.kind")
+    remedies = (
+        [] if bus.kind == "can" and bus.bit_rate == CAN_BIT_RATE_MAX else [f"raise bus.{rate}"]
+    )
+    remedies += ["lower bus.background_load"] * (bus.background_load > 0.0)
+    remedies.append("choose another bus.kind")
     if overrides := overload_fix(scenario):
-        others.insert(0, "use " + " ".join(f"--set {one}" for one in overrides))
-    return ", or ".join(others)
+        remedies.insert(0, "use " + " ".join(f"--set {override}" for override in overrides))
+    return ", or ".join(remedies)
 
 
 def overload_fix(scenario: Scenario) -> tuple[str, ...]:
@@ -294,8 +310,8 @@ def overload_fix(scenario: Scenario) -> tuple[str, ...]:
             overrides.append("run.link_frame=compact")
     spare = 1.0 - bus.background_load
     busy_ticks = bus.every_ticks * _frame_load(scenario, bus)
-    least = max(ceil(busy_ticks / spare), bus.every_ticks)
-    for ticks in range(least, min(least + INTERVALS_TRIED, AGE_TICKS_MAX + 1)):
+    min_ticks = max(ceil(busy_ticks / spare), bus.every_ticks)
+    for ticks in range(min_ticks, min(min_ticks + INTERVALS_TRIED, AGE_TICKS_MAX + 1)):
         with suppress(ConflictError):
             forecast = bus_forecast(replace(scenario, bus=replace(bus, every_ticks=ticks)))
             if forecast is not None and not forecast.overloaded:
@@ -311,7 +327,10 @@ def _frame_load(scenario: Scenario, bus: BusSettings) -> float:
 
 
 def _frame_sizes(scenario: Scenario) -> dict[Link, int]:
-    """Leave out the compact frames that fit no slot, for which `bus_warnings` has a warning."""
+    """Return each link's largest frame size.
+
+    Compact frames that fit no slot are excluded; `bus_warnings` reports them.
+    """
     layout = bus_layout(scenario)
     assert layout is not None
     if _has_slots(layout.settings) and scenario.run.link_frame == "compact":

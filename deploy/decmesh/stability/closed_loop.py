@@ -1,19 +1,20 @@
-"""The closed loop: the linear robot, its servos, their lumped delays, torques held for a tick.
+"""The closed loop of linearised plant, servos and lumped delays, with torques held for a tick.
 
-    w[k] = K_p alpha + K_d alpha' + K_i integral(alpha) + G_g alpha_CoM        of the sample of k
+    w[k] = K_p alpha + K_d alpha' + K_i integral(alpha) + G_g alpha_CoM        from sample k
     u[k] = -w[k - delay]
 
-This is the law of `module_agent.firmware.servo` without its limits; references and held values are
-constant within a mode. The state is that of the linear robot, an integral for each board that has
-one, and the values that are under way in the delays.
+This is the control law of `module_agent.firmware.servo` without its limits. References and held
+values are constant within a mode. The state consists of the plant's state, one integral for each
+board that has one, and the contents of the delay lines.
 
-What is not enabled holds. By the paper's equation it holds its controlled variable with the same
-gains, so the loop is the same whichever board is elected. With `disabled_holds =
-"link-orientation"` it holds something else, and the loop depends on who is elected: a `Mode`.
+A disabled board holds its position. In the paper's equation it holds its controlled variable with
+the same gains, so the loop does not depend on the winner. With `disabled_holds =
+"link-orientation"` it holds its segment's orientation instead, so each winner gives a different
+`LoopMode`.
 
-Stable means here: in every mode each deviation from the standing posture dies out, all eigenvalues
-of the step from one tick to the next are inside the unit circle. Switching between modes and the
-held values that it latches are analysed in `decmesh.stability.switched`.
+The loop is stable if, in every mode, all deviations from the standing posture decay: all
+eigenvalues of the one-tick transition matrix lie inside the unit circle. Switching between modes,
+and the held values that it latches, are analysed in `decmesh.stability.switched`.
 """
 
 from collections.abc import Sequence
@@ -34,19 +35,19 @@ STATES_MAX = 1000
 
 
 class LoopMode(NamedTuple):
-    """Which boards move to their references while the others hold."""
+    """A set of enabled boards, which move to their references while the others hold."""
 
     enabled: tuple[int, ...]
-    """Boards, from the ground up."""
+    """The indices of the enabled boards, from the ground up."""
 
 
 class Tuning(NamedTuple):
-    """What may be changed about the servos, for each joint: (n,)."""
+    """The adjustable servo parameters of each joint, each (n,)."""
 
     gains: Floats
-    """Factors of all that a servo does."""
+    """Factors applied to all gains of each servo."""
     dampings: Floats
-    """Factors of K_d alone."""
+    """Factors applied to K_d alone."""
     delay_ticks: Integers
 
 
@@ -65,14 +66,14 @@ class Dominant(NamedTuple):
 
 
 class ServoRows(NamedTuple):
-    """What the servos ask for, of the state of the linear robot: each (n, N)."""
+    """The matrices that map the plant's state to the terms of the servos, each (n, N)."""
 
     rest: Floats
-    """K_p, gravity, and what the integral takes in of this tick's sample."""
+    """All terms but damping: K_p, gravity, and the current sample's part of the integral."""
     damping: Floats
-    """K_d."""
+    """The K_d term."""
     error: Floats
-    """What is integrated in a tick."""
+    """The increment of the integral per tick."""
     integral_nm_rad_s: Floats
     """K_i G_servo, (n,)."""
 
@@ -85,12 +86,12 @@ class ClosedLoop:
 
     @cached_property
     def plant(self) -> LinearPlant:
-        """The robot without its servos."""
+        """The linearised robot without its servos."""
         return linear_plant(self.scenario)
 
     @cached_property
     def tuning(self) -> Tuning:
-        """The servos as they are. In realtime a torque is held longer: half a period of delay."""
+        """The nominal tuning. In realtime, holding a torque adds half a period of delay."""
         boards = self.scenario.boards
         held_ticks = [(board.ticks_per_period or 1) // 2 for board in boards]
         delays = [board.lumped_delay_ticks for board in boards]
@@ -99,64 +100,64 @@ class ClosedLoop:
 
     @cached_property
     def modes(self) -> list[LoopMode]:
-        """All boards enabled; each alone as well, if that is another loop."""
-        everybody = tuple(range(len(self.scenario.boards)))
+        """The mode with all boards enabled, and one mode per winner if those loops differ."""
+        all_boards = tuple(range(len(self.scenario.boards)))
         election = self.scenario.election
         if election.enabled and election.disabled_holds == "link-orientation":
-            return [LoopMode(everybody), *(LoopMode((board,)) for board in everybody)]
-        return [LoopMode(everybody)]
+            return [LoopMode(all_boards), *(LoopMode((board,)) for board in all_boards)]
+        return [LoopMode(all_boards)]
 
     @property
     def states(self) -> int:
-        """Numbers in the state, but for what motors and sensors remember: known at once."""
+        """The number of states, excluding motor lags and sensor filters; cheap to compute."""
         boards = self.scenario.boards
         integrals = sum(board.servo.ki_nm_rad_s > 0.0 for board in boards)
         return 2 * len(boards) + integrals + int(self.tuning.delay_ticks.sum())
 
     def servo_rows(self, mode: LoopMode) -> ServoRows:
-        """What the servos do in a mode, without their delays."""
+        """Return the servo matrices of a mode, without the delays."""
         plant, boards = self.plant, self.scenario.boards
         target, rate = plant.controlled.copy(), plant.controlled_rates.copy()
         if self.scenario.election.disabled_holds == "link-orientation":
             for i in set(range(len(boards))).difference(mode.enabled):
                 target[i], rate[i] = plant.links[i], plant.link_rates[i]
         gains = upright_gains(boards)
-        weight = _column([own.g_servo for own in gains])
-        kp = _column([own.kp_nm_rad for own in gains])
-        kd = _column([own.kd_nm_s_rad for own in gains])
-        ki = _column([own.ki_nm_rad_s for own in gains])
-        loads = _column([own.load_stiffness_nm_rad or 0.0 for own in gains])
-        gravity = _column([own.gravity_weight for own in gains]) * loads * plant.sways
+        weight = _column([servo.g_servo for servo in gains])
+        kp = _column([servo.kp_nm_rad for servo in gains])
+        kd = _column([servo.kd_nm_s_rad for servo in gains])
+        ki = _column([servo.ki_nm_rad_s for servo in gains])
+        loads = _column([servo.load_stiffness_nm_rad or 0.0 for servo in gains])
+        gravity = _column([servo.gravity_weight for servo in gains]) * loads * plant.sways
         error = self.scenario.run.tick_s * target
         rest = gravity + weight * (kp * target + ki * error)
         return ServoRows(rest, weight * kd * rate, error, (weight * ki)[:, 0])
 
     def step(self, mode: LoopMode, tuning: Tuning) -> Floats:
-        """The step of the whole state over a tick, (S, S)."""
+        """Return the one-tick transition matrix of the full state, (S, S)."""
         plant, rows = self.plant, self.servo_rows(mode)
         size = len(plant.step)
         integrals = np.flatnonzero(rows.integral_nm_rad_s)
         ends = size + len(integrals) + np.cumsum(tuning.delay_ticks)
-        whole = np.zeros((int(ends[-1]),) * 2)
-        whole[:size, :size] = plant.step
-        asked = np.zeros((len(ends), len(whole)))
-        asked[:, :size] = rows.rest + tuning.dampings[:, None] * rows.damping
-        for at, i in enumerate(integrals, start=size):
-            whole[at, :size], whole[at, at] = rows.error[i], 1.0
-            asked[i, at] = rows.integral_nm_rad_s[i]
-        asked *= -tuning.gains[:, None]
+        transition = np.zeros((int(ends[-1]),) * 2)
+        transition[:size, :size] = plant.step
+        demand = np.zeros((len(ends), len(transition)))
+        demand[:, :size] = rows.rest + tuning.dampings[:, None] * rows.damping
+        for row, i in enumerate(integrals, start=size):
+            transition[row, :size], transition[row, row] = rows.error[i], 1.0
+            demand[i, row] = rows.integral_nm_rad_s[i]
+        demand *= -tuning.gains[:, None]
         lines = zip(ends.tolist(), tuning.delay_ticks.tolist(), strict=True)
         for board, (end, delay) in enumerate(lines):
             if not delay:
-                whole[:size] += np.outer(plant.torques[:, board], asked[board])
+                transition[:size] += np.outer(plant.torques[:, board], demand[board])
                 continue
-            whole[end - delay] = asked[board]
-            whole[range(end - delay + 1, end), range(end - delay, end - 1)] = 1.0
-            whole[:size, end - 1] = plant.torques[:, board]
-        return whole
+            transition[end - delay] = demand[board]
+            transition[range(end - delay + 1, end), range(end - delay, end - 1)] = 1.0
+            transition[:size, end - 1] = plant.torques[:, board]
+        return transition
 
     def dominant(self, mode: LoopMode, tuning: Tuning) -> Dominant:
-        """The dominant deviation in a mode."""
+        """Return the growth rate and frequency of the dominant eigenvalue in a mode."""
         values = np.linalg.eigvals(self.step(mode, tuning))
         largest = values[np.abs(values).argmax()]
         tick_s = self.scenario.run.tick_s
@@ -164,7 +165,7 @@ class ClosedLoop:
         return Dominant(log(max(abs(largest), 1e-300)) / tick_s, frequency_hz)
 
     def worst(self, tuning: Tuning) -> Dominant:
-        """The dominant deviation of all modes."""
+        """Return the least stable dominant eigenvalue over all modes."""
         return max(self.dominant(mode, tuning) for mode in self.modes)
 
 

@@ -22,15 +22,15 @@ def damping_factors(loop: ClosedLoop) -> Floats | None:
     growth_per_s = growth_at_margin_per_s(loop, loop.tuning)
     while growth_per_s >= 0.0:
         halved = factors * (1.0 - 0.5 * np.eye(len(factors)))
-        tried = [
-            (growth_at_margin_per_s(loop, loop.tuning._replace(dampings=one)), one)
-            for one in halved
-            if one.min() >= FACTOR_MIN
+        trials = [
+            (growth_at_margin_per_s(loop, loop.tuning._replace(dampings=dampings)), dampings)
+            for dampings in halved
+            if dampings.min() >= FACTOR_MIN
         ]
-        least_per_s, best = min(tried, key=lambda one: one[0], default=(inf, factors))
-        if least_per_s >= growth_per_s:
+        lowest_per_s, best = min(trials, key=lambda trial: trial[0], default=(inf, factors))
+        if lowest_per_s >= growth_per_s:
             return None
-        growth_per_s, factors = least_per_s, best
+        growth_per_s, factors = lowest_per_s, best
     return factors
 
 

@@ -1,4 +1,4 @@
-"""Which boards receive which candidates within the rounds of an epoch, given the link faults.
+"""A model of the candidates that reach each board during an election, given the link faults.
 
 A board wins max-consensus if no more urgent candidate reaches it. The outcome of an epoch therefore
 follows from the urgencies and a reachability matrix, which depends only on the links. The matrices
@@ -77,16 +77,16 @@ class Deliveries(NamedTuple):
     decides: Booleans
     """Whether a board latches a new value; `keep-last` skips incomplete epochs, (e, n)."""
     votes: VoteDeliveries | None = None
-    """Only in a quorum election, for which `reached` ends with the round of the vote."""
+    """The vote deliveries of a quorum election, in which `reached` ends with the voting round."""
 
-    def enabled(self, epochs: Integers, urgencies: Floats, before: Booleans) -> Booleans:
+    def enabled(self, epochs: Integers, urgencies: Floats, previous: Booleans) -> Booleans:
         """Return y after k elections, (k, n), given their epochs (k,), urgencies and earlier y."""
         ranks = urgencies.argsort(axis=1, kind="stable").argsort(axis=1)
         best = (self.reached[epochs] * ranks[:, None, :]).max(axis=2)
         if self.votes is not None:
             choices = np.take_along_axis(ranks.argsort(axis=1), best, axis=1)
             return self.votes.winners(epochs, choices)
-        return np.where(self.decides[epochs], best == ranks, before)
+        return np.where(self.decides[epochs], best == ranks, previous)
 
 
 def epoch_timing(scenario: Scenario) -> EpochTiming:
@@ -131,7 +131,9 @@ def crossing_rounds(scenario: Scenario, links: Links) -> int:
 def deliveries(scenario: Scenario, links: Links) -> Deliveries:
     """Sample epochs under constant link parameters; a single one if nothing is random."""
     timing, pairs, n = epoch_timing(scenario), all_pairs(scenario.near), len(scenario.boards)
-    random = any(loss_rate(one) or late_ticks_max(one) > one.delay_ticks for one in links.values())
+    random = any(
+        loss_rate(link) or late_ticks_max(link) > link.delay_ticks for link in links.values()
+    )
     frames = scenario.election.rounds * timing.round_ticks // timing.frame_ticks * len(pairs)
     rounds = min(scenario.election.rounds, FRAMES_MAX // max(len(pairs), 1))
     affordable = FRAMES_MAX // max(frames, 1)
@@ -152,15 +154,17 @@ def deliveries(scenario: Scenario, links: Links) -> Deliveries:
 def _flooded(
     newest: Mapping[tuple[int, int], Integers], shape: tuple[int, ...], first: int, last: int
 ) -> Booleans:
-    """Whether data that board j has in round `first` reaches board i by round `last`, (e, n, n)."""
-    known, each = np.zeros(shape, dtype=bool), np.arange(shape[1])
-    known[first] = np.eye(shape[2], dtype=bool)
-    for before, now in pairwise(range(first, last + 1)):
-        known[now] = known[before]
+    """Return whether board j's data of round `first` reaches board i by round `last`, (e, n, n)."""
+    informed, epochs = np.zeros(shape, dtype=bool), np.arange(shape[1])
+    informed[first] = np.eye(shape[2], dtype=bool)
+    for previous, current in pairwise(range(first, last + 1)):
+        informed[current] = informed[previous]
         for (sender, receiver), sent in newest.items():
-            arrived = sent[:, now] >= first
-            known[now, :, receiver] |= known[sent[:, now], each, sender] & arrived[:, None]
-    reached: Booleans = known[last]
+            arrived = sent[:, current] >= first
+            informed[current, :, receiver] |= (
+                informed[sent[:, current], epochs, sender] & arrived[:, None]
+            )
+    reached: Booleans = informed[last]
     return reached
 
 
@@ -178,7 +182,7 @@ def _paths(scenario: Scenario) -> Booleans:
 def _newest_rounds(
     scenario: Scenario, pair: tuple[int, int], links: Links, epochs: int, rounds: int
 ) -> Integers:
-    """Per epoch and round, the sending round of the newest frame that arrives; -1 if none does."""
+    """Return the sending round of the newest arriving frame, by epoch and round; -1 if none."""
     timing, link = epoch_timing(scenario), links.get(pair, PERFECT)
     model = LinkModel(seed=scenario.run.seed, sender=pair[0], receiver=pair[1], standing=link)
     newest = np.full((epochs, rounds + 1), -1)

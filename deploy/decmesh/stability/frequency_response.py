@@ -1,10 +1,11 @@
-"""The closed loop on the unit circle, where deviations neither grow nor die out.
+"""The frequency response of the closed loop, evaluated on the unit circle.
 
-    Q(z) = S + z^-delay W(z) P(z)       P: the robot, from torques to its state, (zI - A)^-1 B
+    Q(z) = S + z^-delay W(z) P(z)       P: the plant, from torques to its state, (zI - A)^-1 B
                                         W: the servos; S: 1, or z - 1 where a servo integrates
 
-A servo with an integral is multiplied by z - 1, so that its row is finite at z = 1 as well. The
-roots of the whole are those of det Q(z) det(zI - A): their work does not grow with the delays.
+The row of a servo with an integral is multiplied by z - 1, so that it is also finite at z = 1. The
+closed-loop poles are the roots of the characteristic function det Q(z) det(zI - A). The cost of
+evaluating it does not grow with the delays.
 """
 
 from math import pi
@@ -20,79 +21,80 @@ Complexes = NDArray[np.complex128]
 
 ANGLES = 1500
 SLOWEST_RAD_S = 1e-3
-"""Where the grid of frequencies begins."""
+"""The lowest non-zero frequency of the grid."""
 TURN_MAX_RAD = 1.0
-"""Two neighbouring angles are close enough when the whole turns by less between them."""
+"""The grid is refined until the phase changes by at most this between adjacent angles."""
 REFINEMENTS = 40
 
 
 class Response(NamedTuple):
-    """The loop at some angles on the unit circle (a,)."""
+    """The loop's response at `a` angles on the unit circle."""
 
     scale: Complexes
     """S, (a, n, 1)."""
     through: Complexes
-    """z^-delay W P, (a, n, n): what passes through each servo."""
+    """The loop gain z^-delay W P, (a, n, n)."""
     damping: Complexes
-    """The part of it that passes through K_d."""
+    """The part of the loop gain that is due to K_d."""
     own: Complexes
-    """zI - A, (a, N, N)."""
+    """The plant's characteristic matrix zI - A, (a, N, N)."""
 
     @property
     def turn(self) -> Complexes:
-        """Direction of det Q(z) det(zI - A), (a,)."""
+        """The phase of det Q(z) det(zI - A) as complex numbers of magnitude 1, (a,)."""
         closed = closing(self.scale, self.through)
         directions: Complexes = np.linalg.slogdet(self.own)[0] * np.linalg.slogdet(closed)[0]
         return directions
 
 
 def response(loop: ClosedLoop, mode: LoopMode, tuning: Tuning, angles: Floats) -> Response:
-    """Evaluate the loop at angles per tick, from 0 to pi."""
+    """Evaluate the loop at the given angles, in radians per tick from 0 to pi."""
     plant, rows = loop.plant, loop.servo_rows(mode)
     z = np.exp(1j * angles)[:, None, None]
-    own = z * np.eye(len(plant.step)) - plant.step
-    answers = np.linalg.solve(own, plant.torques + 0j)
+    characteristic = z * np.eye(len(plant.step)) - plant.step
+    plant_response = np.linalg.solve(characteristic, plant.torques + 0j)
     scale = np.where((rows.integral_nm_rad_s > 0.0)[:, None], z - 1.0, 1.0 + 0j)
     delayed = tuning.gains[:, None] * z ** -tuning.delay_ticks[:, None]
     damping = scale * tuning.dampings[:, None] * rows.damping
-    whole = scale * rows.rest + damping + rows.integral_nm_rad_s[:, None] * rows.error
-    through = (delayed * whole) @ answers
-    return Response(scale, through, (delayed * damping) @ answers, own)
+    servo_gain = scale * rows.rest + damping + rows.integral_nm_rad_s[:, None] * rows.error
+    loop_gain = (delayed * servo_gain) @ plant_response
+    return Response(scale, loop_gain, (delayed * damping) @ plant_response, characteristic)
 
 
-def closing(scale: Complexes, through: Complexes) -> Complexes:
-    """Q(z), (a, n, n)."""
-    closed: Complexes = scale * np.eye(through.shape[-1]) + through
-    return closed
+def closing(scale: Complexes, loop_gain: Complexes) -> Complexes:
+    """Return the return difference Q(z), (a, n, n)."""
+    difference: Complexes = scale * np.eye(loop_gain.shape[-1]) + loop_gain
+    return difference
 
 
 def octaves(loop: ClosedLoop) -> Floats:
-    """Angles from 0 to pi, evenly by octaves."""
+    """Return 0 followed by logarithmically spaced angles up to pi."""
     slowest = min(SLOWEST_RAD_S * loop.scenario.run.tick_s, 0.1)
     return np.concatenate([[0.0], np.geomspace(slowest, pi, ANGLES)])
 
 
 def growing_roots(loop: ClosedLoop, mode: LoopMode, tuning: Tuning) -> int:
-    """Count the deviations that do not die out, by how often the whole turns on the circle.
+    """Count the closed-loop poles outside the unit circle, using the argument principle.
 
-    A root within the circle turns it by half a turn on the upper half, one outside does not.
+    Along the upper half of the circle, each root inside adds half a turn to the phase of the
+    characteristic function, and a root outside adds none.
     """
     angles = octaves(loop)[:: ANGLES // 300]
-    turns = response(loop, mode, tuning, angles).turn
+    phasors = response(loop, mode, tuning, angles).turn
     for _ in range(REFINEMENTS):
-        steps = np.angle(turns[1:] / turns[:-1])
+        steps = np.angle(phasors[1:] / phasors[:-1])
         coarse = np.flatnonzero(np.abs(steps) > TURN_MAX_RAD)
         if not len(coarse):
             break
-        between = (angles[coarse] + angles[coarse + 1]) / 2.0
-        found = response(loop, mode, tuning, between).turn
-        angles = np.insert(angles, coarse + 1, between)
-        turns = np.insert(turns, coarse + 1, found)
+        midpoints = (angles[coarse] + angles[coarse + 1]) / 2.0
+        midpoint_phasors = response(loop, mode, tuning, midpoints).turn
+        angles = np.insert(angles, coarse + 1, midpoints)
+        phasors = np.insert(phasors, coarse + 1, midpoint_phasors)
     integrals = int(np.count_nonzero(loop.servo_rows(mode).integral_nm_rad_s))
-    half_turns = round(float(np.angle(turns[1:] / turns[:-1]).sum()) / pi)
+    half_turns = round(float(np.angle(phasors[1:] / phasors[:-1]).sum()) / pi)
     return len(loop.plant.step) + integrals - half_turns
 
 
 def stable(loop: ClosedLoop, tuning: Tuning) -> bool:
-    """Whether everything dies out in every mode."""
+    """Return whether the loop is stable in every mode."""
     return all(growing_roots(loop, mode, tuning) == 0 for mode in loop.modes)

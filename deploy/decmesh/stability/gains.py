@@ -1,4 +1,4 @@
-"""The gains that servos have near the upright posture, those included that a board hears of."""
+"""Servo gains near the upright posture, including those derived from the received load."""
 
 from collections.abc import Sequence
 
@@ -9,7 +9,7 @@ from protocol.robot.scenario import BoardSettings, Scenario, structure_of
 
 
 def load_stiffness_nm_rad(boards: Sequence[BoardSettings]) -> list[float]:
-    """What gravity asks of each joint per radian that all above it leans: m g h, N m/rad."""
+    """Return the gravitational stiffness m g h of the mass above each joint, in N m/rad."""
     structure, links = structure_of(boards), [board.link for board in boards]
     above_kg = structure.above([link.mass_kg for link in links])
     moments_kg_m = [
@@ -20,13 +20,13 @@ def load_stiffness_nm_rad(boards: Sequence[BoardSettings]) -> list[float]:
 
 
 def upright_gains(boards: Sequence[BoardSettings]) -> list[ServoGains]:
-    """The gains of each board on a straight body, with nothing left to be heard of or to follow."""
+    """Return each board's gains on an upright body, as constants independent of received loads."""
     loads = load_stiffness_nm_rad(boards)
     return [_written_out(board.servo, load) for board, load in zip(boards, loads, strict=True)]
 
 
 def with_upright_gains(scenario: Scenario) -> Scenario:
-    """The same robot near the upright posture, but with all gains of its boards written out."""
+    """Return the scenario with each board's gains replaced by its constant upright gains."""
     upright = zip(scenario.boards, upright_gains(scenario.boards), strict=True)
     boards = tuple(structs.replace(board, servo=gains) for board, gains in upright)
     return structs.replace(scenario, boards=boards)

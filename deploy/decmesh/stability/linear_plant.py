@@ -1,17 +1,18 @@
-"""The body, its motors and its sensors as boards see them, made linear about the standing posture.
+"""The body, motors and sensors as seen by the boards, linearised about the standing posture.
 
-    z[k+1] = A z[k] + B u[k]    z: deviations of angles, rates, torques of motors with a lag, and
-                                what sensors remember; u: the torques asked for, held for a tick
+    z[k+1] = A z[k] + B u[k]    z: deviations of angles, rates, lagged motor torques and sensor
+                                filter states; u: the demanded torques, held for a tick
 
-The standing posture is the one in which every controlled variable is at its reference. About it
+In the standing posture, every controlled variable is at its reference. About this posture,
 
-    M q'' + D q' + K q = tau        K: of gravity (negative) and of the joints' own springs
+    M q'' + D q' + K q = tau        K: the stiffness of gravity (negative) and of the joint springs
 
-with M and gravity as the plant itself computes them. The step over a tick is exact (`expm`).
+with M and gravity computed by the plant's own dynamics. The discretisation is exact (`expm`).
 
-What a board measures is linear in z too. Rates of an encoder's difference are filtered (see
-`plant_server.hardware.sensors`); a link without an IMU is known from the one above and the joint
-between. Limits, steps, noise and bias of the hardware are left out: they are not linear.
+The boards' measurements are also linear in z. Rates obtained by differencing an encoder are
+filtered (see `plant_server.hardware.sensors`). The rate of a segment without an IMU follows from
+the segment above and the joint between them. Hardware limits, quantisation, noise and bias are
+omitted, because they are not linear.
 """
 
 from collections.abc import Sequence
@@ -29,44 +30,44 @@ from protocol.robot.structure import GROUND
 
 NEWTON_STEPS = 30
 POSTURE_RAD = 1e-12
-"""The posture is found when no controlled variable is further from its reference."""
+"""The tolerance on each controlled variable when solving for the standing posture."""
 DIFFERENCE_RAD = 1e-5
-"""For the derivative of the joint torques of gravity, by central differences."""
+"""The step of the central differences for the derivative of the gravity torques."""
 
 
 class LinearPlant(NamedTuple):
-    """A body of n joints with N numbers for a state."""
+    """The linear model of a body with n joints and N states."""
 
     step: Floats
-    """A, (N, N)."""
+    """The state transition matrix A, (N, N)."""
     torques: Floats
-    """B, (N, n)."""
+    """The input matrix B, (N, n)."""
     controlled: Floats
-    """Each board's controlled variable, of z: (n, N)."""
+    """The map from z to each board's controlled variable, (n, N)."""
     controlled_rates: Floats
-    """Its rate as the board knows it, (n, N)."""
+    """The map to the measured rates of the controlled variables, (n, N)."""
     links: Floats
-    """Orientation in space of the link above each joint, (n, N)."""
+    """The map to the orientation in space of the segment above each joint, (n, N)."""
     link_rates: Floats
-    """Its rate as the board knows it, (n, N)."""
+    """The map to the measured rates of the segments, (n, N)."""
     sways: Floats
-    """Sway of what each joint carries, (n, N)."""
+    """The map to the sway of the mass that each joint supports, (n, N)."""
 
 
 def standing_posture_rad(boards: Sequence[BoardSettings]) -> Floats:
-    """Orientations of the links with every controlled variable at its reference, (n,).
+    """Return the segment orientations with every controlled variable at its reference, (n,).
 
-    Upright where there is no such posture.
+    Returns the upright posture if no such posture is found.
     """
     references_rad = np.array([board.reference_rad for board in boards])
-    links_rad = np.zeros(len(boards))
+    segments_rad = np.zeros(len(boards))
     for _ in range(NEWTON_STEPS):
-        missing_rad = references_rad - _controlled_rad(boards, links_rad)
-        if np.abs(missing_rad).max() < POSTURE_RAD:
-            return links_rad
-        gradient = _controlled_gradient(boards, _sway_gradient(boards, links_rad))
+        residual_rad = references_rad - _controlled_rad(boards, segments_rad)
+        if np.abs(residual_rad).max() < POSTURE_RAD:
+            return segments_rad
+        gradient = _controlled_gradient(boards, _sway_gradient(boards, segments_rad))
         try:
-            links_rad = links_rad + np.linalg.solve(gradient, missing_rad)
+            segments_rad = segments_rad + np.linalg.solve(gradient, residual_rad)
         except np.linalg.LinAlgError:
             break
     return np.zeros(len(boards))
@@ -76,38 +77,38 @@ def linear_plant(scenario: Scenario) -> LinearPlant:
     """Linearise the robot of a scenario."""
     boards, tick_s = scenario.boards, scenario.run.tick_s
     n = len(boards)
-    links_rad = standing_posture_rad(boards)
-    step, torques = _motion(boards, links_rad, tick_s)
+    segments_rad = standing_posture_rad(boards)
+    step, torques = _motion(boards, segments_rad, tick_s)
     step, torques, joint_rates = _measured_rates(boards, step, torques, tick_s)
     size = len(step)
     angles = np.eye(n, size)
-    to_links = _carries(boards).T
-    link_rates = _known_link_rates(boards, to_links @ np.eye(n, size, n), joint_rates)
-    sway = _sway_gradient(boards, links_rad)
+    to_segments = _carries(boards).T
+    segment_rates = _known_link_rates(boards, to_segments @ np.eye(n, size, n), joint_rates)
+    sway = _sway_gradient(boards, segments_rad)
     gradient = _controlled_gradient(boards, sway)
-    controlled_rates = gradient @ link_rates
+    controlled_rates = gradient @ segment_rates
     for i, board in enumerate(boards):
         if board.controls is Controls.JOINT_ANGLE:
             controlled_rates[i] = joint_rates[i]
     return LinearPlant(
         step,
         torques,
-        gradient @ to_links @ angles,
+        gradient @ to_segments @ angles,
         controlled_rates,
-        to_links @ angles,
-        link_rates,
-        sway @ to_links @ angles,
+        to_segments @ angles,
+        segment_rates,
+        sway @ to_segments @ angles,
     )
 
 
 def _motion(
-    boards: Sequence[BoardSettings], links_rad: Floats, tick_s: float
+    boards: Sequence[BoardSettings], segments_rad: Floats, tick_s: float
 ) -> tuple[Floats, Floats]:
-    """Angles, rates and lagging motors over one tick, with the torques that are asked for held."""
+    """Return A and B for the angles, rates and motor lags, with torques held for one tick."""
     n = len(boards)
     structure = structure_of(boards)
     chain = chain_of([board.link for board in boards], structure=structure)
-    angles_rad = np.array(structure.between(links_rad.tolist()))
+    angles_rad = np.array(structure.between(segments_rad.tolist()))
     stiffness = _gravity_nm_rad(chain, angles_rad)
     stiffness += np.diag([board.passive.stiffness_nm_rad for board in boards])
     damping = np.diag([board.passive.damping_nm_s_rad for board in boards])
@@ -115,36 +116,36 @@ def _motion(
     lags_s = [board.actuator.lag_s for board in boards]
     lagging = [i for i, lag_s in enumerate(lags_s) if lag_s]
     size = 2 * n + len(lagging)
-    flow, asked = np.zeros((size, size)), np.zeros((size, n))
-    flow[:n, n : 2 * n] = np.eye(n)
-    flow[n : 2 * n, : 2 * n] = -mobility @ np.hstack([stiffness, damping])
-    asked[n : 2 * n] = mobility
-    for at, i in enumerate(lagging, start=2 * n):
-        asked[:, i], flow[n : 2 * n, at] = 0.0, mobility[:, i]
-        flow[at, at], asked[at, i] = -1.0 / lags_s[i], 1.0 / lags_s[i]
+    dynamics, inputs = np.zeros((size, size)), np.zeros((size, n))
+    dynamics[:n, n : 2 * n] = np.eye(n)
+    dynamics[n : 2 * n, : 2 * n] = -mobility @ np.hstack([stiffness, damping])
+    inputs[n : 2 * n] = mobility
+    for row, i in enumerate(lagging, start=2 * n):
+        inputs[:, i], dynamics[n : 2 * n, row] = 0.0, mobility[:, i]
+        dynamics[row, row], inputs[row, i] = -1.0 / lags_s[i], 1.0 / lags_s[i]
     held = np.zeros((n, size + n))
-    over_a_tick = expm(np.vstack([np.hstack([flow, asked]), held]) * tick_s)
-    return over_a_tick[:size, :size], over_a_tick[:size, size:]
+    discrete = expm(np.vstack([np.hstack([dynamics, inputs]), held]) * tick_s)
+    return discrete[:size, :size], discrete[:size, size:]
 
 
 def _mass_matrix(chain: Linkage, angles_rad: Floats) -> Floats:
-    """M, column by column: the torques of one joint's acceleration alone."""
-    still, angles = [0.0] * chain.size, angles_rad.tolist()
-    weight_nm = np.array(chain.inverse_nm(angles, still, still))
+    """Compute M column by column, from the torques for a unit acceleration of each joint."""
+    zeros, angles = [0.0] * chain.size, angles_rad.tolist()
+    weight_nm = np.array(chain.inverse_nm(angles, zeros, zeros))
     columns = [
-        np.array(chain.inverse_nm(angles, still, unit)) - weight_nm
+        np.array(chain.inverse_nm(angles, zeros, unit)) - weight_nm
         for unit in np.eye(chain.size).tolist()
     ]
     return np.array(columns).T
 
 
 def _gravity_nm_rad(chain: Linkage, angles_rad: Floats) -> Floats:
-    """How the torques that hold the body change with its angles, (n, n)."""
-    still = [0.0] * chain.size
+    """Return the derivative of the static holding torques by the joint angles, (n, n)."""
+    zeros = [0.0] * chain.size
     columns = []
     for change_rad in DIFFERENCE_RAD * np.eye(chain.size):
-        ahead = np.array(chain.bias_nm((angles_rad + change_rad).tolist(), still))
-        behind = np.array(chain.bias_nm((angles_rad - change_rad).tolist(), still))
+        ahead = np.array(chain.bias_nm((angles_rad + change_rad).tolist(), zeros))
+        behind = np.array(chain.bias_nm((angles_rad - change_rad).tolist(), zeros))
         columns.append((ahead - behind) / (2.0 * DIFFERENCE_RAD))
     return np.array(columns).T
 
@@ -152,45 +153,45 @@ def _gravity_nm_rad(chain: Linkage, angles_rad: Floats) -> Floats:
 def _measured_rates(
     boards: Sequence[BoardSettings], step: Floats, torques: Floats, tick_s: float
 ) -> tuple[Floats, Floats, Floats]:
-    """Add what encoders remember whose difference is the rate; the rates that are measured."""
+    """Add the filter states of encoder-derived rates. Return A, B and the measured-rate map."""
     n, size = len(boards), len(step)
     filtered = [i for i, board in enumerate(boards) if board.sensors.differentiates]
-    memory = np.zeros((2 * len(filtered), 2 * len(filtered)))
-    grown = block_diag(step, memory)
-    rates = np.eye(n, len(grown), n)
+    filter_states = np.zeros((2 * len(filtered), 2 * len(filtered)))
+    extended = block_diag(step, filter_states)
+    rates = np.eye(n, len(extended), n)
     for order, i in enumerate(filtered):
         last_angle, last_rate = size + 2 * order, size + 2 * order + 1
         filter_s = boards[i].sensors.joint_rate_filter_s
         share = 1.0 - exp(-tick_s / filter_s) if filter_s else 1.0
         rates[i] = 0.0
         rates[i, [i, last_angle, last_rate]] = share / tick_s, -share / tick_s, 1.0 - share
-        grown[last_angle, i] = 1.0
-        grown[last_rate] = rates[i]
-    return grown, np.vstack([torques, np.zeros((len(memory), n))]), rates
+        extended[last_angle, i] = 1.0
+        extended[last_rate] = rates[i]
+    return extended, np.vstack([torques, np.zeros((len(filter_states), n))]), rates
 
 
 def _known_link_rates(
-    boards: Sequence[BoardSettings], link_rates: Floats, joint_rates: Floats
+    boards: Sequence[BoardSettings], segment_rates: Floats, joint_rates: Floats
 ) -> Floats:
-    """Rates of the links as boards know them: by an own IMU, or from the board above."""
-    known, children = link_rates.copy(), structure_of(boards).children
+    """Return the segment rates as measured: by a board's own IMU, or from the board above."""
+    measured, children = segment_rates.copy(), structure_of(boards).children
     for i in range(len(boards) - 1, -1, -1):
         if children[i] and not boards[i].imu:
             first, *_ = children[i]
-            known[i] = known[first] - joint_rates[first]
-    return known
+            measured[i] = measured[first] - joint_rates[first]
+    return measured
 
 
 def _carries(boards: Sequence[BoardSettings]) -> Floats:
-    """Whether each joint carries each link, 1 or 0, (n, n)."""
-    structure, found = structure_of(boards), np.zeros((len(boards), len(boards)))
+    """Return a matrix that is 1 where a joint supports a segment and 0 elsewhere, (n, n)."""
+    structure, supports = structure_of(boards), np.zeros((len(boards), len(boards)))
     for joint in range(len(boards)):
-        found[joint, structure.carried(joint)] = 1.0
-    return found
+        supports[joint, structure.carried(joint)] = 1.0
+    return supports
 
 
 def _moments_kg_m(boards: Sequence[BoardSettings]) -> Floats:
-    """First moment of each link and of what it carries, about its joint, (n,)."""
+    """Return the first moment of each segment and its load about its joint, (n,)."""
     masses_kg = np.array([board.link.mass_kg for board in boards])
     above_kg = np.array(structure_of(boards).above(masses_kg.tolist()))
     coms_m = np.array([board.link.com_m for board in boards])
@@ -199,34 +200,34 @@ def _moments_kg_m(boards: Sequence[BoardSettings]) -> Floats:
     return moments
 
 
-def _turned_kg_m(boards: Sequence[BoardSettings], links_rad: Floats) -> tuple[Floats, Floats]:
-    """The same, forward and up, with the links in a posture, each (n,)."""
+def _turned_kg_m(boards: Sequence[BoardSettings], segments_rad: Floats) -> tuple[Floats, Floats]:
+    """Return the forward and upward components of the first moments in a posture, each (n,)."""
     moments = _moments_kg_m(boards)
-    x, y = moments * np.sin(links_rad), moments * np.cos(links_rad)
+    x, y = moments * np.sin(segments_rad), moments * np.cos(segments_rad)
     ahead = np.array([board.link.mass_kg * board.link.com_forward_m for board in boards])
     if ahead.any():
-        x, y = x + ahead * np.cos(links_rad), y - ahead * np.sin(links_rad)
+        x, y = x + ahead * np.cos(segments_rad), y - ahead * np.sin(segments_rad)
     return x, y
 
 
-def _sway_gradient(boards: Sequence[BoardSettings], links_rad: Floats) -> Floats:
-    """How the sway of what each joint carries changes with the links' orientations, (n, n)."""
-    x, y = _carried_kg_m(boards, links_rad)
-    forward, up = _turned_kg_m(boards, links_rad)
-    turned = np.outer(y, up) + np.outer(x, forward)
-    gradient: Floats = _carries(boards) * turned / (x * x + y * y)[:, None]
+def _sway_gradient(boards: Sequence[BoardSettings], segments_rad: Floats) -> Floats:
+    """Return the derivative of each joint's body sway by the segment orientations, (n, n)."""
+    x, y = _carried_kg_m(boards, segments_rad)
+    forward, up = _turned_kg_m(boards, segments_rad)
+    numerator = np.outer(y, up) + np.outer(x, forward)
+    gradient: Floats = _carries(boards) * numerator / (x * x + y * y)[:, None]
     return gradient
 
 
-def _carried_kg_m(boards: Sequence[BoardSettings], links_rad: Floats) -> tuple[Floats, Floats]:
-    """First moment, forward and up, of all that each joint carries."""
-    forward, up = _turned_kg_m(boards, links_rad)
+def _carried_kg_m(boards: Sequence[BoardSettings], segments_rad: Floats) -> tuple[Floats, Floats]:
+    """Return the forward and upward first moments of the mass that each joint supports."""
+    forward, up = _turned_kg_m(boards, segments_rad)
     structure = structure_of(boards)
     return np.array(structure.gathered(forward.tolist())), np.array(structure.gathered(up.tolist()))
 
 
 def _controlled_gradient(boards: Sequence[BoardSettings], sway: Floats) -> Floats:
-    """How each controlled variable changes with the links' orientations, (n, n)."""
+    """Return the derivative of each controlled variable by the segment orientations, (n, n)."""
     gradient, parents = np.eye(len(boards)), structure_of(boards).parents
     for i, board in enumerate(boards):
         match board.controls:
@@ -240,14 +241,14 @@ def _controlled_gradient(boards: Sequence[BoardSettings], sway: Floats) -> Float
     return gradient
 
 
-def _controlled_rad(boards: Sequence[BoardSettings], links_rad: Floats) -> Floats:
-    """Each controlled variable in a posture, (n,)."""
-    x, y = _carried_kg_m(boards, links_rad)
+def _controlled_rad(boards: Sequence[BoardSettings], segments_rad: Floats) -> Floats:
+    """Return each controlled variable in a posture, (n,)."""
+    x, y = _carried_kg_m(boards, segments_rad)
     sways_rad = np.arctan2(x, y)
-    joints_rad = np.array(structure_of(boards).between(links_rad.tolist()))
+    joints_rad = np.array(structure_of(boards).between(segments_rad.tolist()))
     by_kind = {
         Controls.BODY_SWAY: sways_rad,
         Controls.JOINT_ANGLE: joints_rad,
-        Controls.LINK_ORIENTATION: links_rad,
+        Controls.LINK_ORIENTATION: segments_rad,
     }
     return np.array([by_kind[board.controls][i] for i, board in enumerate(boards)])

@@ -1,13 +1,13 @@
-"""How far each joint's loop is from the edge of stability, all other loops closed.
+"""Gain and delay margins of each joint's loop, with all other loops closed.
 
-One joint's servo, or a part of it, is multiplied by k. The loop as a whole has a root at z where
+If one joint's servo, or a part of it, is multiplied by k, the closed loop has a root at z where
 
-    k = kappa(z) = 1 - 1/t(z)       t: what of the loop at z passes through that part
+    k = kappa(z) = 1 - 1/t(z)       t: the complementary sensitivity of that part
 
-On the unit circle, |z| = 1, roots come and go. So the factors at which stability can change are
-the positive real values of kappa there; and a further delay of d ticks, which multiplies a servo by
-z^-d, is at an edge where |kappa| = 1. From a stable loop the nearest such edge is the margin, and
-no eigenvalue is needed to find it, however long the delays are.
+Stability changes only when a root crosses the unit circle, |z| = 1. The critical factors are
+therefore the positive real values of kappa on the circle. An additional delay of d ticks multiplies
+a servo by z^-d, so it can be critical only where |kappa| = 1. For a stable loop, the nearest
+critical value is the margin. Finding it needs no eigenvalue search, however long the delays are.
 """
 
 from collections.abc import Callable
@@ -22,68 +22,73 @@ from decmesh.stability.frequency_response import Complexes, closing, octaves, re
 from decmesh.tabular.columns import Floats
 
 Kappa = Callable[[Floats], Complexes]
-"""Of angles on the unit circle (a,): kappa of each joint, (a, n)."""
+"""A function from angles on the unit circle, (a,), to the kappa of each joint, (a, n)."""
 
 NARROW = np.concatenate([-np.geomspace(8.0, 0.05, 12), [0.0], np.geomspace(0.05, 8.0, 12)])
-"""Further angles about each root near the circle, in distances of the root from it."""
+"""Offsets of extra angles around each root near the circle, in units of its distance from it."""
 ROOT_MIN = 1e-9
-"""What is smaller than this is gone within a tick."""
+"""Smaller roots decay within one tick and are ignored."""
 HALVINGS = 40
 REAL = 1e-6
-"""Kappa is real when its imaginary part is below this share of it."""
+"""Kappa counts as real if its imaginary part is at most this fraction of its magnitude."""
 FACTOR_MAX = 1e6
-"""What is beyond is rounding."""
+"""Larger factors are rounding artefacts."""
 NONE = 0.0
 
 
 class JointEdges(NamedTuple):
-    """Where the stability of the whole may change, as one joint's servo does."""
+    """The critical values of one joint's servo, at which the loop's stability may change."""
 
     gains: tuple[float, ...]
-    """Factors of all that the servo does, ascending."""
+    """Critical factors for all gains of the servo, ascending."""
     dampings: tuple[float, ...]
-    """Factors of K_d alone."""
+    """Critical factors for K_d alone."""
     further_delay_ticks: float
-    """The least further delay, not in whole ticks; infinite if none matters."""
+    """The smallest critical additional delay, in fractional ticks; infinite if there is none."""
 
 
 def joint_edges(loop: ClosedLoop, mode: LoopMode) -> list[JointEdges]:
-    """The edges of each joint in a mode, from the ground up."""
+    """Return the critical values of each joint in a mode, from the ground up."""
     angles = _angles(loop, mode)
-    whole, damping = partial(_kappa, loop, mode, False), partial(_kappa, loop, mode, True)
-    gains, dampings = _real_edges(whole, angles), _real_edges(damping, angles)
-    return list(map(JointEdges, gains, dampings, _further_delays(whole, angles)))
+    gain_kappa, damping_kappa = (
+        partial(_kappa, loop, mode, False),
+        partial(_kappa, loop, mode, True),
+    )
+    gains, dampings = _real_edges(gain_kappa, angles), _real_edges(damping_kappa, angles)
+    return list(map(JointEdges, gains, dampings, _further_delays(gain_kappa, angles)))
 
 
 def _kappa(loop: ClosedLoop, mode: LoopMode, damping_alone: bool, angles: Floats) -> Complexes:
-    found = response(loop, mode, loop.tuning, angles)
-    part = found.damping if damping_alone else found.through
-    passed = np.einsum("aij,aji->ai", part, np.linalg.inv(closing(found.scale, found.through)))
+    loop_response = response(loop, mode, loop.tuning, angles)
+    part = loop_response.damping if damping_alone else loop_response.through
+    sensitivity = np.einsum(
+        "aij,aji->ai", part, np.linalg.inv(closing(loop_response.scale, loop_response.through))
+    )
     with np.errstate(divide="ignore", invalid="ignore"):
-        kappa: Complexes = 1.0 - 1.0 / passed
+        kappa: Complexes = 1.0 - 1.0 / sensitivity
     return kappa
 
 
 def _angles(loop: ClosedLoop, mode: LoopMode) -> Floats:
-    """Where to look: evenly by octaves, closely about roots near the circle."""
+    """Return the search grid: logarithmic, with extra angles around roots near the circle."""
     values = np.linalg.eigvals(loop.step(mode, loop.tuning))
     roots = np.log(values[np.abs(values) > ROOT_MIN] + 0j)
-    near = roots[np.abs(roots.real) < np.abs(roots.imag)]
-    close = (near.imag[:, None] + np.abs(near.real)[:, None] * NARROW).ravel()
-    spread = octaves(loop)
-    close = close[(close > spread[1]) & (close < pi)]
-    return np.unique(np.concatenate([spread, close]))
+    near_circle = roots[np.abs(roots.real) < np.abs(roots.imag)]
+    extra = (near_circle.imag[:, None] + np.abs(near_circle.real)[:, None] * NARROW).ravel()
+    grid = octaves(loop)
+    extra = extra[(extra > grid[1]) & (extra < pi)]
+    return np.unique(np.concatenate([grid, extra]))
 
 
 def _real_edges(kappa: Kappa, angles: Floats) -> list[tuple[float, ...]]:
     values = kappa(angles[[0, -1]])
-    found: list[set[float]] = [set() for _ in values.T]
-    for joint, at in _crossings(kappa, angles, np.imag):
-        found[joint].add(_real_factor(kappa(np.array([at]))[0, joint]))
-    for end in (0, -1):  # There kappa is real by itself.
+    edges: list[set[float]] = [set() for _ in values.T]
+    for joint, angle in _crossings(kappa, angles, np.imag):
+        edges[joint].add(_real_factor(kappa(np.array([angle]))[0, joint]))
+    for end in (0, -1):  # Kappa is always real at z = 1 and z = -1.
         for joint, value in enumerate(values[end]):
-            found[joint].add(_real_factor(value))
-    return [tuple(sorted(factors - {NONE})) for factors in found]
+            edges[joint].add(_real_factor(value))
+    return [tuple(sorted(factors - {NONE})) for factors in edges]
 
 
 def _real_factor(value: complex) -> float:
@@ -92,11 +97,11 @@ def _real_factor(value: complex) -> float:
 
 
 def _further_delays(kappa: Kappa, angles: Floats) -> list[float]:
-    least = [inf] * kappa(angles[:1]).shape[1]
-    for joint, at in _crossings(kappa, angles, _logarithm):
-        turned = float(-np.angle(kappa(np.array([at]))[0, joint]) % (2.0 * pi))
-        least[joint] = min(least[joint], turned / at)
-    return least
+    delays = [inf] * kappa(angles[:1]).shape[1]
+    for joint, angle in _crossings(kappa, angles, _logarithm):
+        phase_lag = float(-np.angle(kappa(np.array([angle]))[0, joint]) % (2.0 * pi))
+        delays[joint] = min(delays[joint], phase_lag / angle)
+    return delays
 
 
 def _logarithm(values: Complexes) -> Floats:
@@ -106,16 +111,16 @@ def _logarithm(values: Complexes) -> Floats:
 
 
 def _crossings(
-    kappa: Kappa, angles: Floats, of: Callable[[Complexes], Floats]
+    kappa: Kappa, angles: Floats, function: Callable[[Complexes], Floats]
 ) -> list[tuple[int, float]]:
-    """Joints and angles at which a function of kappa changes its sign."""
-    signs = np.sign(of(kappa(angles)))
+    """Return the joints and angles at which a function of kappa changes sign."""
+    signs = np.sign(function(kappa(angles)))
     before, joints = np.nonzero(np.diff(signs, axis=0))
-    inner = before > 0  # At z = 1 kappa is real, which is no crossing.
+    inner = before > 0  # Kappa is always real at z = 1; that is not a crossing.
     before, joints = before[inner], joints[inner]
     low, high, sign = angles[before], angles[before + 1], signs[before, joints]
     for _ in range(HALVINGS if len(joints) else 0):
         middle = (low + high) / 2.0
-        same = np.sign(of(kappa(middle)[range(len(joints)), joints])) == sign
+        same = np.sign(function(kappa(middle)[range(len(joints)), joints])) == sign
         low, high = np.where(same, middle, low), np.where(same, high, middle)
     return list(zip(joints.tolist(), low.tolist(), strict=True))

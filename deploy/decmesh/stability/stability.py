@@ -1,11 +1,11 @@
-"""Whether a scenario's closed loop is stable, how far it is from the edge, and what would do.
+"""Stability verdicts for a scenario's closed loop, with its margins or stabilising changes.
 
-Rule 1: a loop that is stable has margins: how much each joint's servo, its K_d, its delay may
-        change, the others staying as they are.
-Rule 2: of a loop that is not, the same bounds say what would make it stable. Where one joint's K_d
-        is enough, the joint that needs the least change is named; where none is, all K_d are
-        lowered together; where that does not do either, gains are derived from the body.
-Rule 3: every bound that is given for a loop that is not stable has been tried.
+A stable loop has margins: the range of each joint's gain, K_d and delay, with all else fixed.
+
+For an unstable loop, the same ranges show the values that would stabilise it. If one joint's K_d is
+enough, the joint that needs the smallest change is named. If no single joint is enough, all K_d are
+lowered together. If that also fails, gains are derived from the body. Every range reported for an
+unstable loop has been tested.
 """
 
 from collections.abc import Callable
@@ -28,11 +28,11 @@ from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from protocol.robot.scenario import Scenario
 
 TRIED_MAX = 8
-"""Ranges of a factor that are tried, from where it is on up, and as many down."""
+"""The largest number of factor ranges tested on each side of the current value."""
 FACTORS = np.geomspace(1.0, 0.01, 41)[1:]
-"""For all K_d together."""
+"""The factors tried on all K_d together."""
 RATIOS_S = np.geomspace(0.005, 2.0, 40)
-"""K_d/K_p of gains that are derived from the body."""
+"""The ratios K_d/K_p tried for gains that are derived from the body."""
 
 
 class Bounds(NamedTuple):
@@ -54,7 +54,7 @@ class JointStability(NamedTuple):
 
     @property
     def bounded(self) -> bool:
-        """Whether the whole can be stable with a change of this joint alone."""
+        """Whether the loop can be stabilised by changing this joint alone."""
         return self != (self.joint, None, None, None)
 
 
@@ -121,13 +121,13 @@ def stability(scenario: Scenario) -> Stability:
 
 
 def _with_modules(scenario: Scenario) -> tuple[ModuleStability, ...]:
-    found = []
+    results = []
     for modules in scheduled_modules(scenario):
         robot = fixed_robot(without_bus(scenario), modules)
         names = {scenario.joints[socket]: module.name for socket, module in modules.items()}
         verdicts = _linear_stability(robot).stable, switched_stability(robot).stable
-        found.append(ModuleStability(names, *verdicts))
-    return tuple(found)
+        results.append(ModuleStability(names, *verdicts))
+    return tuple(results)
 
 
 def _linear_stability(scenario: Scenario) -> Stability:
@@ -143,15 +143,15 @@ def _linear_stability(scenario: Scenario) -> Stability:
 
 def _judged(loop: ClosedLoop) -> Stability:
     scenario, dominant = loop.scenario, loop.worst(loop.tuning)
-    in_modes = [joint_edges(loop, mode) for mode in loop.modes]
-    edges = [_of_all_modes(own) for own in zip(*in_modes, strict=True)]
+    edges_by_mode = [joint_edges(loop, mode) for mode in loop.modes]
+    edges = [_of_all_modes(mode_edges) for mode_edges in zip(*edges_by_mode, strict=True)]
     bounds = _margins if dominant.stable else _remedies
-    joints = tuple(bounds(loop, i, own) for i, own in enumerate(edges))
+    joints = tuple(bounds(loop, i, mode_edges) for i, mode_edges in enumerate(edges))
     if dominant.stable:
         return Stability(stable=True, dominant=dominant, joints=joints)
-    one_is_enough = any(joint.bounded for joint in joints)
-    factor = None if one_is_enough else _kd_factor(loop)
-    derived = None if one_is_enough or factor is not None else _derived(scenario)
+    single_joint_suffices = any(joint.bounded for joint in joints)
+    factor = None if single_joint_suffices else _kd_factor(loop)
+    derived = None if single_joint_suffices or factor is not None else _derived(scenario)
     return Stability(
         stable=False,
         dominant=dominant,
@@ -164,40 +164,40 @@ def _judged(loop: ClosedLoop) -> Stability:
 
 def _of_all_modes(edges: tuple[JointEdges, ...]) -> JointEdges:
     return JointEdges(
-        tuple(sorted(factor for of in edges for factor in of.gains)),
-        tuple(sorted(factor for of in edges for factor in of.dampings)),
-        min(of.further_delay_ticks for of in edges),
+        tuple(sorted(factor for mode_edges in edges for factor in mode_edges.gains)),
+        tuple(sorted(factor for mode_edges in edges for factor in mode_edges.dampings)),
+        min(mode_edges.further_delay_ticks for mode_edges in edges),
     )
 
 
 def _margins(loop: ClosedLoop, board: int, edges: JointEdges) -> JointStability:
-    """The nearest edges of a stable loop."""
-    own = loop.scenario.boards[board]
+    """Return one joint's ranges in a stable loop, which extend to the nearest critical values."""
+    settings = loop.scenario.boards[board]
     further_ticks = edges.further_delay_ticks
     whole_ticks = ceil(further_ticks) - 1 if further_ticks < inf else inf
     return JointStability(
-        own.joint,
+        settings.joint,
         _about(1.0, edges.gains),
-        _scaled(_about(1.0, edges.dampings), own.servo.kd_nm_s_rad),
-        (own.lumped_delay_ticks + whole_ticks) * loop.scenario.run.tick_s,
+        _scaled(_about(1.0, edges.dampings), settings.servo.kd_nm_s_rad),
+        (settings.lumped_delay_ticks + whole_ticks) * loop.scenario.run.tick_s,
     )
 
 
 def _remedies(loop: ClosedLoop, board: int, edges: JointEdges) -> JointStability:
-    """What would make the whole stable."""
-    own, tuning = loop.scenario.boards[board], loop.tuning
+    """Return the ranges of one joint that would stabilise an unstable loop."""
+    settings, tuning = loop.scenario.boards[board], loop.tuning
 
-    def gained(factor: float) -> Tuning:
+    def with_gain(factor: float) -> Tuning:
         return tuning._replace(gains=_with(tuning.gains, board, factor))
 
-    def damped(factor: float) -> Tuning:
+    def with_damping(factor: float) -> Tuning:
         return tuning._replace(dampings=_with(tuning.dampings, board, factor))
 
-    kd = _stable_range(loop, edges.dampings, damped) if own.servo.kd_nm_s_rad else None
+    kd = _stable_range(loop, edges.dampings, with_damping) if settings.servo.kd_nm_s_rad else None
     return JointStability(
-        own.joint,
-        _stable_range(loop, edges.gains, gained),
-        _scaled(kd, own.servo.kd_nm_s_rad),
+        settings.joint,
+        _stable_range(loop, edges.gains, with_gain),
+        _scaled(kd, settings.servo.kd_nm_s_rad),
         _shorter_delay_s(loop, board),
     )
 
@@ -221,14 +221,14 @@ def _with(factors: Floats, board: int, factor: float) -> Floats:
 def _stable_range(
     loop: ClosedLoop, edges: tuple[float, ...], tuned: Callable[[float], Tuning]
 ) -> Bounds | None:
-    """Of the ranges between edges, the one that is stable and nearest to where the factor is."""
+    """Return the stable range between critical values that is nearest to the factor 1, if any."""
     ends = [0.0, *edges, inf]
     ranges = [Bounds(low, high) for low, high in pairwise(ends)]
-    below = [one for one in reversed(ranges) if one.high <= 1.0][:TRIED_MAX]
-    above = [one for one in ranges if one.low >= 1.0][:TRIED_MAX]
-    for one in sorted(below + above, key=lambda one: _change(1.0, one)):
-        if stable(loop, tuned(_within(one))):
-            return one
+    below = [bounds for bounds in reversed(ranges) if bounds.high <= 1.0][:TRIED_MAX]
+    above = [bounds for bounds in ranges if bounds.low >= 1.0][:TRIED_MAX]
+    for bounds in sorted(below + above, key=lambda bounds: _change(1.0, bounds)):
+        if stable(loop, tuned(_within(bounds))):
+            return bounds
     return None
 
 
@@ -242,7 +242,7 @@ def _shorter_delay_s(loop: ClosedLoop, board: int) -> float | None:
     """Return the longest stabilising delay that is still at least one tick per hop."""
     tuning = loop.tuning
 
-    def stands(ticks: int) -> bool:
+    def is_stable(ticks: int) -> bool:
         delays = tuning.delay_ticks.copy()
         delays[board] = ticks
         return stable(loop, tuning._replace(delay_ticks=delays))
@@ -250,26 +250,26 @@ def _shorter_delay_s(loop: ClosedLoop, board: int) -> float | None:
     high, lumped = int(tuning.delay_ticks[board]), loop.scenario.boards[board].lumped_delay_ticks
     held = high - lumped
     low = held + loop.scenario.structure.heights[board]
-    if low >= high or not stands(low):
+    if low >= high or not is_stable(low):
         return None
     while high - low > 1:
         middle = (low + high) // 2
-        low, high = (middle, high) if stands(middle) else (low, middle)
+        low, high = (middle, high) if is_stable(middle) else (low, middle)
     return (low - held) * loop.scenario.run.tick_s
 
 
 def _culprit(scenario: Scenario, joints: tuple[JointStability, ...]) -> str | None:
-    """The joint whose K_d needs the least change."""
+    """Return the joint whose K_d needs the smallest change."""
     changes = {
-        own.joint: _change(board.servo.kd_nm_s_rad, own.kd_nm_s_rad)
-        for board, own in zip(scenario.boards, joints, strict=True)
-        if own.kd_nm_s_rad is not None
+        joint.joint: _change(board.servo.kd_nm_s_rad, joint.kd_nm_s_rad)
+        for board, joint in zip(scenario.boards, joints, strict=True)
+        if joint.kd_nm_s_rad is not None
     }
     return min(changes, key=changes.__getitem__) if changes else None
 
 
 def _change(value: float, bounds: Bounds) -> float:
-    """How far a value is outside of bounds, as the logarithm of a factor."""
+    """Return the distance of a value from bounds that exclude it, as the log of a factor."""
     return log(value / bounds.high) if value >= bounds.high else log(bounds.low / value)
 
 
@@ -281,7 +281,7 @@ def _kd_factor(loop: ClosedLoop) -> float | None:
 
 
 def _derived(scenario: Scenario) -> DerivedGains | None:
-    """Of the ratios K_d/K_p that are stable with K_p = m g h, the one in the middle."""
+    """Return gains with K_p = m g h and the median stabilising ratio K_d/K_p, if there is one."""
     kp = np.array(load_stiffness_nm_rad(scenario.boards))
     ratios = [ratio for ratio in RATIOS_S if _stable_with(scenario, kp, ratio * kp)]
     if not ratios:
@@ -291,7 +291,7 @@ def _derived(scenario: Scenario) -> DerivedGains | None:
 
 
 def _stable_with(scenario: Scenario, kp_nm_rad: Floats, kd_nm_s_rad: Floats) -> bool:
-    """Whether other K_p, which m g h is as well, and K_d make it stable; K_i is the same share."""
+    """Test stability with the given K_p and K_d, a load stiffness of K_p, and K_i/K_p unchanged."""
     boards = []
     for board, kp, kd in zip(scenario.boards, kp_nm_rad, kd_nm_s_rad, strict=True):
         old = board.servo

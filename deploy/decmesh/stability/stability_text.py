@@ -14,7 +14,7 @@ from protocol.robot.scenario import BoardSettings, Scenario
 
 DOUBLED = log(2.0)
 SWAYS_HZ = 0.1
-"""What is slower does not oscillate to the eye."""
+"""Slower modes are described as leaning rather than oscillating."""
 
 
 NEVER = "—"
@@ -22,13 +22,13 @@ THOUSAND = 1000.0
 TITLES = ("Joint", "K_d", "stable K_d", "stable gain factor", "delay", "max delay")
 
 
-def verdict(scenario: Scenario, found: Stability) -> str:
-    """The loop in one line: whether it is stable, and the joint that is nearest to the edge."""
-    if found.stable is None:
-        return f"loop not analysed: {found.hindrance}"
-    if not found.stable:
-        return f"loop not stable: {_growth(found)}; {_remedy(scenario, found)}"
-    joint = min(found.joints, key=_distance)
+def verdict(scenario: Scenario, result: Stability) -> str:
+    """Return a one-line verdict with the joint of smallest margin, or the cause and a remedy."""
+    if result.stable is None:
+        return f"loop not analysed: {result.hindrance}"
+    if not result.stable:
+        return f"loop not stable: {_growth(result)}; {_remedy(scenario, result)}"
+    joint = min(result.joints, key=_distance)
     condition = " without switching" if scenario.election.enabled else ""
     return (
         f"loop stable{condition}; {joint.joint} has the smallest margin:"
@@ -36,34 +36,37 @@ def verdict(scenario: Scenario, found: Stability) -> str:
     )
 
 
-def elections_verdict(scenario: Scenario, found: Stability) -> str:
+def elections_verdict(scenario: Scenario, result: Stability) -> str:
     """Return the verdict on the loop with its elections, and its basis."""
     if not scenario.election.enabled:
         return "with elections: not applicable, because they are disabled"
-    growth_per_s, basis = found.elections_growth_per_s, found.elections_basis
+    growth_per_s, basis = result.elections_growth_per_s, result.elections_basis
     if growth_per_s is None:
         return f"with elections: not analysed: {basis}"
-    if found.stable_with_elections is None:
-        result = "undecided: small deviations neither clearly decay nor clearly grow"
-    elif found.stable_with_elections:
-        result = f"stable: small deviations halve every {_time(-DOUBLED / growth_per_s)}"
+    if result.stable_with_elections is None:
+        outcome = "undecided: small deviations neither clearly decay nor clearly grow"
+    elif result.stable_with_elections:
+        outcome = f"stable: small deviations halve every {_time(-DOUBLED / growth_per_s)}"
     elif growth_per_s:
-        result = f"not stable: small deviations double every {_time(DOUBLED / growth_per_s)}"
+        outcome = f"not stable: small deviations double every {_time(DOUBLED / growth_per_s)}"
     else:
-        result = "not stable: small deviations persist"
-    return f"with elections: {result} ({basis})"
+        outcome = "not stable: small deviations persist"
+    return f"with elections: {outcome} ({basis})"
 
 
-def failures(scenario: Scenario, found: Stability) -> list[str]:
+def failures(scenario: Scenario, result: Stability) -> list[str]:
     """Return each negative verdict in a few words, for the first line of a report."""
     failed = []
-    if found.stable is False:
+    if result.stable is False:
         failed.append("not stable")
-    elif found.stable_with_elections is False and scenario.election.enabled:
+    elif result.stable_with_elections is False and scenario.election.enabled:
         failed.append("not stable with elections")
-    if found.agreement is not None and found.agreement.fails:
+    if result.agreement is not None and result.agreement.fails:
         failed.append("elections fail")
-    if any(False in (one.stable, one.stable_with_elections) for one in found.with_modules):
+    if any(
+        False in (module_result.stable, module_result.stable_with_elections)
+        for module_result in result.with_modules
+    ):
         failed.append("not stable with a module")
     return failed
 
@@ -78,18 +81,18 @@ def friction_notes(scenario: Scenario) -> list[str]:
     return [note] if joints else []
 
 
-def advice_lines(found: Stability) -> list[str]:
+def advice_lines(result: Stability) -> list[str]:
     """Return the advice for an unstable scenario."""
-    if found.advice:
-        return [f"verified to be valid and stable: {_options(found.advice)}"]
-    if found.stable is False or found.stable_with_elections is False:
+    if result.advice:
+        return [f"verified to be valid and stable: {_options(result.advice)}"]
+    if result.stable is False or result.stable_with_elections is False:
         return ["no stabilising change was found"]
     return []
 
 
-def election_warnings(scenario: Scenario, found: Stability) -> list[str]:
+def election_warnings(scenario: Scenario, result: Stability) -> list[str]:
     """Return a warning if elections fail even when no frame is lost."""
-    agreement, rounds = found.agreement, scenario.election.rounds
+    agreement, rounds = result.agreement, scenario.election.rounds
     if agreement is None or not agreement.fails:
         return []
     if agreement.rounds_needed is None:
@@ -110,9 +113,9 @@ def election_warnings(scenario: Scenario, found: Stability) -> list[str]:
     return [f"{'; '.join(problems)}; use {_options(agreement.fix)}"]
 
 
-def agreement_lines(found: Stability) -> list[str]:
+def agreement_lines(result: Stability) -> list[str]:
     """Return the expected share of epochs with several winners or none, unless it is zero."""
-    agreement = found.agreement
+    agreement = result.agreement
     if agreement is None or not (share := agreement.several_winners or agreement.no_winner):
         return []
     percent = float(f"{100 * share:.2g}")
@@ -124,17 +127,17 @@ def _options(overrides: tuple[str, ...]) -> str:
     return " ".join(f"--set {shlex.quote(override)}" for override in overrides)
 
 
-def margins_table(scenario: Scenario, found: Stability) -> Table:
-    """Within which bounds each joint's servo may be for the whole to be stable."""
+def margins_table(scenario: Scenario, result: Stability) -> Table:
+    """Tabulate the ranges of each joint's servo within which the loop is stable."""
     table = Table(box=box.SIMPLE_HEAD)
     for title in TITLES:
         table.add_column(title, justify="left" if title is TITLES[0] else "right", no_wrap=True)
     tick_s = scenario.run.tick_s
     gains = upright_gains(scenario.boards)
-    for board, own, joint in zip(scenario.boards, gains, found.joints, strict=True):
+    for board, servo, joint in zip(scenario.boards, gains, result.joints, strict=True):
         table.add_row(
             joint.joint,
-            f"{own.kd_nm_s_rad:g}",
+            f"{servo.kd_nm_s_rad:g}",
             _range(joint.kd_nm_s_rad),
             _range(joint.gain),
             _time(board.lumped_delay_ticks * tick_s),
@@ -143,9 +146,9 @@ def margins_table(scenario: Scenario, found: Stability) -> Table:
     return table
 
 
-def _growth(found: Stability) -> str:
-    assert found.dominant is not None
-    growth_per_s, frequency_hz = found.dominant
+def _growth(result: Stability) -> str:
+    assert result.dominant is not None
+    growth_per_s, frequency_hz = result.dominant
     doubled = (
         f"doubling in amplitude every {_time(DOUBLED / growth_per_s)}"
         if growth_per_s
@@ -153,19 +156,19 @@ def _growth(found: Stability) -> str:
     )
     if frequency_hz < SWAYS_HZ:
         return f"the body leans over, {doubled}"
-    return f"{found.culprit or 'the body'} oscillates at {frequency_hz:.3g} Hz, {doubled}"
+    return f"{result.culprit or 'the body'} oscillates at {frequency_hz:.3g} Hz, {doubled}"
 
 
-def _remedy(scenario: Scenario, found: Stability) -> str:
+def _remedy(scenario: Scenario, result: Stability) -> str:
     """Name the ranges of a single joint that stabilise the loop, or state that there are none."""
     gains = upright_gains(scenario.boards)
-    for i, (joint, board) in enumerate(zip(found.joints, scenario.boards, strict=True)):
-        if joint.joint == found.culprit or (found.culprit is None and joint.bounded):
-            ways = [*_changes(i, board, gains[i], joint)]
-            return f"without switching it is stable with {', or '.join(ways)}"
-    if found.kd_factor is not None:
+    for i, (joint, board) in enumerate(zip(result.joints, scenario.boards, strict=True)):
+        if joint.joint == result.culprit or (result.culprit is None and joint.bounded):
+            changes = [*_changes(i, board, gains[i], joint)]
+            return f"without switching it is stable with {', or '.join(changes)}"
+    if result.kd_factor is not None:
         return "changing one joint is not enough"
-    if found.derived is not None:
+    if result.derived is not None:
         return "changing K_d is not enough"
     hops = scenario.structure.heights[0]
     return (
@@ -175,12 +178,12 @@ def _remedy(scenario: Scenario, found: Stability) -> str:
 
 
 def _changes(
-    i: int, board: BoardSettings, known: ServoGains, joint: JointStability
+    i: int, board: BoardSettings, gains: ServoGains, joint: JointStability
 ) -> Iterator[str]:
-    """Changes of one joint, each of which is enough."""
+    """Yield changes to one joint, each of which stabilises the loop by itself."""
     if joint.kd_nm_s_rad is not None:
-        heard = board.servo.heard == "gains"
-        key, scale = ("kd_s", 1.0 / known.kp_nm_rad) if heard else ("kd_nm_s_rad", 1.0)
+        automatic = board.servo.heard == "gains"
+        key, scale = ("kd_s", 1.0 / gains.kp_nm_rad) if automatic else ("kd_nm_s_rad", 1.0)
         bounds = Bounds(*(scale * bound for bound in joint.kd_nm_s_rad))
         yield f"board.{i}.servo.{key} {_bounds(bounds)} (currently {board.servo.kd_nm_s_rad:g})"
     elif joint.gain is not None:
@@ -190,13 +193,13 @@ def _changes(
 
 
 def _distance(joint: JointStability) -> float:
-    """How far the gains are from the nearer edge, as the logarithm of a factor."""
+    """Return the smaller gain margin, as the logarithm of a factor."""
     low, high = joint.gain or Bounds(1.0, 1.0)
     return min(log(high) if high < inf else inf, -log(low) if low else inf)
 
 
 def _bounds(bounds: Bounds) -> str:
-    """In a sentence."""
+    """Format bounds for use in a sentence."""
     low, high = bounds
     if not low:
         return f"below {_number(high)}"
@@ -204,7 +207,7 @@ def _bounds(bounds: Bounds) -> str:
 
 
 def _range(bounds: Bounds | None) -> str:
-    """In a table."""
+    """Format bounds for a table cell."""
     if bounds is None:
         return NEVER
     return (
@@ -226,12 +229,12 @@ def _number(value: float) -> str:
     return f"{value:.3g}" if value < THOUSAND else f"{value:,.0f}"
 
 
-def module_lines(found: Stability) -> list[str]:
+def module_lines(result: Stability) -> list[str]:
     """Return one verdict for each set of modules that the scenario attaches."""
     verdicts = {True: "stable", False: "unstable", None: "not analysed"}
     return [
-        f"With {', '.join(f'{name} in {socket}' for socket, name in one.modules.items())}:"
-        f" {verdicts[one.stable]} without switching,"
-        f" {verdicts[one.stable_with_elections]} with elections."
-        for one in found.with_modules
+        f"With {', '.join(f'{name} in {socket}' for socket, name in entry.modules.items())}:"
+        f" {verdicts[entry.stable]} without switching,"
+        f" {verdicts[entry.stable_with_elections]} with elections."
+        for entry in result.with_modules
     ]

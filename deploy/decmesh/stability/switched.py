@@ -89,7 +89,7 @@ def not_modelled(scenario: Scenario) -> str | None:
 
 
 def _stale_samples(scenario: Scenario) -> str | None:
-    """Name a board whose data from above usually arrives after its lumped delay (S9)."""
+    """Describe a board whose data from above usually arrives after its lumped delay (S9)."""
     ages = [0.0] * len(scenario.boards)
     for i, board in reversed(list(enumerate(scenario.boards))):
         for child in scenario.structure.children[i]:
@@ -116,7 +116,7 @@ def _simulated(system: SwitchedLoop) -> SwitchedStability:
     starts = STARTS if system.size <= LARGE_STATES else LARGE_STARTS
     states = system.at_rest(postures_rad(starts, len(scenario.boards)))
     epochs = system.epochs(states, deliveries(scenario, scenario.standing_links))
-    due = min(max(ceil(FIRST_S / epoch_s), FIRST_EPOCHS), EPOCHS_MAX)
+    next_decision = min(max(ceil(FIRST_S / epoch_s), FIRST_EPOCHS), EPOCHS_MAX)
     sizes = [np.zeros(starts)]
     for growth, _enabled in islice(epochs, EPOCHS_MAX):
         if not np.isfinite(growth).all():
@@ -124,11 +124,11 @@ def _simulated(system: SwitchedLoop) -> SwitchedStability:
         sizes.append(sizes[-1] + growth)
         count = len(sizes) - 1
         last = count == EPOCHS_MAX or system.flops > FLOPS_MAX or sizes[-1].max() > EXPLODES
-        if count == due or last:
+        if count == next_decision or last:
             stable, per_epoch = _decision(np.array(sizes))
             if stable is not None or last:
                 break
-            due *= 2
+            next_decision *= 2
     basis = f"{starts} simulations of the linearised body over {count * epoch_s:.4g} s"
     return SwitchedStability(stable, basis, per_epoch / epoch_s)
 

@@ -74,9 +74,9 @@ class SwitchedLoop:
         first_ticks = self._tick(enabled[0] | (not self._holds_orientation)).T
         states = states @ np.linalg.matrix_power(first_ticks, self._voting_ticks)
         while True:
-            drawn = random.integers(len(network.reached), size=len(states))
-            before, enabled = enabled, network.enabled(drawn, urgencies, enabled)
-            kept = np.where(before, states @ held.T, states[:, self._setpoints])
+            sampled = random.integers(len(network.reached), size=len(states))
+            previous, enabled = enabled, network.enabled(sampled, urgencies, enabled)
+            kept = np.where(previous, states @ held.T, states[:, self._setpoints])
             states[:, self._setpoints] = np.where(enabled, 0.0, kept)
             advanced = self._advanced(states, enabled)
             states, urgencies = advanced[:, : self.size], np.abs(advanced[:, self.size :])
@@ -142,7 +142,7 @@ class SwitchedLoop:
 
     @cached_property
     def _pasts(self) -> list[Floats]:
-        """Per board, the plant's state one lumped delay ago as a function of the state, (N, S)."""
+        """Each board's map from the state to the plant's state one lumped delay ago, (N, S)."""
         plant, delays = self.loop.plant, self.loop.tuning.delay_ticks.tolist()
         size, n = plant.torques.shape
         past = np.eye(size, self.size)

@@ -22,27 +22,32 @@ FRAMES_MAX = 120_000
 
 def winners(scenario: Scenario, links: Links, rounds: int) -> Integers:
     """Return the number of winners after each round of a sample of epochs, (e, rounds)."""
-    settings, near, seed = scenario.election.air, scenario.near, scenario.run.seed
+    settings, adjacency, seed = scenario.election.air, scenario.near, scenario.run.seed
     assert settings is not None
     air, timing = Air(settings.weakest, settings.noise), epoch_timing(scenario)
-    antennas = [Antenna(air, seed=seed, receiver=i, senders=near[i]) for i in range(len(near))]
+    antennas = [
+        Antenna(air, seed=seed, receiver=i, senders=adjacency[i]) for i in range(len(adjacency))
+    ]
     models = [
-        (place, LinkModel(seed=seed, sender=j, receiver=i, standing=links.get((j, i), PERFECT)))
-        for i, senders in enumerate(near)
-        for place, j in enumerate(senders)
+        (
+            link_index,
+            LinkModel(seed=seed, sender=j, receiver=i, standing=links.get((j, i), PERFECT)),
+        )
+        for i, senders in enumerate(adjacency)
+        for link_index, j in enumerate(senders)
     ]
     epochs = min(EPOCHS_MAX, max(FRAMES_MAX // max(rounds * len(models), 1), 1))
     counts = np.zeros((epochs, rounds), dtype=np.int64)
-    for epoch, urgencies in enumerate(np.random.default_rng(0).random((epochs, len(near)))):
+    for epoch, urgencies in enumerate(np.random.default_rng(0).random((epochs, len(adjacency)))):
         boards = [AirConsensus(air, level(w, i)) for i, w in enumerate(urgencies.tolist())]
         arriving: dict[tuple[int, int], list[tuple[int, int]]] = defaultdict(list)
         for number in range(rounds):
             slot = epoch * rounds + number
-            for place, model in models:
+            for link_index, model in models:
                 sender = boards[model.sender]
                 for late_ticks in model.fate(slot).late_ticks if sender.authorised else ():
                     due = number + timing.rounds_for(late_ticks) - 1
-                    arriving[due, model.receiver].append((place, sender.known))
+                    arriving[due, model.receiver].append((link_index, sender.known))
             for i, board in enumerate(boards):
                 board.hear(antennas[i].receive(slot, arriving.pop((number, i), [])))
             counts[epoch, number] = sum(board.enabled for board in boards)

@@ -1,4 +1,4 @@
-"""Bodies whose loops are judged."""
+"""Test bodies for the stability analysis."""
 
 from pathlib import Path
 
@@ -8,11 +8,11 @@ LINKS = (
     ("hip", "link-orientation", 0.3, (200.0, 40.0), ("trunk", 47.8, 0.5, 0.3)),
     ("neck", "link-orientation", -0.1, (15.0, 2.0), ("head", 6.5, 0.25, 0.15)),
 )
-"""A person of 80 kg, with gains as one would guess them; nearly upright at the start."""
+"""An 80 kg person with untuned gains, initially almost upright."""
 
 
 def four_joints(folder: Path) -> str:
-    """Write the scenario of a body with four joints; returns its path."""
+    """Write the scenario of a body with four joints, and return its path."""
     lines = ["[election]", "rounds = 3"]
     for joint, controls, initial_deg, (kp, kd), (name, mass_kg, length_m, com_m) in LINKS:
         lines += [
@@ -36,12 +36,12 @@ def four_joints(folder: Path) -> str:
 
 
 def nearly_upright() -> list[str]:
-    """Settings for the paper's body, so that it moves as its linearisation does."""
+    """Return overrides that start the paper's body within its linear range."""
     return [f"board.{i}.initial_deg={deg}" for i, deg in enumerate((0.1, -0.2, 0.3))]
 
 
 def chain(folder: Path, joints: int = 12) -> str:
-    """Write the scenario of a chain of equal segments with automatic gains; returns its path."""
+    """Write the scenario of a chain of equal segments with automatic gains; return its path."""
     lines = ["[election]", f"rounds = {joints - 1}"]
     for i in range(joints):
         lines += [

@@ -1,4 +1,4 @@
-"""Advice passes the validator and works; `check` reports both verdicts."""
+"""Advice passes the validator and stabilises the loop; `check` reports both verdicts."""
 
 import json
 import shlex
@@ -18,14 +18,14 @@ RATCHET = ["board.*.servo.gravity_weight=0.3", "election.period_s=0.02"]
 
 
 def advice(source, settings):
-    found = stability_with_advice(
+    result = stability_with_advice(
         load(source, settings), lambda more: load(source, [*settings, *more])
     )
-    return list(found.advice)
+    return list(result.advice)
 
 
 def check(settings, *flags):
-    options = [word for setting in settings for word in ("--set", setting)]
+    options = [argument for setting in settings for argument in ("--set", setting)]
     result = CliRunner().invoke(app, ["check", "paper", *options, *flags])
     assert result.exit_code == 0
     return result.stdout
@@ -72,9 +72,9 @@ def test_json_and_python_have_both_verdicts():
     loop = json.loads(check(RATCHET, "--json"))["loop"]
     assert (loop["stable"], loop["stable_with_elections"]) == (True, False)
     changes = {"board.*.servo.gravity_weight": 0.3, "election.period_s": 0.02}
-    found = EditableScenario("paper", changes).check()
-    assert (found.stable, found.stable_with_elections) == (True, False)
-    assert list(found.advice) == loop["advice"]
+    result = EditableScenario("paper", changes).check()
+    assert (result.stable, result.stable_with_elections) == (True, False)
+    assert list(result.advice) == loop["advice"]
 
 
 def test_link_delay_is_a_warning_with_the_rounds_that_work():

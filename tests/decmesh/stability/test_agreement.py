@@ -13,8 +13,14 @@ FAST = ["election.period_s=0.02", "run.duration_s=2"]
 def share_in_run(scenario):
     """Return the share of epochs that end with several boards enabled."""
     period, rounds = scenario.election.period_ticks, scenario.election.rounds
-    latches = [one for one in run_twin(scenario)[0] if one.tick > 0 and one.tick % period == rounds]
-    winners = [sum(decode(TorqueFrame, frame).enabled for frame in one.answers) for one in latches]
+    latches = [
+        record
+        for record in run_twin(scenario)[0]
+        if record.tick > 0 and record.tick % period == rounds
+    ]
+    winners = [
+        sum(decode(TorqueFrame, frame).enabled for frame in record.answers) for record in latches
+    ]
     return sum(count > 1 for count in winners) / len(winners)
 
 
@@ -33,10 +39,10 @@ def share_in_run(scenario):
 )
 def test_the_advised_rounds_give_one_winner_in_every_epoch(name, settings, rounds):
     scenario = load(name, [*FAST, *settings])
-    found = agreement(scenario)
-    assert (found.fails, found.rounds_needed) == (True, rounds)
+    prediction = agreement(scenario)
+    assert (prediction.fails, prediction.rounds_needed) == (True, rounds)
     assert share_in_run(scenario) > 0.0
-    fixed = load(name, [*FAST, *settings, *found.fix])
+    fixed = load(name, [*FAST, *settings, *prediction.fix])
     assert share_in_run(fixed) == 0.0
     assert not agreement(fixed).fails
 
@@ -49,15 +55,15 @@ def test_one_round_fewer_than_advised_is_not_enough():
 @pytest.mark.parametrize(
     "settings", [["link.loss=0.2"], ["link.burst_start=0.05", "link.burst_end=0.2"]]
 )
-def test_the_expected_share_of_several_winners_is_that_of_a_run(settings):
-    """1,000 epochs have a standard error of about 0.012, and so has the prediction."""
+def test_expected_share_of_several_winners_matches_a_run(settings):
+    """With 1,000 epochs, the run and the prediction each have a standard error of about 0.012."""
     scenario = load("paper", [*settings, "election.period_s=0.01"])
-    found = agreement(scenario)
-    assert not found.fails
-    assert found.several_winners == pytest.approx(share_in_run(scenario), abs=0.05)
+    prediction = agreement(scenario)
+    assert not prediction.fails
+    assert prediction.several_winners == pytest.approx(share_in_run(scenario), abs=0.05)
 
 
-def test_perfect_links_and_disabled_elections_need_nothing():
+def test_perfect_links_and_disabled_elections_need_no_fix():
     assert agreement(load("paper"))[:4] == (2, (), False, 0.0)
     assert agreement(load("paper", ["election.enabled=false", "link.delay_ms=2"])) is None
 

@@ -1,4 +1,4 @@
-"""The forecast of `check` against runs on the bus."""
+"""The bus forecast of `check`, compared with simulated runs."""
 
 import json
 
@@ -33,11 +33,11 @@ def test_the_forecast_bounds_a_run_and_its_rounds_give_one_winner(bus):
     forecast, fix = bus_forecast(scenario), agreement(scenario).fix
     delays = delay_overrides(scenario)
     run = simulated(load("can-fd", [*settings, *fix, *delays]))
-    found = bus_summary(run)
-    assert found.load <= forecast.load + 0.001
-    assert 0.5 * forecast.delay_max_ms < found.delay_max_ms <= forecast.delay_max_ms
+    measured = bus_summary(run)
+    assert measured.load <= forecast.load + 0.001
+    assert 0.5 * forecast.delay_max_ms < measured.delay_max_ms <= forecast.delay_max_ms
     assert (epochs(run).enabled_boards == 1).all()
-    assert forecast.overloaded or not found.dropped
+    assert forecast.overloaded or not measured.dropped
     assert not (run.state == State.EXTRAPOLATING).any()
 
 
@@ -66,18 +66,18 @@ def test_the_advised_rounds_and_delays_cover_a_scheduled_module():
         ("can-fd", ["bus.kind=can", "bus.bit_rate=1e4"], ()),
     ],
 )
-def test_the_fix_of_an_overload_is_the_least_that_works(name, bus, fix):
+def test_overload_fix_is_the_smallest_change_that_works(name, bus, fix):
     assert overload_fix(load(name, bus)) == fix
     assert bus_forecast(load(name, [*bus, *fix])).overloaded == (not fix)
 
 
 def test_verified_advice_includes_the_delays_that_it_assumes():
     settings = ["bus.every_ticks=30", "election.enabled=false"]
-    found = stability_with_advice(
+    result = stability_with_advice(
         load("can-fd", settings), lambda more: load("can-fd", [*settings, *more])
     )
-    assert any("lumped_delay_ms" in one for one in found.advice)
-    assert not delay_overrides(load("can-fd", [*settings, *found.advice]))
+    assert any("lumped_delay_ms" in override for override in result.advice)
+    assert not delay_overrides(load("can-fd", [*settings, *result.advice]))
 
 
 def test_a_module_on_the_largest_quorum_can_be_analysed():
@@ -87,7 +87,7 @@ def test_a_module_on_the_largest_quorum_can_be_analysed():
     scenario = replace(
         scenario,
         boards=(
-            *(replace(one, lumped_delay_ticks=64) for one in boards),
+            *(replace(board, lumped_delay_ticks=64) for board in boards),
             replace(socket, parent=63),
         ),
         link_names=tuple(f"s{i}" for i in range(65)),
@@ -107,9 +107,9 @@ def test_a_slow_bus_changes_the_stability_verdict():
 
 
 def test_no_stability_is_claimed_if_a_servo_gets_no_data():
-    found = stability(load("paper", ["bus.kind=can"]))
-    assert (found.stable, found.stable_with_elections) == (None, None)
-    assert "knee → ankle" in found.hindrance
+    result = stability(load("paper", ["bus.kind=can"]))
+    assert (result.stable, result.stable_with_elections) == (None, None)
+    assert "knee → ankle" in result.hindrance
 
 
 def test_check_reports_an_overload_and_the_starved_link():

@@ -94,7 +94,7 @@ def test_the_rounds_suffice_when_one_more_byte_misses_the_tick():
         (["election.protocol=quorum", "election.rounds=4"], 169),
     ],
 )
-def test_the_largest_full_frame(settings, size):
+def test_largest_full_frame_size_depends_on_the_scenario(settings, size):
     assert set(largest_frame_sizes(load("paper", settings)).values()) == {size}
 
 

@@ -1,4 +1,4 @@
-"""The linear robot against the plant itself, which it never asks for a derivative of motion."""
+"""The linear model, compared with the plant's integrator, which it does not use."""
 
 from math import radians
 from pathlib import Path
@@ -18,15 +18,15 @@ from tests.decmesh.stability.bodies import four_joints
 SMALL_RAD = 1e-5
 
 
-def body(scenario: Scenario, links_rad: Floats) -> Body:
-    """The plant's own body in a posture."""
+def body(scenario: Scenario, segments_rad: Floats) -> Body:
+    """Return the plant's nonlinear body in a posture."""
     springs = [
-        Spring(own.rest_rad, own.stiffness_nm_rad, own.damping_nm_s_rad)
-        for own in (board.passive for board in scenario.boards)
+        Spring(passive.rest_rad, passive.stiffness_nm_rad, passive.damping_nm_s_rad)
+        for passive in (board.passive for board in scenario.boards)
     ]
     return Body(
         chain_of([board.link for board in scenario.boards]),
-        initial_angles_rad=np.diff(links_rad, prepend=0.0).tolist(),
+        initial_angles_rad=np.diff(segments_rad, prepend=0.0).tolist(),
         tick_s=scenario.run.tick_s,
         substeps=10,
         passive=springs,
@@ -34,8 +34,8 @@ def body(scenario: Scenario, links_rad: Floats) -> Body:
 
 
 @pytest.mark.parametrize("name", ["paper", "human-delay", "four"])
-def test_a_tick_is_that_of_the_body(name: str, tmp_path: Path) -> None:
-    """Each small deviation, of angle, rate or torque, moves both alike."""
+def test_linear_step_matches_the_nonlinear_body(name: str, tmp_path: Path) -> None:
+    """A small deviation of any angle, rate or torque has the same effect on both."""
     scenario = load(four_joints(tmp_path) if name == "four" else name)
     plant, n = linear_plant(scenario), len(scenario.boards)
     for column in range(3 * n):
@@ -45,21 +45,21 @@ def test_a_tick_is_that_of_the_body(name: str, tmp_path: Path) -> None:
         moved.angles_rad, moved.rates_rad_s = state[:n].tolist(), state[n:].tolist()
         moved.step(torques.tolist())
         linear = plant.step @ state + plant.torques @ torques
-        found = np.array([*moved.angles_rad, *moved.rates_rad_s])
-        np.testing.assert_allclose(linear, found, atol=1e-9 * SMALL_RAD**0.5)
+        actual = np.array([*moved.angles_rad, *moved.rates_rad_s])
+        np.testing.assert_allclose(linear, actual, atol=1e-9 * SMALL_RAD**0.5)
 
 
-def sways_rad(boards: tuple[BoardSettings, ...], links_rad: Floats) -> list[float]:
-    """The sway that each board works out from what it hears from above."""
+def sways_rad(boards: tuple[BoardSettings, ...], segments_rad: Floats) -> list[float]:
+    """Return the body sway that each board computes from the data that it receives from above."""
     above: CarriedMass = NOTHING
-    found = []
-    for board, link_rad in zip(reversed(boards), links_rad[::-1], strict=True):
-        above = add_link(board.link, float(link_rad), 0.0, above)
-        found.append(above.sway_rad())
-    return found[::-1]
+    sways = []
+    for board, segment_rad in zip(reversed(boards), segments_rad[::-1], strict=True):
+        above = add_link(board.link, float(segment_rad), 0.0, above)
+        sways.append(above.sway_rad())
+    return sways[::-1]
 
 
-def test_the_sway_is_the_one_that_boards_reckon(tmp_path: Path) -> None:
+def test_linear_sway_matches_the_boards_computation(tmp_path: Path) -> None:
     scenario = load(four_joints(tmp_path))
     plant, n = linear_plant(scenario), len(scenario.boards)
     for joint in range(n):
@@ -70,24 +70,24 @@ def test_the_sway_is_the_one_that_boards_reckon(tmp_path: Path) -> None:
 
 
 def test_the_posture_has_every_variable_at_its_reference() -> None:
-    """Also where the mass of the thigh is in front of it."""
+    """The thigh's centre of mass is offset forward, to cover that case too."""
     references = [f"board.{i}.reference_deg={deg}" for i, deg in enumerate((2, 39, 5))]
     scenario = load("paper", [*references, "board.1.link.com_forward_m=0.05"])
-    links_rad = standing_posture_rad(scenario.boards)
-    sway_rad = sways_rad(scenario.boards, links_rad)[0]
+    segments_rad = standing_posture_rad(scenario.boards)
+    sway_rad = sways_rad(scenario.boards, segments_rad)[0]
     assert sway_rad == pytest.approx(radians(2.0))
-    assert links_rad[1] - links_rad[0] == pytest.approx(radians(39.0))
-    assert links_rad[2] == pytest.approx(radians(5.0))
+    assert segments_rad[1] - segments_rad[0] == pytest.approx(radians(39.0))
+    assert segments_rad[2] == pytest.approx(radians(5.0))
 
 
-def test_a_body_that_leans_is_linear_about_that_posture() -> None:
+def test_leaning_body_is_linearised_about_its_posture() -> None:
     scenario = load("paper", ["board.2.reference_deg=30"])
-    plant, links_rad = linear_plant(scenario), standing_posture_rad(scenario.boards)
-    still = body(scenario, links_rad)
-    hold = still.chain.bias_nm(still.angles_rad, [0.0] * 3)
+    plant, segments_rad = linear_plant(scenario), standing_posture_rad(scenario.boards)
+    at_rest = body(scenario, segments_rad)
+    holding_nm = at_rest.chain.bias_nm(at_rest.angles_rad, [0.0] * 3)
     for joint in range(3):
-        moved = body(scenario, links_rad)
+        moved = body(scenario, segments_rad)
         moved.angles_rad[joint] += SMALL_RAD
-        moved.step(hold)
-        found = np.array(moved.rates_rad_s)
-        np.testing.assert_allclose(plant.step[3:6, joint] * SMALL_RAD, found, rtol=1e-4)
+        moved.step(holding_nm)
+        actual = np.array(moved.rates_rad_s)
+        np.testing.assert_allclose(plant.step[3:6, joint] * SMALL_RAD, actual, rtol=1e-4)

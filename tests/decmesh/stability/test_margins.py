@@ -1,4 +1,4 @@
-"""Margins from the unit circle against the eigenvalues of the whole."""
+"""Margins from the frequency response, compared with the eigenvalues of the closed loop."""
 
 from math import inf
 from pathlib import Path
@@ -22,16 +22,16 @@ def source(name: str, folder: Path) -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["paper", "hardware", "four"])
-def test_roots_that_grow_are_counted_without_their_values(name: str, tmp_path: Path) -> None:
+def test_unstable_root_count_matches_the_eigenvalues(name: str, tmp_path: Path) -> None:
     loop = ClosedLoop(load(source(name, tmp_path)))
     n, mode = len(loop.scenario.boards), loop.modes[0]
-    chance = np.random.default_rng(1)
+    random = np.random.default_rng(1)
     counts = set()
     for _ in range(40):
         tuning = Tuning(
-            np.exp(chance.normal(0.0, 1.0, n)),
-            np.exp(chance.normal(0.0, 1.5, n)),
-            chance.integers(0, 30, n),
+            np.exp(random.normal(0.0, 1.0, n)),
+            np.exp(random.normal(0.0, 1.5, n)),
+            random.integers(0, 30, n),
         )
         roots = np.linalg.eigvals(loop.step(mode, tuning))
         counts.add(count := growing_roots(loop, mode, tuning))
@@ -50,10 +50,10 @@ def test_roots_that_grow_are_counted_without_their_values(name: str, tmp_path: P
         ("four", QUIET),
     ],
 )
-def test_a_stable_loop_is_at_the_edge_where_its_margins_end(
+def test_stability_changes_at_the_reported_margins(
     name: str, settings: list[str], tmp_path: Path
 ) -> None:
-    """One per cent within each bound it is stable, one per cent beyond it is not."""
+    """The loop is stable 1 % inside each bound and unstable 1 % outside it."""
     loop = ClosedLoop(load(source(name, tmp_path), settings))
     scenario, tuning = loop.scenario, loop.tuning
     for board, joint in enumerate(stability(scenario).joints):
@@ -71,13 +71,13 @@ def test_a_stable_loop_is_at_the_edge_where_its_margins_end(
                     assert stable(loop, changed) is (step > 0.0)
         assert joint.delay_s_max is not None
         ticks = round(joint.delay_s_max / scenario.run.tick_s) - tuning.delay_ticks[board]
-        for further, stands in ((0, True), (1, False)):
+        for further, expected in ((0, True), (1, False)):
             delays = tuning.delay_ticks + ((ticks + further) * unit).astype(np.int64)
-            assert stable(loop, tuning._replace(delay_ticks=delays)) is stands
+            assert stable(loop, tuning._replace(delay_ticks=delays)) is expected
 
 
-def test_without_an_integral_a_servo_that_is_too_weak_has_an_edge_at_rest(tmp_path: Path) -> None:
-    """K_p = m g h / (m g h + ...): a static balance, on the circle at z = 1."""
+def test_lower_gain_margin_without_an_integral_is_the_static_balance(tmp_path: Path) -> None:
+    """The lower gain margin is m g h / K_p: the static balance, with a root at z = 1."""
     loop = ClosedLoop(load(four_joints(tmp_path), QUIET))
     edges = joint_edges(loop, loop.modes[0])
     assert max(edge for edge in edges[0].gains if edge < 1.0) == pytest.approx(763.734 / 800.0)

@@ -1,4 +1,4 @@
-"""What would make a loop stable, and how it is said."""
+"""Stability verdicts, stabilising ranges, and their text."""
 
 from pathlib import Path
 
@@ -20,82 +20,80 @@ def kd(*values: float) -> list[str]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", available(emulated=True))
-def test_every_scenario_that_comes_with_it_is_stable(name: str) -> None:
-    """Unless its controller is somebody's own, or is not linear, which is said."""
-    found = stability(load(name))
+def test_every_built_in_scenario_is_stable(name: str) -> None:
+    """Scenarios with a custom controller or nonlinear estimators get a reason instead."""
+    result = stability(load(name))
     if name == "computed-torque":
-        assert found.stable is None
-        assert "hip" in str(found.hindrance)
+        assert result.stable is None
+        assert "hip" in str(result.hindrance)
     elif name == "dec-pendulum":
-        assert found.stable is None
-        assert "ankle" in str(found.hindrance)
+        assert result.stable is None
+        assert "ankle" in str(result.hindrance)
     else:
-        assert found.stable is True
+        assert result.stable is True
 
 
 @pytest.mark.slow
-def test_one_gain_eight_times_as_high_is_named_with_its_bounds() -> None:
+def test_excessive_kd_is_named_with_its_stable_range() -> None:
     scenario = load("paper", CHATTERS)
-    found = stability(scenario)
-    line = verdict(scenario, found)
-    assert found.culprit == "hip"
+    result = stability(scenario)
+    line = verdict(scenario, result)
+    assert result.culprit == "hip"
     assert line.startswith("loop not stable: hip oscillates at 28 Hz")
     assert "13.1 ms" in line
     assert "board.2.servo.kd_nm_s_rad between 0.412 and 61.1" in line
     assert line.endswith("or board.2.lumped_delay_ms of at most 4")
-    assert [joint.bounded for joint in found.joints] == [False, False, True]
+    assert [joint.bounded for joint in result.joints] == [False, False, True]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("change", "stands"), [(0.99, True), (1.01, False)])
-def test_the_bounds_of_a_loop_that_is_not_stable_are_its_edges(
-    change: float, *, stands: bool
-) -> None:
-    found = stability(load("paper", CHATTERS)).joints[2]
-    assert found.kd_nm_s_rad is not None
-    high = found.kd_nm_s_rad.high * change
-    assert stability(load("paper", kd(116.49, 16.55, high))).stable is stands
+@pytest.mark.parametrize(("change", "expected"), [(0.99, True), (1.01, False)])
+def test_suggested_kd_bound_is_the_stability_limit(change: float, *, expected: bool) -> None:
+    hip = stability(load("paper", CHATTERS)).joints[2]
+    assert hip.kd_nm_s_rad is not None
+    high = hip.kd_nm_s_rad.high * change
+    assert stability(load("paper", kd(116.49, 16.55, high))).stable is expected
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("delay_ms", "stands"), [(4, True), (5, False)])
-def test_so_is_the_delay(delay_ms: int, *, stands: bool) -> None:
+@pytest.mark.parametrize(("delay_ms", "expected"), [(4, True), (5, False)])
+def test_suggested_delay_is_the_stability_limit(delay_ms: int, *, expected: bool) -> None:
     settings = [*CHATTERS, f"board.2.lumped_delay_ms={delay_ms}"]
-    assert stability(load("paper", settings)).stable is stands
+    assert stability(load("paper", settings)).stable is expected
 
 
 @pytest.mark.slow
-def test_guessed_gains_of_four_joints_are_too_much_for_the_knee(tmp_path: Path) -> None:
+def test_untuned_gains_of_four_joints_destabilise_the_knee(tmp_path: Path) -> None:
     scenario = load(four_joints(tmp_path))
-    found = stability(scenario)
-    assert (found.stable, found.culprit) == (False, "knee")
-    assert "board.1.servo.kd_nm_s_rad below 28.5" in verdict(scenario, found)
+    result = stability(scenario)
+    assert (result.stable, result.culprit) == (False, "knee")
+    assert "board.1.servo.kd_nm_s_rad below 28.5" in verdict(scenario, result)
 
 
 @pytest.mark.slow
-def test_where_no_one_joint_is_to_blame_all_are_lowered(tmp_path: Path) -> None:
+def test_all_dampings_are_lowered_if_no_single_joint_suffices(tmp_path: Path) -> None:
     source, values = four_joints(tmp_path), (1200.0, 500.0, 500.0, 10.0)
     scenario = load(source, kd(*values))
-    found = stability(scenario)
-    assert not any(joint.bounded for joint in found.joints)
-    assert found.kd_factor is not None
-    assert stability(load(source, kd(*(found.kd_factor * value for value in values)))).stable
+    result = stability(scenario)
+    assert not any(joint.bounded for joint in result.joints)
+    assert result.kd_factor is not None
+    assert stability(load(source, kd(*(result.kd_factor * value for value in values)))).stable
 
 
 @pytest.mark.slow
-def test_where_no_damping_will_do_gains_come_from_the_body() -> None:
+def test_gains_are_derived_from_the_body_if_no_damping_suffices() -> None:
     weak = [f"board.0.servo.{gain}=10" for gain in ("kp_nm_rad", "load_stiffness_nm_rad")]
     scenario = load("paper", weak)
-    found = stability(scenario)
-    assert found.derived is not None
-    assert found.derived.kp_nm_rad == pytest.approx((465.98, 245.25, 73.57), rel=1e-3)
+    result = stability(scenario)
+    assert result.derived is not None
+    assert result.derived.kp_nm_rad == pytest.approx((465.98, 245.25, 73.57), rel=1e-3)
     kp = [
         f"board.{i}.servo.{gain}={value!r}"
-        for i, value in enumerate(found.derived.kp_nm_rad)
+        for i, value in enumerate(result.derived.kp_nm_rad)
         for gain in ("kp_nm_rad", "load_stiffness_nm_rad")
     ]
-    assert stability(load("paper", [*kp, *kd(*found.derived.kd_nm_s_rad)])).stable
-    assert "339 ms" in verdict(scenario, found)
+    assert stability(load("paper", [*kp, *kd(*result.derived.kd_nm_s_rad)])).stable
+    assert "339 ms" in verdict(scenario, result)
 
 
 @pytest.mark.slow
@@ -115,27 +113,27 @@ def test_delays_at_their_minimum_are_not_reported_as_too_long() -> None:
 
 
 @pytest.mark.slow
-def test_a_delay_alone_can_be_to_blame() -> None:
+def test_shorter_delay_is_the_only_remedy_for_an_excessive_one() -> None:
     scenario = load("paper", ["board.0.lumped_delay_ms=300"])
     line = verdict(scenario, stability(scenario))
     assert line.endswith(" stable with board.0.lumped_delay_ms of at most 123")
 
 
-def test_a_state_that_is_too_large_is_not_judged() -> None:
+def test_model_with_too_many_states_is_not_analysed() -> None:
     scenario = load("paper", ["board.0.lumped_delay_ms=2000"])
     line = verdict(scenario, stability(scenario))
     assert "2,029" in line
     assert "1,000" in line
 
 
-def test_nor_are_numbers_too_far_apart_to_compute_with() -> None:
-    """No file can have them: a plain `Scenario` can."""
+def test_ill_conditioned_model_is_not_analysed() -> None:
+    """A scenario file cannot contain such values, but a `Scenario` object can."""
     scenario = load("paper")
     stiff = structs.replace(scenario.boards[0].passive, damping_nm_s_rad=1e300)
     ankle = structs.replace(scenario.boards[0], passive=stiff)
-    found = stability(structs.replace(scenario, boards=(ankle, *scenario.boards[1:])))
-    assert found.stable is None
-    assert "ill-conditioned" in str(found.hindrance)
+    result = stability(structs.replace(scenario, boards=(ankle, *scenario.boards[1:])))
+    assert result.stable is None
+    assert "ill-conditioned" in str(result.hindrance)
 
 
 def test_the_table_has_a_row_for_each_joint() -> None:

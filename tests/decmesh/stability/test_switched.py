@@ -42,8 +42,10 @@ def test_the_model_elects_the_same_boards_as_the_firmware(settings):
     scenario = load("paper", [*BENT, "run.duration_s=2", *settings])
     period, rounds = scenario.election.period_ticks, scenario.election.rounds
     records, _ = run_twin(scenario)
-    latches = [one for one in records if one.tick > 0 and one.tick % period == rounds]
-    actual = [[decode(TorqueFrame, frame).enabled for frame in one.answers] for one in latches]
+    latches = [record for record in records if record.tick > 0 and record.tick % period == rounds]
+    actual = [
+        [decode(TorqueFrame, frame).enabled for frame in record.answers] for record in latches
+    ]
     system = SwitchedLoop(ClosedLoop(scenario))
     start = system.at_rest(np.array([records[0].angles_rad]))
     epochs = system.epochs(start, deliveries(scenario, scenario.standing_links))
@@ -51,7 +53,7 @@ def test_the_model_elects_the_same_boards_as_the_firmware(settings):
     assert modelled == actual
 
 
-def test_the_growth_rate_is_that_of_a_run():
+def test_growth_rate_matches_a_run():
     scenario = load("paper", [*RATCHET, "board.*.initial_deg=1e-6", "run.duration_s=10"])
     sizes = [max(map(abs, record.angles_rad)) for record in run_twin(scenario)[0]]
     rate = log(max(sizes[-2000:]) / max(sizes[-7000:-5000])) / 5.0
@@ -76,9 +78,9 @@ def test_random_bodies_converge_exactly_if_judged_stable(seed):
     ],
 )
 def test_no_verdict_outside_the_model(name, settings, fact):
-    found = switched_stability(load(name, settings, lambda _source: False))
-    assert found.stable is None
-    assert fact in found.basis
+    result = switched_stability(load(name, settings, lambda _source: False))
+    assert result.stable is None
+    assert fact in result.basis
 
 
 def test_the_verdict_is_deterministic_and_ignores_the_initial_posture():
