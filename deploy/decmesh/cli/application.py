@@ -1,4 +1,4 @@
-"""The command line: `decmesh --help` is its guide."""
+"""The Typer application: command registration, error handling and exit codes."""
 
 import sys
 from collections.abc import Sequence
@@ -8,26 +8,24 @@ from typing import Annotated, Any, NoReturn
 import typer
 from typer.core import TyperGroup
 
-from decmesh.cli import conform as conform_cli
-from decmesh.cli import deploy as deploy_cli
-from decmesh.cli import firmware as firmware_cli
-from decmesh.cli import import_robot as import_cli
-from decmesh.cli import keys as keys_cli
-from decmesh.cli import live_page as live_page_cli
-from decmesh.cli import measure as measure_cli
-from decmesh.cli import new as new_cli
-from decmesh.cli import recordings as recording_cli
-from decmesh.cli import report as report_cli
-from decmesh.cli import run as run_cli
-from decmesh.cli import scenarios as scenario_cli
-from decmesh.cli import study as study_cli
-from decmesh.cli import top as top_cli
-from decmesh.cli import tune as tune_cli
-from decmesh.cli.control import body as live_body_cli
-from decmesh.cli.control import cable as cable_cli
-from decmesh.cli.control import faults as live_cli
-from decmesh.cli.control import pace as live_pace_cli
-from decmesh.cli.control import stimuli as live_stimulus_cli
+from decmesh.cli import (
+    conform,
+    deploy,
+    firmware,
+    import_robot,
+    keys,
+    live_page,
+    measure,
+    new,
+    recordings,
+    report,
+    run,
+    scenarios,
+    study,
+    top,
+    tune,
+)
+from decmesh.cli.control import body, cable, faults, pace, stimuli
 from decmesh.cli.terminal import JsonOption, out, print_json, say
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
@@ -80,12 +78,12 @@ app = typer.Typer(
     help=GUIDE,
     epilog="For the options of a command and an example: decmesh run --help",
 )
-app.add_typer(study_cli.app, name="study", rich_help_panel=MEASURE)
-app.add_typer(measure_cli.app, name="measure", rich_help_panel=MEASURE)
+app.add_typer(study.app, name="study", rich_help_panel=MEASURE)
+app.add_typer(measure.app, name="measure", rich_help_panel=MEASURE)
 
 
-def _tell_version(wanted: bool) -> None:
-    if wanted:
+def _tell_version(requested: bool) -> None:
+    if requested:
         print(f"decmesh {RELEASE}")
         raise typer.Exit
 
@@ -99,21 +97,21 @@ def about(
         ),
     ] = False,
 ) -> None:
-    """Options of `decmesh` itself; its help is `GUIDE`."""
+    """Declare the options of `decmesh` itself. Its help text is `GUIDE`."""
 
 
-def app_for(words: Sequence[str]) -> typer.Typer:
-    """The command line with nothing but the command that these words begin with, if they do.
+def app_for(argv: Sequence[str]) -> typer.Typer:
+    """Return the application reduced to the command that `argv` names, or else the whole of it.
 
-    To read the options of all commands takes longer than most of them do.
+    Building the options of all commands takes longer than running most of them.
     """
-    commands = [one for one in app.registered_commands if _name(one) in words[:1]]
-    groups = [one for one in app.registered_groups if one.name in words[:1]]
+    commands = [command for command in app.registered_commands if _name(command) in argv[:1]]
+    groups = [group for group in app.registered_groups if group.name in argv[:1]]
     if not commands and not groups:
         return app
-    narrow = copy(app)
-    narrow.registered_commands, narrow.registered_groups = commands, groups
-    return narrow
+    reduced = copy(app)
+    reduced.registered_commands, reduced.registered_groups = commands, groups
+    return reduced
 
 
 def _name(command: Any) -> str:
@@ -121,7 +119,7 @@ def _name(command: Any) -> str:
 
 
 def main() -> NoReturn:
-    """Run the command line; every way out is an exit code and at most one line per complaint."""
+    """Run the command line and exit with its code. Each error is printed as one line."""
     try:
         stop_on_signals()
         code: int = app_for(sys.argv[1:])(prog_name="decmesh", standalone_mode=False) or ExitCode.OK
@@ -137,7 +135,7 @@ def main() -> NoReturn:
     except StoppedError:
         code = ExitCode.STOPPED
         print("stopped", file=sys.stderr)
-    ignore_signals()  # It is over.
+    ignore_signals()  # The command has finished.
     sys.exit(code)
 
 
@@ -150,43 +148,43 @@ def doctor(as_json: JsonOption = False) -> None:
 
     Example: decmesh doctor
     """
-    from decmesh.cli import doctor as doctors
+    from decmesh.cli import doctor as diagnosis
 
-    checks = doctors.examine()
+    checks = diagnosis.examine()
     if as_json:
-        print_json({"fit": doctors.fit(checks), "checks": checks})
+        print_json({"fit": diagnosis.fit(checks), "checks": checks})
     else:
-        out.print(doctors.report(checks), highlight=False)
-    raise typer.Exit(ExitCode.OK if doctors.fit(checks) else ExitCode.UNFIT)
+        out.print(diagnosis.report(checks), highlight=False)
+    raise typer.Exit(ExitCode.OK if diagnosis.fit(checks) else ExitCode.UNFIT)
 
 
-app.command(rich_help_panel=MEASURE)(conform_cli.conform)
-app.command(rich_help_panel=MEASURE)(firmware_cli.firmware)
-for watching in (live_page_cli.live, top_cli.top):
-    app.command(rich_help_panel=LIVE)(watching)
+app.command(rich_help_panel=MEASURE)(conform.conform)
+app.command(rich_help_panel=MEASURE)(firmware.firmware)
+for viewer in (live_page.live, top.top):
+    app.command(rich_help_panel=LIVE)(viewer)
 for panel, commands in (
-    (RUN, run_cli.ALL),
-    (SCENARIOS, (*scenario_cli.ALL, new_cli.new, tune_cli.tune, keys_cli.keys, deploy_cli.deploy)),
-    ("Recordings", (*recording_cli.ALL, report_cli.report)),
+    (RUN, run.ALL),
+    (SCENARIOS, (*scenarios.ALL, new.new, tune.tune, keys.keys, deploy.deploy)),
+    ("Recordings", (*recordings.ALL, report.report)),
 ):
     for command in commands:
         app.command(rich_help_panel=panel)(command)
-app.command("import", rich_help_panel=SCENARIOS)(import_cli.import_robot)  # No name in Python.
-for live_command in (
-    *live_cli.ALL,
-    cable_cli.cable_loss,
-    *live_stimulus_cli.ALL,
-    *live_body_cli.ALL,
-    *live_pace_cli.ALL,
+app.command("import", rich_help_panel=SCENARIOS)(import_robot.import_robot)  # A Python keyword.
+for control_command in (
+    *faults.ALL,
+    cable.cable_loss,
+    *stimuli.ALL,
+    *body.ALL,
+    *pace.ALL,
 ):
     app.command(
         rich_help_panel=LIVE,
-        context_settings={"ignore_unknown_options": True},  # A push of -20N is no option.
-    )(live_command)
+        context_settings={"ignore_unknown_options": True},  # `-20N` is a force, not an option.
+    )(control_command)
 
 
 def _explain(error: Any) -> None:
-    """Say in one line what is wrong with what was typed, and where to read on."""
+    """Print a usage error as one line, with a pointer to the command's help."""
     context = getattr(error, "ctx", None)
     command = "decmesh" if context is None else context.command_path
     line = " ".join(error.format_message().replace("Value error, ", "").split())

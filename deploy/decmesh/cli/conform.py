@@ -1,4 +1,4 @@
-"""`decmesh conform`: whether a program is a board by the specification."""
+"""`decmesh conform`: test a board program against the wire specification."""
 
 import shlex
 from functools import partial
@@ -78,17 +78,17 @@ def conform(
     within_s = None if within is None else quantity(within, "time")
     clauses = asked_for(Role(role))
     runs = run_clauses(robot, ticks) if role == Role.WHOLE and ticks else []
-    exam = _examination(robot, command, tolerance, timed=within is not None)
+    suite = _examination(robot, command, tolerance, timed=within is not None)
     try:
         with progress("conform", len(clauses) + len(runs), "left") as advance:
-            for _verdict in exam.examine(clauses, runs):
+            for _verdict in suite.examine(clauses, runs):
                 advance(1)
     except (NoProgramError, NoPortsError) as error:
         raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
-    exam.time(within_s)
+    suite.time(within_s)
 
-    _tell(exam, joint, junit, as_json=as_json)
-    raise typer.Exit(ExitCode.FAILED if exam.failed else ExitCode.OK)
+    _tell(suite, joint, junit, as_json=as_json)
+    raise typer.Exit(ExitCode.FAILED if suite.failed else ExitCode.OK)
 
 
 def _examination(
@@ -100,35 +100,35 @@ def _examination(
     if not is_firmware(command):
         return Examination(robot, partial(_perform, _words(command)), tolerance=tolerance)
     if timed:
-        line = "an emulated chip has no response time; measure its load with [board.mcu]"
-        raise typer.BadParameter(line, param_hint="--within")
+        message = "an emulated chip has no response time; measure its load with [board.mcu]"
+        raise typer.BadParameter(message, param_hint="--within")
     return FirmwareExamination(robot, Path(command), tolerance=tolerance)
 
 
-def _tell(exam: "Examination", joint: str, junit: Path | None, *, as_json: bool) -> None:
+def _tell(suite: "Examination", joint: str, junit: Path | None, *, as_json: bool) -> None:
     from decmesh.conformance import report
 
     def write() -> list[Path]:
         if junit is None:
             return []
-        report.write_junit(exam.verdicts, junit, name=f"decmesh conform {joint}")
+        report.write_junit(suite.verdicts, junit, name=f"decmesh conform {joint}")
         return [junit]
 
-    shown = report.verdict_table(exam.verdicts), report.summed_up(exam)
-    tell(report.facts(exam), shown, write, as_json=as_json)
+    renderables = report.verdict_table(suite.verdicts), report.summed_up(suite)
+    tell(report.facts(suite), renderables, write, as_json=as_json)
 
 
 def _robot(scenario: str, settings: list[str], joint: str) -> "ScriptedRobot":
     from decmesh.conformance.script_builders import ScriptedRobot
     from decmesh.scenario.load import load
 
-    whole = load(scenario, settings)
-    if joint not in whole.joints:
-        known = ", ".join(whole.joints)
+    resolved = load(scenario, settings)
+    if joint not in resolved.joints:
+        choices = ", ".join(resolved.joints)
         raise typer.BadParameter(
-            f"unknown joint {joint!r}; choose from {known}", param_hint="--joint"
+            f"unknown joint {joint!r}; choose from {choices}", param_hint="--joint"
         )
-    if whole.realtime is not None:
+    if resolved.realtime is not None:
         raise typer.BadParameter(
             f"{scenario} is a realtime scenario; conformance tests need lockstep",
             param_hint="--scenario",

@@ -1,4 +1,4 @@
-"""The command `decmesh deploy`: a folder for each host of a robot."""
+"""`decmesh deploy`: write a folder for each host of a robot."""
 
 from datetime import UTC, datetime
 from pathlib import Path
@@ -15,8 +15,8 @@ from decmesh.cli.terminal import (
     print_files,
     print_json,
     say,
-    writing,
 )
+from decmesh.failure import writing
 from protocol.process.streams import one_line
 
 if TYPE_CHECKING:
@@ -49,9 +49,9 @@ def deploy(
     placed = parts.placed(loaded)
     keys = parts.keys_of(placed, now=datetime.now(UTC), valid_days=VALID_DAYS)
     with writing(folder, "--to"):
-        divided = parts.parts(placed, keys)
-        files = folders.write(placed, divided, folder)
-    warnings = list(dict.fromkeys(line for part in divided for line in part.warnings))
+        host_parts = parts.parts(placed, keys)
+        files = folders.write(placed, host_parts, folder)
+    warnings = list(dict.fromkeys(line for part in host_parts for line in part.warnings))
     obstacle = compose.compose_obstacle(placed)
     if obstacle is not None:
         fix = "for containers, deploy a scenario without addresses"
@@ -74,7 +74,7 @@ def deploy(
 
 
 def _rounding_note(scenario: "Scenario", *, resolved: bool) -> str:
-    """Warn about platform arithmetic, with the remedy that this scenario accepts."""
+    """Return the warning about platform arithmetic, with a remedy that suits the scenario."""
     problem = "hosts with different C libraries or processors may round differently"
     if scenario.run.free_foot:
         return f"{problem}; the MuJoCo engine has no portable arithmetic, so use identical hosts"

@@ -1,4 +1,4 @@
-"""Is this machine fit for decmesh? `decmesh doctor` looks, and says what to do where it is not."""
+"""`decmesh doctor`: run all checks of this machine and format the results."""
 
 import platform
 from collections.abc import Iterator, Sequence
@@ -8,7 +8,7 @@ from rich.console import Group
 from rich.table import Table
 from rich.text import Text
 
-from decmesh.cli import doctor_checks as look
+from decmesh.cli import doctor_checks
 from decmesh.cli.doctor_checks import Check
 from decmesh.failure import FailedError
 from decmesh.launch import machine, rigs
@@ -26,30 +26,33 @@ ENDS = {
 
 
 def examine() -> list[Check]:
-    """Look at everything."""
-    wanted = look.needs()
+    """Run all checks."""
+    requirements = doctor_checks.needs()
     return [
-        look.python(wanted.python, platform.python_version()),
-        *(look.package(name, least) for name, least in wanted.packages.items()),
-        look.own_packages(),
-        look.boards_in_c(),
-        look.firmware_tools(),
-        look.cores(machine.cores()),
-        look.memory(machine.free_memory_mb()),
-        look.loopback(),
-        look.clock(),
-        look.folder("run folder", RUNS, "change to a writable folder, or use --out"),
+        doctor_checks.python(requirements.python, platform.python_version()),
+        *(
+            doctor_checks.package(name, min_version)
+            for name, min_version in requirements.packages.items()
+        ),
+        doctor_checks.own_packages(),
+        doctor_checks.boards_in_c(),
+        doctor_checks.firmware_tools(),
+        doctor_checks.cores(machine.cores()),
+        doctor_checks.memory(machine.free_memory_mb()),
+        doctor_checks.loopback(),
+        doctor_checks.clock(),
+        doctor_checks.folder("run folder", RUNS, "change to a writable folder, or use --out"),
         *_network(),
     ]
 
 
 def fit(checks: Sequence[Check]) -> bool:
-    """Whether nothing was found that keeps a robot from running."""
+    """Return whether no check found a problem that prevents a robot from running."""
     return all(check.verdict != "wrong" for check in checks)
 
 
 def report(checks: Sequence[Check]) -> Group:
-    """Write down what was found, what to do about it, and what follows."""
+    """Return a table of the results and their fixes, followed by a conclusion."""
     table = Table.grid(padding=(0, 2, 0, 0))
     for check in checks:
         style = STYLES[check.verdict]
@@ -62,21 +65,21 @@ def report(checks: Sequence[Check]) -> Group:
 
 
 def _network() -> Iterator[Check]:
-    """What a robot would be placed with: its folder, ports and a connection."""
+    """Check the rig folder, leftovers of earlier runs, the ports and a Zenoh connection."""
     try:
-        yield look.folder(
+        yield doctor_checks.folder(
             "rig folder", rigs.folder(), "set XDG_RUNTIME_DIR to a folder that you own"
         )
-        yield look.rig_files()
-        yield look.processes()
+        yield doctor_checks.rig_files()
+        yield doctor_checks.processes()
         scenario = load(SCENARIO)
         rig = scenario.rig
         with rigs.claim(scenario, Path()) as placed:
-            free = placed.rig.base_port
-            yield look.ports(rig.base_port, free, len(scenario.joints) + 1)
-            yield look.zenoh(rig.host, free)
+            free_port = placed.rig.base_port
+            yield doctor_checks.ports(rig.base_port, free_port, len(scenario.joints) + 1)
+            yield doctor_checks.zenoh(rig.host, free_port)
     except rigs.NoPortsError as error:
         yield Check("ports", "wrong", str(error), "stop the programs that use these ports")
     except FailedError as error:
-        found, _, do = str(error).partition("; ")
-        yield Check("rig folder", "wrong", found, do)
+        problem, _, fix = str(error).partition("; ")
+        yield Check("rig folder", "wrong", problem, fix)

@@ -1,8 +1,8 @@
-"""The single looks of `decmesh doctor`, each at one thing of this machine.
+"""The individual checks of `decmesh doctor`.
 
-Rule 1: a look leaves nothing behind, ends by itself, and never raises.
-Rule 2: `wrong` keeps a robot from running; `mind` does not, but is worth knowing.
-Rule 3: what was found is in plain words, and what is not right comes with what to do about it.
+1. A check leaves nothing behind, always terminates and never raises.
+2. The verdict `wrong` is an error that prevents a robot from running; `mind` is a warning.
+3. Results are in plain language, and every error or warning comes with a fix.
 """
 
 import os
@@ -32,7 +32,7 @@ from protocol.process.streams import child_environment
 Verdict = Literal["ok", "mind", "wrong"]
 ROOT = Path(__file__).parents[3]
 MEMORY_MB = 400
-"""Of a robot with three boards, its launcher, and figures at the end."""
+"""Memory needed for a robot with three boards, its launcher and the final figures."""
 ECHO_WITHIN_S = 20.0
 RESOLUTION_S = 1e-3
 NAPS, NAP_S, LATE_S = 15, 1e-3, 5e-3
@@ -40,73 +40,77 @@ PROCESSES = ("plant_server", "module_agent", "module_agent.process.elector_runti
 
 
 class Check(NamedTuple):
-    """What one look found."""
+    """The result of one check. The field names are the keys in `decmesh doctor --json`."""
 
     about: str
     verdict: Verdict
     found: str
     do: str = ""
-    """What to do about it, if it is not ok."""
+    """The suggested fix; empty if the verdict is `ok`."""
 
 
 class Needs(NamedTuple):
-    """What the project asks for."""
+    """The minimum versions that the project requires."""
 
     python: str
     packages: dict[str, str]
-    """The least version of each, by name."""
+    """Minimum version by package name."""
 
 
 def needs() -> Needs:
-    """Read what `pyproject.toml` asks for; where that is not at hand, what was installed by it."""
+    """Read the requirements from `pyproject.toml`, or else from the installed metadata."""
     file = ROOT / "pyproject.toml"
     if file.is_file():
         project = tomllib.loads(file.read_text(encoding="utf-8"))["project"]
         python, lines = project["requires-python"], project["dependencies"]
     else:
-        about = metadata("decmesh")
-        python, lines = about["Requires-Python"], about.get_all("Requires-Dist") or []
-    found = [re.match(r"([\w.-]+)\s*>=\s*([\w.]+)", line) for line in lines if "extra" not in line]
-    return Needs(python.removeprefix(">="), {match[1]: match[2] for match in found if match})
+        installed = metadata("decmesh")
+        python, lines = installed["Requires-Python"], installed.get_all("Requires-Dist") or []
+    matches = [
+        re.match(r"([\w.-]+)\s*>=\s*([\w.]+)", line) for line in lines if "extra" not in line
+    ]
+    return Needs(python.removeprefix(">="), {match[1]: match[2] for match in matches if match})
 
 
-def python(wanted: str, found: str) -> Check:
-    """Whether this Python is new enough."""
-    if _numbers(found) >= _numbers(wanted):
-        return Check("Python", "ok", found)
-    return Check("Python", "wrong", f"{found}, needs {wanted}", f"install Python {wanted} or newer")
+def python(required: str, installed: str) -> Check:
+    """Check that the Python version is recent enough."""
+    if _numbers(installed) >= _numbers(required):
+        return Check("Python", "ok", installed)
+    return Check(
+        "Python", "wrong", f"{installed}, needs {required}", f"install Python {required} or newer"
+    )
 
 
-def package(name: str, wanted: str, version_of: Callable[[str], str] = version) -> Check:
-    """Whether a package is here, and new enough."""
-    install = f"pip install '{name}>={wanted}'"
+def package(name: str, required: str, version_of: Callable[[str], str] = version) -> Check:
+    """Check that a package is installed and recent enough."""
+    install = f"pip install '{name}>={required}'"
     try:
-        found = version_of(name)
+        installed = version_of(name)
     except PackageNotFoundError:
         return Check(name, "wrong", "not installed", install)
-    if _numbers(found) >= _numbers(wanted):
-        return Check(name, "ok", found)
-    return Check(name, "wrong", f"{found}, needs {wanted}", install)
+    if _numbers(installed) >= _numbers(required):
+        return Check(name, "ok", installed)
+    return Check(name, "wrong", f"{installed}, needs {required}", install)
 
 
 def own_packages() -> Check:
-    """Whether no other project's packages stand under the names of ours."""
-    for name, place in packages.strangers().items():
-        what, _, do = packages.complaint(name, place).partition("; ")
-        return Check("own packages", "wrong", what, do)
+    """Check that no other module shadows one of decmesh's packages."""
+    for name, location in packages.strangers().items():
+        problem, _, fix = packages.complaint(name, location).partition("; ")
+        return Check("own packages", "wrong", problem, fix)
     return Check("own packages", "ok", ", ".join(packages.NAMES))
 
 
 def boards_in_c(*, there: bool = THERE) -> Check:
-    """Whether our own boards run in C. They do the same either way."""
+    """Check that the C firmware is compiled. This affects only the speed of a run."""
     if there:
         return Check("boards in C", "ok", "compiled")
-    how = "for faster runs, install a C compiler and reinstall decmesh"
-    return Check("boards in C", "mind", "not compiled; boards run in Python", how)
+    fix = "for faster runs, install a C compiler and reinstall decmesh"
+    return Check("boards in C", "mind", "not compiled; boards run in Python", fix)
 
 
 def firmware_tools() -> Check:
-    """Whether Cortex-M firmware can be built and emulated. Only `[board.mcu]` needs that."""
+    """Check that Cortex-M firmware can be built and emulated. Only `[board.mcu]` needs this."""
     try:
         require_extra()
         return Check("firmware", "ok", find_compiler())
@@ -115,62 +119,65 @@ def firmware_tools() -> Check:
 
 
 def cores(count: int) -> Check:
-    """Whether processes can run at the same time."""
+    """Check that processes can run in parallel."""
     if count > 1:
         return Check("cores", "ok", str(count))
     return Check("cores", "mind", "1", "use more cores for faster runs; results are not affected")
 
 
 def memory(free_mb: int | None) -> Check:
-    """Whether a robot fits into memory."""
+    """Check that there is enough free memory for a robot."""
     if free_mb is None:
         return Check("memory", "mind", "unknown", "mount /proc")
     if free_mb >= MEMORY_MB:
         return Check("memory", "ok", f"{free_mb:,} MB free")
-    found = f"{free_mb:,} MB free; a run needs about {MEMORY_MB} MB"
+    message = f"{free_mb:,} MB free; a run needs about {MEMORY_MB} MB"
     return Check(
-        "memory", "mind", found, "close other programs, or use --twin to run in one process"
+        "memory", "mind", message, "close other programs, or use --twin to run in one process"
     )
 
 
 def loopback() -> Check:
-    """Whether two sockets on this machine hear each other."""
+    """Check that two sockets on this machine can exchange data."""
     try:
         with (
             socket.create_server(("127.0.0.1", 0)) as server,
-            socket.create_connection(server.getsockname(), timeout=2.0) as one,
+            socket.create_connection(server.getsockname(), timeout=2.0) as client,
         ):
             server.settimeout(2.0)
-            other, _ = server.accept()
-            with other:
-                other.settimeout(2.0)
-                one.sendall(b"?")
-                heard = other.recv(1)
+            peer, _ = server.accept()
+            with peer:
+                peer.settimeout(2.0)
+                client.sendall(b"?")
+                received = peer.recv(1)
     except OSError as error:
-        do = "check the firewall and that the loopback interface is up"
-        return Check("loopback", "wrong", f"127.0.0.1: {error}", do)
-    assert heard == b"?"
+        fix = "check the firewall and that the loopback interface is up"
+        return Check("loopback", "wrong", f"127.0.0.1: {error}", fix)
+    assert received == b"?"
     return Check("loopback", "ok", "127.0.0.1 is reachable")
 
 
-def ports(wanted: int, free: int, count: int) -> Check:
-    """Whether the ports are free that a scenario names, or others near them."""
+def ports(base_port: int, free_port: int, count: int) -> Check:
+    """Check that the scenario's ports are free; otherwise report the range used instead."""
     last = count - 1
-    if free == wanted:
-        return Check("ports", "ok", f"{wanted} to {wanted + last} are free")
-    found = f"{wanted} to {wanted + last} are in use; decmesh run will use {free} to {free + last}"
+    if free_port == base_port:
+        return Check("ports", "ok", f"{base_port} to {base_port + last} are free")
+    message = (
+        f"{base_port} to {base_port + last} are in use; decmesh run will use {free_port} to"
+        f" {free_port + last}"
+    )
     return Check(
         "ports",
         "mind",
-        found,
-        f"pass --set rig.base_port={free} to every process that you start manually",
+        message,
+        f"pass --set rig.base_port={free_port} to every process that you start manually",
     )
 
 
 def zenoh(host: str, port: int) -> Check:
-    """Whether Zenoh carries a message from one session to another, within a bound."""
+    """Check that Zenoh delivers a message between two sessions within a timeout."""
     command = module_command("decmesh.launch.zenoh_echo", host, str(port))
-    do = "reinstall it: pip install --force-reinstall eclipse-zenoh"
+    fix = "reinstall it: pip install --force-reinstall eclipse-zenoh"
     try:
         echo = subprocess.run(
             command,
@@ -181,85 +188,90 @@ def zenoh(host: str, port: int) -> Check:
             timeout=ECHO_WITHIN_S,
         )
     except subprocess.TimeoutExpired:
-        return Check("Zenoh", "wrong", f"no message received within {ECHO_WITHIN_S:g} s", do)
+        return Check("Zenoh", "wrong", f"no message received within {ECHO_WITHIN_S:g} s", fix)
     if echo.returncode == 0:
         return Check("Zenoh", "ok", f"a message between two sessions took {echo.stdout.strip()} ms")
-    said = (echo.stdout + echo.stderr).strip().splitlines() or [
+    output = (echo.stdout + echo.stderr).strip().splitlines() or [
         f"the test exited with code {echo.returncode}"
     ]
-    return Check("Zenoh", "wrong", re.sub(r" at /\S+$", "", said[-1]), do)
+    return Check("Zenoh", "wrong", re.sub(r" at /\S+$", "", output[-1]), fix)
 
 
-def folder(about: str, path: Path, do: str) -> Check:
-    """Whether files can be written to a folder, or to where it would be made."""
-    there = next(place for place in (path, *path.absolute().parents) if place.exists())
+def folder(label: str, path: Path, fix: str) -> Check:
+    """Check that a folder, or else its nearest existing parent, is writable."""
+    existing = next(ancestor for ancestor in (path, *path.absolute().parents) if ancestor.exists())
     try:
-        with tempfile.TemporaryFile(dir=there):
-            return Check(about, "ok", f"{path} is writable")
+        with tempfile.TemporaryFile(dir=existing):
+            return Check(label, "ok", f"{path} is writable")
     except OSError as error:
-        return Check(about, "wrong", f"{path}: {error.strerror}", do)
+        return Check(label, "wrong", f"{path}: {error.strerror}", fix)
 
 
 def clock() -> Check:
-    """Whether the clock that waits go by is fine enough, and wakes a sleeper in time."""
+    """Check the resolution of the monotonic clock and the wake-up latency of a sleep."""
     resolution_s = time.get_clock_info("monotonic").resolution
-    naps_s = []
+    sleeps_s = []
     for _ in range(NAPS):
         before_s = time.monotonic()
         time.sleep(NAP_S)
-        naps_s.append(time.monotonic() - before_s)
-    late_s = statistics.median(naps_s) - NAP_S
+        sleeps_s.append(time.monotonic() - before_s)
+    latency_s = statistics.median(sleeps_s) - NAP_S
     if resolution_s > RESOLUTION_S:
-        do = "use a system whose monotonic clock resolves 1 ms or less"
-        return Check("clock", "wrong", f"resolution is only {resolution_s * 1e3:g} ms", do)
-    found = f"wake-up latency {late_s * 1e3:.2f} ms"
-    if late_s < LATE_S:
-        return Check("clock", "ok", found)
+        fix = "use a system whose monotonic clock resolves 1 ms or less"
+        return Check("clock", "wrong", f"resolution is only {resolution_s * 1e3:g} ms", fix)
+    message = f"wake-up latency {latency_s * 1e3:.2f} ms"
+    if latency_s < LATE_S:
+        return Check("clock", "ok", message)
     return Check(
         "clock",
         "mind",
-        found,
+        message,
         "close other programs for faster runs; lockstep results are not affected",
     )
 
 
 def rig_files() -> Check:
-    """Whether launchers that were killed have left rig files behind."""
-    held = {rig["base_port"] for rig in rigs.running()}
-    left = [
-        path for path in sorted(rigs.folder().glob("*.json")) if path.stem not in map(str, held)
+    """Check for stale rig files left by killed launchers."""
+    ports_in_use = {rig["base_port"] for rig in rigs.running()}
+    stale = [
+        path
+        for path in sorted(rigs.folder().glob("*.json"))
+        if path.stem not in map(str, ports_in_use)
     ]
-    if not left:
-        return Check("rig files", "ok", f"no stale files; robots running: {len(held)}")
-    found = f"stale files from killed runs: {len(left)}"
+    if not stale:
+        return Check("rig files", "ok", f"no stale files; robots running: {len(ports_in_use)}")
+    message = f"stale files from killed runs: {len(stale)}"
     return Check(
         "rig files",
         "mind",
-        found,
-        f"they are harmless; to remove them: rm {' '.join(map(str, left))}",
+        message,
+        f"they are harmless; to remove them: rm {' '.join(map(str, stale))}",
     )
 
 
 def processes() -> Check:
-    """Whether boards or plants run that nobody watches any more."""
+    """Check for orphaned board and plant processes."""
     try:
-        left = list(_orphans({rig["pid"] for rig in rigs.running()}))
-    except (OSError, IndexError):  # The library counts on there being at least one.
+        orphans = list(_orphans({rig["pid"] for rig in rigs.running()}))
+    except (OSError, IndexError):  # psutil assumes that at least one process is listed.
         return Check("processes", "mind", "unknown", "mount /proc")
-    if not left:
+    if not orphans:
         return Check("processes", "ok", "no orphaned processes")
-    found = f"orphaned board or plant processes: {len(left)}"
-    do = f"if you do not need them: kill {' '.join(map(str, left))}"
-    return Check("processes", "mind", found, do)
+    message = f"orphaned board or plant processes: {len(orphans)}"
+    fix = f"if you do not need them: kill {' '.join(map(str, orphans))}"
+    return Check("processes", "mind", message, fix)
 
 
 def _orphans(launchers: set[int]) -> Iterator[int]:
-    """Our plants and boards whose parent is gone."""
+    """Yield the PIDs of this user's plants and boards whose parent has exited."""
     for process in psutil.process_iter():
         with suppress(psutil.Error, IndexError):
-            words, parent = [word for word in process.cmdline() if word != "-P"], process.ppid()
-            ours = process.uids().real == os.getuid() and words[1] == "-m"
-            if ours and words[2] in PROCESSES and parent == 1 and parent not in launchers:
+            argv, parent = (
+                [argument for argument in process.cmdline() if argument != "-P"],
+                process.ppid(),
+            )
+            is_candidate = process.uids().real == os.getuid() and argv[1] == "-m"
+            if is_candidate and argv[2] in PROCESSES and parent == 1 and parent not in launchers:
                 yield process.pid
 
 

@@ -10,8 +10,8 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.atomic_file import atomic_new
-from decmesh.cli.terminal import JsonOption, SetOption, print_json, print_table, say, writing
-from decmesh.failure import FailedError
+from decmesh.cli.terminal import JsonOption, SetOption, print_json, print_table, say
+from decmesh.failure import FailedError, writing
 from module_agent.mcu.cores import CORE_FLAGS, CoreName, McuError, require_extra
 from protocol.process.exit_codes import ExitCode
 
@@ -52,10 +52,10 @@ def firmware(
     """
     from module_agent.mcu.build import ROOT, find_compiler
 
-    cores = [one for one in CORE_FLAGS if core in (None, one)]
+    cores = [name for name in CORE_FLAGS if core in (None, name)]
     if not cores:
-        line = f"unknown core {core!r}; choose from {', '.join(CORE_FLAGS)}"
-        raise typer.BadParameter(line, param_hint="--core")
+        message = f"unknown core {core!r}; choose from {', '.join(CORE_FLAGS)}"
+        raise typer.BadParameter(message, param_hint="--core")
     options = _buffer_sizes(scenario, settings or []) | _parsed(definitions or [])
     out_folder = out_folder or (folder or Path()) / "build"
     try:
@@ -63,7 +63,7 @@ def firmware(
         find_compiler()
         if folder is not None:
             _provide_sources(folder)
-        built = [_build(folder or ROOT, one, options, out_folder) for one in cores]
+        built = [_build(folder or ROOT, name, options, out_folder) for name in cores]
     except McuError as error:
         raise FailedError(ExitCode.BAD_INPUT, str(error)) from None
     if as_json:
@@ -88,8 +88,8 @@ def _parsed(definitions: list[str]) -> dict[str, int]:
     for definition in definitions:
         match = DEFINITION.fullmatch(definition)
         if match is None:
-            line = f"invalid option {definition!r}; expected NAME=INTEGER, e.g. SAMPLES=256"
-            raise typer.BadParameter(line, param_hint="--define")
+            message = f"invalid option {definition!r}; expected NAME=INTEGER, e.g. SAMPLES=256"
+            raise typer.BadParameter(message, param_hint="--define")
         options[match[1]] = int(match[2])
     return options
 
@@ -138,6 +138,6 @@ def _table(built: list[dict[str, Any]]) -> Table:
     table = Table("ELF", box=None, pad_edge=False)
     for title in sizes.values():
         table.add_column(title, justify="right")
-    for one in built:
-        table.add_row(Text(str(one["elf"])), *(f"{one[key]:,} B" for key in sizes))
+    for image in built:
+        table.add_row(Text(str(image["elf"])), *(f"{image[key]:,} B" for key in sizes))
     return table

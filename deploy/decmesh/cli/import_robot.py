@@ -1,4 +1,4 @@
-"""The command `decmesh import`: a scenario of a robot from its URDF or MuJoCo file."""
+"""`decmesh import`: create a scenario from a URDF or MuJoCo file."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -13,9 +13,9 @@ from rich.table import Table
 from decmesh.atomic_file import atomic_new
 from decmesh.bodies.robot_import.error import RobotError
 from decmesh.cli.control.faults import quantity
-from decmesh.cli.terminal import JsonOption, out, print_json, print_table, writing
+from decmesh.cli.terminal import JsonOption, out, print_json, print_table
 from decmesh.extras import missing_extra
-from decmesh.failure import FailedError
+from decmesh.failure import FailedError, writing
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
@@ -80,13 +80,13 @@ def import_robot(
     delay_ms = None if delay is None else round(1e3 * quantity(delay, "time"), 9)
     with _reading(robot):
         source = _text(robot, (xacro_arg or []) if xacro else None)
-        read = model.read(source, forward, up=up, folder=robot.parent)
-        names = None if joints is None else [one.strip() for one in joints.split(",")]
+        robot_model = model.read(source, forward, up=up, folder=robot.parent)
+        names = None if joints is None else [name.strip() for name in joints.split(",")]
         tuning.require_new(file)
-        result = conversion.converted(read, robot.name, names, delay_ms)
+        result = conversion.converted(robot_model, robot.name, names, delay_ms)
     verdict = tuning.verify(result.text, file)
     if overlay is not None:
-        _draw(read, result, overlay)
+        _draw(robot_model, result, overlay)
     tuning.write_new(file, result.text)
     if as_json:
         print_json({"scenario": file, "overlay": overlay, **_facts(result), **verdict._asdict()})
@@ -154,15 +154,15 @@ def _facts(result: "Conversion") -> dict[str, Any]:
 def _print(result: "Conversion", overlay: Path | None) -> None:
     print_table(_table(result.robot))
     table = Table("", "source", "result", "difference", box=box.SIMPLE_HEAD)
-    for title, source, found, difference in result.comparison.rows():
-        table.add_row(title, source, found, f"{round(100 * difference, 1) + 0.0:+.1f} %")
+    for title, source, converted, difference in result.comparison.rows():
+        table.add_row(title, source, converted, f"{round(100 * difference, 1) + 0.0:+.1f} %")
     print_table(table)
     for line in [*result.remarks, *([f"Wrote {overlay}."] if overlay else [])]:
         out.print(line, markup=False, highlight=False, soft_wrap=True)
 
 
 def _table(robot: "StandingRobot") -> Table:
-    """The chain, from the ground up."""
+    """Return a table of the joints and segments, from the ground up."""
     table = Table(box=box.SIMPLE_HEAD)
     for title in COLUMNS:
         table.add_column(title, no_wrap=True)
@@ -171,7 +171,7 @@ def _table(robot: "StandingRobot") -> Table:
         limit_nm = link.torque_limit_nm
         table.add_row(
             joint,
-            " and ".join(one.name for one in link.joints),
+            " and ".join(source_joint.name for source_joint in link.joints),
             name,
             f"{link.mass_kg:.3g} kg",
             f"{link.length_m:.3g} m",

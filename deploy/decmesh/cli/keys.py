@@ -1,4 +1,4 @@
-"""The command `decmesh keys`: certificates for a robot whose processes are on several machines."""
+"""`decmesh keys`: create certificates for a robot that runs on several machines."""
 
 from datetime import UTC, datetime
 from pathlib import Path
@@ -8,7 +8,8 @@ import typer
 
 from decmesh.atomic_file import atomic_new
 from decmesh.cli.scenarios import ScenarioArgument
-from decmesh.cli.terminal import JsonOption, SetOption, out, print_files, print_json, writing
+from decmesh.cli.terminal import JsonOption, SetOption, out, print_files, print_json
+from decmesh.failure import writing
 from protocol.robot.scenario import Security
 
 VALID_DAYS = 365
@@ -39,15 +40,15 @@ def keys(
     from decmesh.scenario.writing import inline
 
     loaded = load(scenario, settings or [])
-    made = key_files(loaded, now=datetime.now(UTC), valid_days=valid_days)
+    contents = key_files(loaded, now=datetime.now(UTC), valid_days=valid_days)
     with writing(folder, "--to"):
         folder.parent.mkdir(parents=True, exist_ok=True)
         with atomic_new(folder) as unfinished:
             unfinished.mkdir(mode=0o700)
-            for name, content in made.items():
+            for name, content in contents.items():
                 (unfinished / name).touch(mode=0o600)
                 (unfinished / name).write_bytes(content)
-    files = [folder / name for name in made]
+    files = [folder / name for name in contents]
     if as_json:
         print_json({"files": files, "valid_days": valid_days})
         return

@@ -1,4 +1,4 @@
-"""The command `decmesh live`: a page on this machine to watch a robot, and to do things to it."""
+"""`decmesh live`: serve a local web page for watching and controlling a robot."""
 
 import time
 from pathlib import Path
@@ -48,28 +48,28 @@ def live(
         from decmesh.launch import control_client
         from decmesh.live.page_sources import NothingYet
 
-        found = control_client.find_rig(rig)
+        address = control_client.find_rig(rig)
         server = lifecycle.serve(port, NothingYet("Connecting to the robot…"))
         open_browser(server.address)
-        lifecycle.follow(server, found, TypedCommands)
+        lifecycle.follow(server, address, TypedCommands)
     while True:
         time.sleep(lifecycle.POLL_S)
 
 
 def serve_foxglove(rig: str | None, port: int) -> None:
-    """Show a robot to Foxglove until its run is over. Raises `FailedError`."""
+    """Stream a running robot to Foxglove until its run ends. Raises `FailedError`."""
     from decmesh.launch import control_client
     from decmesh.live.foxglove_server import FoxgloveServer
     from decmesh.live.lifecycle import yield_to_robot
     from decmesh.live.running_robot import RunningRobot
 
     yield_to_robot()
-    found = control_client.find_rig(rig)
-    name = control_client.about_rig(found).get("scenario", "decmesh")
+    address = control_client.find_rig(rig)
+    name = control_client.about_rig(address).get("scenario", "decmesh")
     with (
-        control_client.ControlClient(found) as terminal,
+        control_client.ControlClient(address) as client,
         FoxgloveServer(name, port) as server,
-        RunningRobot(terminal) as robot,
+        RunningRobot(client) as robot,
     ):
         print(server.address, flush=True)
         server.show(robot)

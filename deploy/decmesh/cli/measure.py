@@ -1,4 +1,4 @@
-"""Commands that measure one thing on purpose: `decmesh measure consensus`, `te`, `posture`."""
+"""The command group `decmesh measure`: `consensus`, `te` and `posture`."""
 
 from pathlib import Path
 from typing import Annotated
@@ -48,40 +48,40 @@ def te(
     Example: decmesh measure te --values 0.05,0.1,0.2
     """
     from decmesh.scenario.load import load
-    from decmesh.studies.election_period import run as measuring
+    from decmesh.studies.election_period import run as period_study
     from decmesh.studies.election_period.figure import te_figure
     from decmesh.studies.election_period.table import te_table
     from decmesh.studies.legacy_outputs import te_runs, write_te_csv
     from decmesh.studies.study.files import write_rows
 
-    usual = load(measuring.SCENARIO, settings or [])
-    tick_s: float = usual.run.tick_s
+    scenario = load(period_study.SCENARIO, settings or [])
+    tick_s: float = scenario.run.tick_s
     try:
-        periods_s = measuring.periods_s(values, tick_s=tick_s)
+        periods_s = period_study.periods_s(values, tick_s=tick_s)
     except ValueError as error:
         raise typer.BadParameter(str(error), param_hint="--values") from error
-    points = measuring.points(periods_s, settings or [])
+    points = period_study.points(periods_s, settings or [])
     with studying(
-        measuring.SCENARIO,
+        period_study.SCENARIO,
         settings or [],
         out_folder,
         "measure-te",
         runs=len(points),
         summarise=True,
         scheduler=scheduler,
-    ) as running:
-        running.run(points)
-    if running.rows:
-        usual_s: float = usual.election.period_ticks * tick_s
+    ) as study:
+        study.run(points)
+    if study.rows:
+        default_period_s: float = scenario.election.period_ticks * tick_s
 
         def write() -> list[Path]:
-            tables = [*write_rows(running), write_te_csv(running.rows, running.folder)]
-            return [*tables, *te_figure(running.rows, usual_s, running.folder / "te")]
+            tables = [*write_rows(study), write_te_csv(study.rows, study.folder)]
+            return [*tables, *te_figure(study.rows, default_period_s, study.folder / "te")]
 
-        facts = {"complete": running.complete, "runs": te_runs(running.rows)}
-        warnings = warnings_of(statuses_of(running))
-        tell(facts, [te_table(running.rows), *warnings], write, as_json=as_json)
-    close_study(running, strict=strict)
+        facts = {"complete": study.complete, "runs": te_runs(study.rows)}
+        warnings = warnings_of(statuses_of(study))
+        tell(facts, [te_table(study.rows), *warnings], write, as_json=as_json)
+    close_study(study, strict=strict)
 
 
 app.command()(posture)

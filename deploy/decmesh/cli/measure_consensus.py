@@ -1,4 +1,4 @@
-"""`decmesh measure consensus`: elections by themselves, on any network, by wire or over the air."""
+"""`decmesh measure consensus`: elections without a body, on wired or wireless networks."""
 
 from collections.abc import Sequence
 from contextlib import closing
@@ -157,33 +157,32 @@ def consensus(
 
     Example: decmesh measure consensus --boards 3,10,100 --loss 0,0.2
     """
-    from decmesh.studies.consensus import arc_file, comparison
-    from decmesh.studies.consensus import wireless_cases as over_air
+    from decmesh.studies.consensus import arc_file, comparison, wireless_cases
     from decmesh.studies.consensus.run import grid
 
     sizes = numbers(boards, int, "--boards", "3,5,10")
     losses = numbers(loss, fraction, "--loss", "0,0.1 or 0,10%")
     epochs = epochs or (EPOCHS if protocol is None else PROTOCOL_EPOCHS)
-    read: list[GraphInterpretation] = []
+    interpretations: list[GraphInterpretation] = []
     try:
         variants = _variants(protocol, bus, delay, frame, tick)
         if processes:
             _check_ideal(variants, "--processes")
         if channel == "wires":
-            files = arc_file.GraphFileOptions(edges, third_column, say, read.append)
+            files = arc_file.GraphFileOptions(edges, third_column, say, interpretations.append)
             networks = partial(grid, graphs=list(map(str.strip, graph.split(","))), files=files)
         else:
             _check_line(graph, processes=processes)
             _check_ideal(variants, "--channel superposition")
-            air = over_air.air(weakest, noise)
-            networks = partial(over_air.air_grid, air, over_air.reaches(range_))
+            air = wireless_cases.air(weakest, noise)
+            networks = partial(wireless_cases.air_grid, air, wireless_cases.reaches(range_))
         cases = networks(boards=sizes, losses=losses, rounds=rounds, epochs=epochs, seed=seed)
         cases = comparison.with_variants(cases, variants, rounds, beyond_r=protocol is None)
     except ValueError as error:
         raise typer.BadParameter(str(error)) from error
     if processes and scheduler:
         raise typer.BadParameter("--processes cannot be combined with --scheduler")
-    _measure(cases, read, out_folder, scheduler, processes=processes, as_json=as_json)
+    _measure(cases, interpretations, out_folder, scheduler, processes=processes, as_json=as_json)
 
 
 def _variants(
@@ -207,13 +206,13 @@ def _variants(
 
 def _check_ideal(variants: "Sequence[Variant]", option: str) -> None:
     """Raise ValueError unless all variants are max-consensus on links without delay or bus."""
-    for one in variants:
-        if differs := one.options:
-            raise ValueError(f"{option} cannot be combined with {differs[0]}; omit one of them")
+    for variant in variants:
+        if options := variant.options:
+            raise ValueError(f"{option} cannot be combined with {options[0]}; omit one of them")
 
 
 def _check_line(graph: str, *, processes: bool) -> None:
-    """See that nothing is asked of the air that it does not do. Raises ValueError."""
+    """Raise ValueError if an option is not supported with the wireless channel."""
     if graph not in (FAMILIES, "line"):
         raise ValueError(
             f"--graph {graph}: --channel superposition supports only line; use --range to vary"
@@ -232,24 +231,26 @@ def _measure(
     processes: bool,
     as_json: bool,
 ) -> None:
-    """Play all cases, and tell what came out."""
+    """Run all cases and print the results."""
     _warn_of_few_rounds(cases)
     if processes:
         cases = _that_fit(cases)
         folder = new_folder(out_folder, NAME)
-        played, complete = _in_processes(cases)
+        results, complete = _in_processes(cases)
     else:
-        played, folder, complete = _in_twin(cases, out_folder, scheduler)
-    if any(result.epochs for result in played):
-        _tell_consensus(cases, graph_files, played, folder, complete=complete, as_json=as_json)
+        results, folder, complete = _in_twin(cases, out_folder, scheduler)
+    if any(result.epochs for result in results):
+        _tell_consensus(cases, graph_files, results, folder, complete=complete, as_json=as_json)
     if not complete:
-        done = sum(len(result.epochs) for result in played)
-        share = f"{done} of {sum(case.epochs for case in cases)} epochs"
+        done = sum(len(result.epochs) for result in results)
+        progress_text = f"{done} of {sum(case.epochs for case in cases)} epochs"
         if not processes:
-            stop_with_hint(share, folder)
-        say(f"{share} completed")
+            stop_with_hint(progress_text, folder)
+        say(f"{progress_text} completed")
         raise StoppedError
-    if failures := {one.case.variant.protocol: one.failure for one in played[::-1] if one.failure}:
+    if failures := {
+        result.case.variant.protocol: result.failure for result in results[::-1] if result.failure
+    }:
         for line in failures.values():
             say(line)
         raise typer.Exit(ExitCode.FAULTED)
@@ -259,28 +260,28 @@ def _warn_of_few_rounds(cases: "Sequence[ConsensusCase]") -> None:
     from decmesh.studies.consensus.comparison import needed_rounds
 
     wired = [case for case in cases if case.air is None]
-    if narrow := [case for case in wired if case.rounds < needed_rounds(case)]:
+    if too_short := [case for case in wired if case.rounds < needed_rounds(case)]:
         say(
-            f"--rounds {narrow[0].rounds} is too few for the graph diameter, so an election may"
-            f" fail even without loss; use at least {max(map(needed_rounds, narrow))}"
+            f"--rounds {too_short[0].rounds} is too few for the graph diameter, so an election may"
+            f" fail even without loss; use at least {max(map(needed_rounds, too_short))}"
         )
 
 
 def _that_fit(cases: "Sequence[ConsensusCase]") -> "list[ConsensusCase]":
-    """Leave out, and say so, what this machine cannot run as processes."""
-    from decmesh.studies.consensus import processes as measure_processes
+    """Return the cases that this machine can run as processes, and report the others."""
+    from decmesh.studies.consensus import processes
 
-    most = measure_processes.boards_max()
-    large = dict.fromkeys(str(case.boards) for case in cases if case.boards > most)
-    if large:
+    boards_max = processes.boards_max()
+    too_large = dict.fromkeys(str(case.boards) for case in cases if case.boards > boards_max)
+    if too_large:
         line = (
-            f"{', '.join(large)} boards are too many processes for this machine; the limit is"
-            f" {most} ({machine.cores()} cores, {machine.free_memory_mb() or '?'} MB free)"
+            f"{', '.join(too_large)} boards are too many processes for this machine; the limit is"
+            f" {boards_max} ({machine.cores()} cores, {machine.free_memory_mb() or '?'} MB free)"
         )
-        if len(large) == len({case.boards for case in cases}):
+        if len(too_large) == len({case.boards for case in cases}):
             raise FailedError(ExitCode.BAD_INPUT, f"{line}; use fewer boards or omit --processes")
         err.print(f"{line}; skipping these cases", highlight=False, soft_wrap=True)
-    return [case for case in cases if case.boards <= most]
+    return [case for case in cases if case.boards <= boards_max]
 
 
 def _in_twin(
@@ -300,64 +301,62 @@ def _in_twin(
 
 
 def _in_processes(cases: "Sequence[ConsensusCase]") -> "tuple[list[BatchResult], bool]":
-    from decmesh.studies.consensus import processes as measure_processes
+    from decmesh.studies.consensus import processes
     from decmesh.studies.consensus.network import BatchResult
 
-    played = [BatchResult(case, []) for case in cases]
+    results = [BatchResult(case, []) for case in cases]
     costs = {case: case.boards * case.period_ticks for case in cases}
     with progress("consensus", sum(costs[case] * case.epochs for case in cases)) as advance:
         try:
-            for case, epochs, _ in played:
-                with closing(measure_processes.play(case)) as playing:
-                    for epoch in playing:
+            for case, epochs, _ in results:
+                with closing(processes.play(case)) as epoch_stream:
+                    for epoch in epoch_stream:
                         epochs.append(epoch)
                         advance(costs[case])
         except StoppedError:
-            return played, False
-    return played, True
+            return results, False
+    return results, True
 
 
 def _tell_consensus(
     cases: "Sequence[ConsensusCase]",
     graph_files: "Sequence[GraphInterpretation]",
-    played: "Sequence[BatchResult]",
+    results: "Sequence[BatchResult]",
     folder: Path,
     *,
     complete: bool,
     as_json: bool,
 ) -> None:
-    from decmesh.studies.consensus import run as measure_consensus
-    from decmesh.studies.consensus import table as measure_table
-    from decmesh.studies.consensus import theory as measure_theory
+    from decmesh.studies.consensus import run, table, theory
     from decmesh.studies.consensus.comparison_figure import comparison_figure
     from decmesh.studies.consensus.figure import consensus_figure
 
-    rows = list(measure_consensus.rows(cases, played))
+    rows = list(run.rows(cases, results))
     compares = any(case.variant.options for case in cases)
-    by_case = measure_consensus.by_case(cases, played)
-    beside = [
+    by_case = run.by_case(cases, results)
+    theory_rows = [
         line
         for case, epochs in by_case.items()
-        if measure_theory.applies(case) and not compares
-        for line in measure_theory.beside(case, epochs)
+        if theory.applies(case) and not compares
+        for line in theory.beside(case, epochs)
     ]
 
     def write() -> list[Path]:
-        measure_consensus.write_csv(rows, folder / measure_consensus.CSV)
+        run.write_csv(rows, folder / run.CSV)
         figures = (comparison_figure if compares else consensus_figure)(rows, folder / "consensus")
-        return [folder / measure_consensus.CSV, *figures]
+        return [folder / run.CSV, *figures]
 
-    shown: list[Table | str] = [measure_table.rounds_table(rows), measure_table.LEGEND]
-    over_air = any(row.weakest for row in rows)
-    if over_air:
-        shown.append(measure_table.AIR_LEGEND)
-    shown.append(measure_table.latency_table(rows))
+    renderables: list[Table | str] = [table.rounds_table(rows), table.LEGEND]
+    is_wireless = any(row.weakest for row in rows)
+    if is_wireless:
+        renderables.append(table.AIR_LEGEND)
+    renderables.append(table.latency_table(rows))
     if compares:
-        shown = [measure_table.comparison_table(rows), measure_table.COMPARISON_LEGEND]
-    shown.append(measure_table.cost_legend(rows))
+        renderables = [table.comparison_table(rows), table.COMPARISON_LEGEND]
+    renderables.append(table.cost_legend(rows))
     if any(row.wall_ms.p50 is not None for row in rows):
-        shown += [measure_table.wall_table(rows), measure_table.WALL_LEGEND]
-    if beside and not over_air:
-        shown += [measure_table.theory_table(beside), ""]
-    facts = {"complete": complete, "cases": rows, "line_of_three": beside}
-    tell({**facts, "graph_files": graph_files}, shown, write, as_json=as_json)
+        renderables += [table.wall_table(rows), table.WALL_LEGEND]
+    if theory_rows and not is_wireless:
+        renderables += [table.theory_table(theory_rows), ""]
+    facts = {"complete": complete, "cases": rows, "line_of_three": theory_rows}
+    tell({**facts, "graph_files": graph_files}, renderables, write, as_json=as_json)

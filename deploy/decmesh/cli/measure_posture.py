@@ -1,4 +1,4 @@
-"""`decmesh measure posture`: how a body answers a support that moves."""
+"""`decmesh measure posture`: the response of a body to a moving support."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -104,14 +104,14 @@ def posture(
 
 def _periodic(
     scenarios: Sequence[str],
-    asked: tuple[int, float | None, tuple[float, ...]],
+    motion: tuple[int, float | None, tuple[float, ...]],
     seeds: int,
     settings: Sequence[str],
 ) -> "list[PostureCase]":
     from decmesh.studies.posture.excitation import AskedMotion
     from decmesh.studies.posture.run import grid
 
-    return grid(scenarios, AskedMotion(*asked), seeds=seeds, settings=settings)
+    return grid(scenarios, AskedMotion(*motion), seeds=seeds, settings=settings)
 
 
 def _responses(
@@ -144,29 +144,29 @@ def _raised_cosine(
     scheduler: str | None,
     as_json: bool,
 ) -> "list[RunStatus]":
-    from decmesh.studies.posture import raised_cosine as measuring
+    from decmesh.studies.posture import raised_cosine
     from decmesh.studies.posture.journal import STEP_RESPONSES
     from decmesh.studies.posture.raised_cosine_figure import raised_cosine_figures
     from decmesh.studies.posture.raised_cosine_table import LEGEND, raised_cosine_tables
 
-    cases = measuring.grid(scenarios, out_s=out_s, amplitude=amplitude, settings=settings)
+    cases = raised_cosine.grid(scenarios, out_s=out_s, amplitude=amplitude, settings=settings)
     warn_of_replaced(settings, cases)
     results, folder, complete = run_sweep(
         STEP_RESPONSES, cases, out_folder, "measure-posture", scheduler
     )
 
     def write() -> list[Path]:
-        measuring.write_csv(results, folder / measuring.CSV)
-        return [folder / measuring.CSV, *raised_cosine_figures(results, folder)]
+        raised_cosine.write_csv(results, folder / raised_cosine.CSV)
+        return [folder / raised_cosine.CSV, *raised_cosine_figures(results, folder)]
 
     if results:
-        runs = [measuring.facts(result) for result in results]
-        shown = [
+        runs = [raised_cosine.facts(result) for result in results]
+        renderables = [
             *raised_cosine_tables(results),
             LEGEND,
-            *warnings_of([one.status for one in results]),
+            *warnings_of([result.status for result in results]),
         ]
-        tell({"complete": complete, "runs": runs}, shown, write, as_json=as_json)
+        tell({"complete": complete, "runs": runs}, renderables, write, as_json=as_json)
     if not complete:
         stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
     return [result.status for result in results]
@@ -185,14 +185,18 @@ def _tell(
     from decmesh.studies.posture.run import facts, write_csv
     from decmesh.studies.posture.table import LEGEND, posture_tables
 
-    found = list(means(results, likeness))
+    averages = list(means(results, likeness))
 
     def write() -> list[Path]:
-        return [*write_csv(results, likeness, folder), *posture_figures(found, folder)]
+        return [*write_csv(results, likeness, folder), *posture_figures(averages, folder)]
 
     runs = [facts(result, likeness) for result in results]
-    shown = [*posture_tables(found), LEGEND, *warnings_of([one.status for one in results])]
-    tell({"complete": complete, "runs": runs}, shown, write, as_json=as_json)
+    renderables = [
+        *posture_tables(averages),
+        LEGEND,
+        *warnings_of([result.status for result in results]),
+    ]
+    tell({"complete": complete, "runs": runs}, renderables, write, as_json=as_json)
 
 
 def _human_likeness(path: Path | None) -> "HumanLikeness":
@@ -203,6 +207,6 @@ def _human_likeness(path: Path | None) -> "HumanLikeness":
     try:
         return humans.human_likeness(response_file.read_responses(path))
     except (OSError, ValueError) as error:
-        why = error.strerror if isinstance(error, OSError) else error
-        line = f"--humans {path}: {why}"
+        reason = error.strerror if isinstance(error, OSError) else error
+        line = f"--humans {path}: {reason}"
         raise FailedError(ExitCode.BAD_INPUT, line) from error

@@ -1,4 +1,4 @@
-"""The command `decmesh new`: a scenario of a body by segment tables."""
+"""`decmesh new`: create a scenario of a human body from anthropometric tables."""
 
 from pathlib import Path
 from typing import Annotated
@@ -75,18 +75,18 @@ def _create(
     except bodies.BodyError as error:
         raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
     tuning.require_new(file)
-    text_with = scaled_scenario(links, mass_kg=mass_kg, stature_m=stature_m, source=source)
-    text = text_with()
+    render = scaled_scenario(links, mass_kg=mass_kg, stature_m=stature_m, source=source)
+    text = render()
     result = tuning.tune_with_progress(tuning.generated(text, file)) if tune else None
     if result is not None:
         gains = {board["joint"]: board["servo"] for board in result.tree["board"]}
-        text = f"{tuning.tuning_comment(result)}\n{text_with(gains=gains)}"
+        text = f"{tuning.tuning_comment(result)}\n{render(gains=gains)}"
     verdict = tuning.verify(text, file) if result is None else result.standing
     tuning.write_new(file, text)
     if as_json:
         facts = {"scenario": file, "table": source, "links": [link._asdict() for link in links]}
-        searched = None if result is None else tuning.tuning_facts(result)
-        print_json({**facts, "tuning": searched, **verdict._asdict()})
+        tuning_json = None if result is None else tuning.tuning_facts(result)
+        print_json({**facts, "tuning": tuning_json, **verdict._asdict()})
     else:
         if result is not None:
             tuning.print_tuning(result)

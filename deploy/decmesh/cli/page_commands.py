@@ -1,7 +1,7 @@
-"""Commands on a running robot that are given in a page, in the words of the command line.
+"""Execution of the commands that the live page sends, in command-line syntax.
 
-Rule: whatever a page does is what somebody could have typed in a terminal. So there is one way in
-which words become commands, the plant puts them in order with all others, and records them.
+The page can do only the things that the command line can. Both therefore share one parser, and the
+plant orders and records the page's commands like any others.
 """
 
 import shlex
@@ -19,31 +19,31 @@ PROGRAM = "decmesh"
 
 
 class TypedCommands:
-    """Carries out what is typed, over one connection."""
+    """A callable that executes command lines over one control connection."""
 
-    def __init__(self, terminal: "ControlClient") -> None:
-        self.terminal = terminal
+    def __init__(self, client: "ControlClient") -> None:
+        self.terminal = client
         app = typer.Typer(add_completion=False)
         settings = {"ignore_unknown_options": True, "help_option_names": []}
         for command in (*faults.TO_DO, *stimuli.ALL, *pace.ALL):
             app.command(context_settings=settings)(command)
         self._group = typer.main.get_command(app)
 
-    def __call__(self, words: str) -> str:
-        """Carry out one command; what it says. Raises `FailedError` or ValueError."""
+    def __call__(self, command_line: str) -> str:
+        """Execute one command and return its output. Raises `FailedError` or ValueError."""
         from decmesh.launch.control_client import SHARED
 
-        typed = shlex.split(words)
-        typed = typed[1:] if typed[:1] == [PROGRAM] else typed
-        if not typed:
+        argv = shlex.split(command_line)
+        argv = argv[1:] if argv[:1] == [PROGRAM] else argv
+        if not argv:
             raise ValueError("empty command; enter e.g. push 40N")
         lines: list[str] = []
-        shared, answers = SHARED.set(self.terminal), PAGE_ANSWER.set(lines)
+        client_token, output_token = SHARED.set(self.terminal), PAGE_ANSWER.set(lines)
         try:
-            self._group.main(typed, prog_name=PROGRAM, standalone_mode=False)
+            self._group.main(argv, prog_name=PROGRAM, standalone_mode=False)
         except typer.TyperException as error:
             raise ValueError(" ".join(error.format_message().split())) from error
         finally:
-            SHARED.reset(shared)
-            PAGE_ANSWER.reset(answers)
+            SHARED.reset(client_token)
+            PAGE_ANSWER.reset(output_token)
         return "; ".join(lines)

@@ -23,7 +23,7 @@ STARTING = "The robot is starting…"
 
 
 def main() -> None:
-    """Show one run after another."""
+    """Serve the page for each run that the launcher announces."""
     folders: SimpleQueue[str] = SimpleQueue()
     folders.put(sys.argv[1])
     stop_on_signals()

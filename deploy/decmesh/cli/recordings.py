@@ -1,4 +1,4 @@
-"""Commands on recordings: replay, recover, export."""
+"""Commands on recordings: replay, recover, export, save."""
 
 from enum import StrEnum
 from pathlib import Path
@@ -8,7 +8,8 @@ import typer
 
 from decmesh.atomic_file import atomic_new
 from decmesh.cli.control.faults import quantity
-from decmesh.cli.terminal import JsonOption, print_files, print_json, say, writing
+from decmesh.cli.terminal import JsonOption, print_files, print_json, say
+from decmesh.failure import writing
 from decmesh.progress import ticks_shown
 from decmesh.recording.time_range import TimeRange
 from protocol.process.exit_codes import ExitCode
@@ -121,21 +122,21 @@ def recover(
     file, target = places(recording, out_folder)
     source = RecordSource(file, whole=False)
     with ticks_shown("reading", source.scenario) as on_tick:
-        found = collect(source, on_tick=on_tick)
+        recorded = collect(source, on_tick=on_tick)
     with ticks_shown("recover", source.scenario) as on_tick, writing(target):
         target.parent.mkdir(parents=True, exist_ok=True)
-        write_recording(source, found, target, on_tick)
-    finished, summary = summed_up(source, found), None
+        write_recording(source, recorded, target, on_tick)
+    finished, summary = summed_up(source, recorded), None
     if finished is not None:
         summary = summary_place(target)
         with writing(summary):
             write_summary(summary, finished.summary)
     if as_json:
-        facts = {"file": target, "ticks": found.next_tick, "complete": found.complete}
-        print_json({**facts, "logical_sha256": found.logical_sha256, "summary": summary})
+        facts = {"file": target, "ticks": recorded.next_tick, "complete": recorded.complete}
+        print_json({**facts, "logical_sha256": recorded.logical_sha256, "summary": summary})
         return
-    unfinished = "" if found.complete else "; the recording is incomplete"
-    print(f"{target}: {found.next_tick} ticks{unfinished}")
+    unfinished = "" if recorded.complete else "; the recording is incomplete"
+    print(f"{target}: {recorded.next_tick} ticks{unfinished}")
     say(f"wrote {summary}" if summary else "no summary was written: the run ended during warm-up")
     for controller in RecordedParts(source.head).standing_in:
         print(f"{controller} was not executed; its recorded output was used")
@@ -160,10 +161,10 @@ def export(
     from decmesh.recording.reading import read_recording
     from decmesh.recording.table_files import write_tables
 
-    found = read_recording(recording, time_range(start, end))
+    recorded = read_recording(recording, time_range(start, end))
     folder = out_folder or recording_file(recording).parent
-    with ticks_shown("export", found.trajectory.scenario) as on_tick, writing(folder):
-        files = write_tables(tables(found, on_tick), folder, to.value)
+    with ticks_shown("export", recorded.trajectory.scenario) as on_tick, writing(folder):
+        files = write_tables(tables(recorded, on_tick), folder, to.value)
     if as_json:
         print_json({"files": files})
     else:

@@ -9,7 +9,8 @@ import typer
 
 from decmesh.cli.control.faults import quantity
 from decmesh.cli.recordings import EndOption, StartOption, time_range
-from decmesh.cli.terminal import JsonOption, print_dim, print_files, print_json, writing
+from decmesh.cli.terminal import JsonOption, print_dim, print_files, print_json
+from decmesh.failure import writing
 from decmesh.launch.folders import new_folder
 from decmesh.progress import progress, spinner
 from decmesh.recording.time_range import TimeRange
@@ -63,19 +64,19 @@ def report(
     selected = time_range(start, end)
     _check_stills(times_s, selected)
     with writing(Path(scratch_folder() or gettempdir()), "TMPDIR"):
-        found = read_runs(runs, selected)
+        reported_runs = read_runs(runs, selected)
         with spinner("analysing ..."):
-            page, pictures = compose(found, epoch)
+            page, pictures = compose(reported_runs, epoch)
         pictures.draw()  # Forks, so the spinner's thread must have ended.
     folder = _folder(runs, out_folder)
     with writing(folder):
-        written, *drawn = write(page, pictures, folder)
-        moving = _moving(found[0].recording, folder, times_s, animation=animation)
+        report_file, *figure_files = write(page, pictures, folder)
+        motion_files = _moving(reported_runs[0].recording, folder, times_s, animation=animation)
     if as_json:
-        print_json({"report": written, "figures": drawn, "animation": moving})
+        print_json({"report": report_file, "figures": figure_files, "animation": motion_files})
         return
-    print_files([written, *moving])
-    print_dim(f"{len(drawn)} figure files in {drawn[0].parent}")
+    print_files([report_file, *motion_files])
+    print_dim(f"{len(figure_files)} figure files in {figure_files[0].parent}")
 
 
 def _check_stills(times_s: Sequence[float], selected: TimeRange) -> None:
@@ -91,7 +92,7 @@ def _check_stills(times_s: Sequence[float], selected: TimeRange) -> None:
 def _moving(
     recording: "Recording", folder: Path, times_s: Sequence[float], *, animation: bool
 ) -> list[Path]:
-    """Write the film and the stills that are asked for."""
+    """Write the requested animation and stills, and return their paths."""
     if not animation and not times_s:
         return []
     from decmesh.live.animation import frames, write_film, write_stills
@@ -106,7 +107,7 @@ def _moving(
 
 
 def _folder(runs: list[Path], out_folder: Path | None) -> Path:
-    """Where a report goes: to its run, or to a folder of its own."""
+    """Return the output folder: `--out`, a single run's folder, or a new one."""
     if out_folder is not None:
         return out_folder
     if len(runs) > 1:

@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from decmesh.metrics.results import FinishedRun
 
 ENDED = {row.code for row in RUN_ENDS}
-"""Exit codes of plants that have come to the end of a run."""
+"""Exit codes with which a plant reports that its run has ended."""
 CONTROLLERS = ("original", "distributed")
 """The runs of the paper's experiment, in order."""
 RECOVER = (
@@ -154,16 +154,16 @@ def paper(
     from decmesh.scenario.load import load
 
     scenarios = [
-        load(scenario, [*(settings or []), f"election.enabled={elects}"])
-        for elects in ("false", "true")
+        load(scenario, [*(settings or []), f"election.enabled={enabled}"])
+        for enabled in ("false", "true")
     ]
     check_emulation(scenarios[0])
     folder = new_folder(out_folder, scenarios[0].name)
-    parts = [new_folder(folder / name, name) for name in CONTROLLERS]
+    run_folders = [new_folder(folder / name, name) for name in CONTROLLERS]
     runs: list[_Ran] = []
     try:
-        for played, part in zip(scenarios, parts, strict=True):
-            runs.append(_run(played, part, twin=twin, label=part.name))
+        for resolved, run_folder in zip(scenarios, run_folders, strict=True):
+            runs.append(_run(resolved, run_folder, twin=twin, label=run_folder.name))
             if runs[-1].stop is not None:
                 raise runs[-1].stop
     except StoppedError:
@@ -240,12 +240,12 @@ def run(
         plant_options=options,
     )
     if live:
-        ran = _run_with_page(launch, folder, as_json=as_json)
+        outcome = _run_with_page(launch, folder, as_json=as_json)
     else:
-        ran = launch(folder)
-        _print_result(ran, as_json=as_json)
-    warned = bool(ran.concluded.summary["verdicts"])
-    raise typer.Exit(strict_code(ran.code, strict=strict, warned=warned))
+        outcome = launch(folder)
+        _print_result(outcome, as_json=as_json)
+    warned = bool(outcome.concluded.summary["verdicts"])
+    raise typer.Exit(strict_code(outcome.code, strict=strict, warned=warned))
 
 
 def _pace_options(pace: float | None, *, wait_for_page: bool) -> list[str]:
@@ -264,24 +264,24 @@ def _run_with_page(launch: "Callable[[Path], _Ran]", first: Path, *, as_json: bo
     with run_page(first) as page:
         while folder is not None:
             try:
-                ran = launch(folder)
-                _print_result(ran, as_json=as_json)
+                outcome = launch(folder)
+                _print_result(outcome, as_json=as_json)
             except _StopCommandError:
                 if (folder := page.next_run()) is None:
                     raise
             else:
                 folder = page.next_run()
-    return ran
+    return outcome
 
 
-def _print_result(ran: "_Ran", *, as_json: bool) -> None:
+def _print_result(outcome: "_Ran", *, as_json: bool) -> None:
     """Print the result and the files. Raises `StoppedError` afterwards if the run was stopped."""
-    if ran.stop is not None:
-        _print_stopped([ran], partial(_print_summary, ran, as_json=as_json))
-        raise ran.stop
-    _print_summary(ran, as_json=as_json)
+    if outcome.stop is not None:
+        _print_stopped([outcome], partial(_print_summary, outcome, as_json=as_json))
+        raise outcome.stop
+    _print_summary(outcome, as_json=as_json)
     if not as_json:
-        print_files(ran.files)
+        print_files(outcome.files)
 
 
 def _print_stopped(runs: "Sequence[_Ran]", print_results: Callable[[], None]) -> None:
@@ -289,16 +289,18 @@ def _print_stopped(runs: "Sequence[_Ran]", print_results: Callable[[], None]) ->
     with suppress(OutputError):  # A closed terminal also stops a run; the exit code stays 130.
         print_results()
         sys.stdout.flush()
-    for ran in runs:
-        for path in ran.files:
-            say(str(path) if ran.stop is None else f"{path}: partial run saved")
+    for outcome in runs:
+        for path in outcome.files:
+            say(str(path) if outcome.stop is None else f"{path}: partial run saved")
 
 
 def _print_unfinished_paper(runs: "Sequence[_Ran]", *, as_json: bool) -> None:
     """Print the runs so far. Table II and the figures need both runs in full."""
-    summaries = {name: ran.concluded.summary for name, ran in zip(CONTROLLERS, runs, strict=False)}
+    summaries = {
+        name: outcome.concluded.summary for name, outcome in zip(CONTROLLERS, runs, strict=False)
+    }
     if as_json and runs:
-        _print_losses(*(ran.concluded for ran in runs))
+        _print_losses(*(outcome.concluded for outcome in runs))
         print_json({**dict.fromkeys(CONTROLLERS), **summaries, "files": []})
         return
     for name, summary in summaries.items():
@@ -308,14 +310,14 @@ def _print_unfinished_paper(runs: "Sequence[_Ran]", *, as_json: bool) -> None:
         out.line()
 
 
-def _print_summary(ran: "_Ran", *, as_json: bool) -> None:
+def _print_summary(outcome: "_Ran", *, as_json: bool) -> None:
     if as_json:
-        _print_losses(ran.concluded)
-        print_json(ran.concluded.summary)
+        _print_losses(outcome.concluded)
+        print_json(outcome.concluded.summary)
         return
     from decmesh.text.run_output import run_output
 
-    out.print(run_output(ran.concluded.summary))
+    out.print(run_output(outcome.concluded.summary))
 
 
 def _print_losses(*runs: "FinishedRun") -> None:
@@ -326,7 +328,7 @@ def _print_losses(*runs: "FinishedRun") -> None:
 
 
 def _checked_zenoh(scenario: Scenario, file: Path) -> list[str]:
-    """Look at a configuration before anybody starts; the plant's options for it."""
+    """Validate a Zenoh configuration before the launch; return the plant's options for it."""
     from plant_server.process.zenoh_config import with_users_own
     from protocol.wire.wiring import plant_session, rig_of
 
@@ -346,7 +348,7 @@ def _checked_losses(
 
 
 class _Ran(NamedTuple):
-    """A run that is over, and what was made of it."""
+    """The exit code, analysis and output files of a finished run."""
 
     code: int
     concluded: "FinishedRun"
@@ -389,9 +391,9 @@ def _run(
     label: str,
     plant_options: Sequence[str] = (),
 ) -> _Ran:
-    """Run with a progress bar, and make `summary.json` and `run.mcap` of what was recorded.
+    """Run with a progress bar, then write `summary.json` and `run.mcap` from the spool.
 
-    Also of a run that is stopped. Raises `StoppedError` if that leaves nothing to summarise.
+    A stopped run gets these files too. Raises `StoppedError` if it recorded nothing to summarise.
     """
     from decmesh.launch.run import run as run_scenario
     from decmesh.metrics.lost_events import unfinished_fault_notes
@@ -401,7 +403,7 @@ def _run(
     for line in (*size_notes(size), *space_warnings(size, folder), *notes):
         say(line)
     stop_on_signals()
-    stopped: type[StoppedError] = _StopCommandError
+    stop_type: type[StoppedError] = _StopCommandError
     with ticks_shown(label, scenario) as on_tick:
         watch = LaunchWatch(on_tick, say, _load_results)
         try:
@@ -416,40 +418,40 @@ def _run(
                 plant_options=plant_options,
             )
         except StoppedError:
-            code, stopped = ExitCode.STOPPED, StoppedError
-    concluded, files = _conclude(folder)
+            code, stop_type = ExitCode.STOPPED, StoppedError
+    finished, files = _conclude(folder)
     if code == ExitCode.STOPPED:
-        if concluded is None:
+        if finished is None:
             raise StoppedError
-        return _Ran(code, concluded, files, stopped() if files else StoppedError())
+        return _Ran(code, finished, files, stop_type() if files else StoppedError())
     died = code < 0
     code = ExitCode.PEER_LOST if died else code
     ended = not died and code in ENDED
-    if concluded is None:
+    if finished is None:
         line = "the run ended before any data was recorded"
         raise RunFailedError(ExitCode.NO_OUTPUT if ended else code, line)
-    if ended and not (files and concluded.recording.complete):
+    if ended and not (files and finished.recording.complete):
         code = ExitCode.NO_OUTPUT
-    if died and not concluded.recording.complete:
-        who, ticks = "in-process run" if twin else "plant", concluded.trajectory.ticks
-        say(f"the {who} died; {ticks:,} ticks were recorded")
-    return _Ran(code, concluded, files)
+    if died and not finished.recording.complete:
+        process, ticks = "in-process run" if twin else "plant", finished.trajectory.ticks
+        say(f"the {process} died; {ticks:,} ticks were recorded")
+    return _Ran(code, finished, files)
 
 
 def _load_results() -> None:
-    """Load what sums a run up while its processes start, and not when somebody waits for it."""
-    with signals_deferred:  # Half a library would be of no use for what a stopped run leaves.
+    """Import the analysis modules while the processes start, to save time after the run."""
+    with signals_deferred:  # A stopped run needs these modules fully imported.
         import decmesh.metrics.results
         import decmesh.text.run_output  # noqa: F401 - loaded ahead of their use
 
 
 def _conclude(folder: Path) -> "tuple[FinishedRun | None, list[Path]]":
-    """Sum up a run, and write its files. That one cannot be written is worth a line, and no more.
+    """Analyse a run and write its files. A write failure is reported but not raised.
 
-    None: there is nothing to sum up.
+    The analysis is None if there is nothing to summarise.
     """
     end_at_signal(partial(_last_words, folder))
-    concluded: FinishedRun | None = None
+    finished: FinishedRun | None = None
     files: list[Path] = []
     try:
         from decmesh.launch.twin import no_collector
@@ -462,19 +464,19 @@ def _conclude(folder: Path) -> "tuple[FinishedRun | None, list[Path]]":
                 return None, []
             with results.replayed_ahead(source) as replayed:
                 with ticks_shown("summary", source.scenario) as on_tick:
-                    concluded = results.summed_up(source, collect(source, on_tick=on_tick))
-                if concluded is not None:
+                    finished = results.summed_up(source, collect(source, on_tick=on_tick))
+                if finished is not None:
                     with ticks_shown("run.mcap", source.scenario) as on_tick:
-                        files.extend(results.write(concluded, folder, on_tick, replayed))
+                        files.extend(results.write(finished, folder, on_tick, replayed))
     except OSError as error:
         say(f"cannot write to {folder}: {error.strerror}; {RECOVER.format(folder)}")
     except FailedError as error:
         say(f"cannot write run.mcap: {error}; the raw data remains in {folder / SPOOL}")
-    return concluded, files
+    return finished, files
 
 
 def _last_words(folder: Path) -> None:
-    """Say what is left of a run whose results are not waited for."""
+    """Clean up after an interrupted analysis, and print how to recover the run."""
     abandon_display()
     if (folder / SPOOL).exists():
         print(RECOVER.format(folder), file=sys.stderr)

@@ -19,7 +19,7 @@ AGAIN = "again"
 
 
 class RunPage:
-    """The launcher's side of the page."""
+    """The launcher's handle on the page's process."""
 
     def __init__(self, children: Children, folder: Path) -> None:
         from decmesh.live.browser import open_browser
@@ -44,7 +44,9 @@ class RunPage:
             if AGAIN in iter(self._next_line, None):
                 first = self._first.resolve()
                 numbered = (first.with_name(f"{first.name}-{number}") for number in count(2))
-                folder = new_folder(next(one for one in numbered if not one.exists()), first.name)
+                folder = new_folder(
+                    next(path for path in numbered if not path.exists()), first.name
+                )
                 self._children.say(PAGE, json.dumps(str(folder)))
                 return folder
         return None

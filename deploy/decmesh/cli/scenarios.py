@@ -1,4 +1,4 @@
-"""Commands on scenarios: which there are, and what is wrong with one."""
+"""Commands that list and validate scenarios: `decmesh scenarios`, `decmesh check`."""
 
 import textwrap
 from typing import TYPE_CHECKING, Annotated, Any
@@ -27,11 +27,11 @@ if TYPE_CHECKING:
 SCENARIO_COLUMNS = 80
 
 
-def _names(begun: str) -> list[str]:
-    """For the completion of shells, which completes files by itself."""
+def _names(prefix: str) -> list[str]:
+    """Return built-in scenario names for shell completion. The shell completes file names."""
     from decmesh.scenario.reading import available
 
-    return [name for name in available(emulated=True) if name.startswith(begun)]
+    return [name for name in available(emulated=True) if name.startswith(prefix)]
 
 
 ScenarioArgument = Annotated[
@@ -51,12 +51,12 @@ def scenarios(as_json: JsonOption = False) -> None:
     from decmesh.scenario.reading import available
     from decmesh.scenario.summaries import summary_of
 
-    shown = {name: summary_of(load(name)) for name in available(emulated=True)}
+    summaries = {name: summary_of(load(name)) for name in available(emulated=True)}
     if as_json:
-        print_json(shown)
+        print_json(summaries)
         return
-    width = max(map(len, shown))
-    for name, description in shown.items():
+    width = max(map(len, summaries))
+    for name, description in summaries.items():
         line = f"{name:{width}} {description}"
         print(
             textwrap.fill(
@@ -102,45 +102,46 @@ def check(
         return not no_import
 
     try:
-        found = load(scenario, settings or [], may_import)
+        loaded = load(scenario, settings or [], may_import)
         if not (resolved or no_import):
-            check_emulation(found)
+            check_emulation(loaded)
     except ScenarioError as error:
         if not as_json:
             raise
-        wrong = {"mistakes": str(error).splitlines(), "imported": imported}
-        print_json({"scenario": scenario, "fine": False, **wrong})
+        details = {"mistakes": str(error).splitlines(), "imported": imported}
+        print_json({"scenario": scenario, "fine": False, **details})
         raise typer.Exit(ExitCode.BAD_INPUT) from error
     if resolved:
-        print(printable_json(canonical(found).decode()))
+        print(printable_json(canonical(loaded).decode()))
         return
     from decmesh.stability.advice import stability_with_advice
 
     loop = stability_with_advice(
-        found, lambda more: load(scenario, [*(settings or []), *more], lambda _source: False)
+        loaded,
+        lambda overrides: load(scenario, [*(settings or []), *overrides], lambda _source: False),
     )
-    _print_report(scenario, found, loop, imported, as_json=as_json)
+    _print_report(scenario, loaded, loop, imported, as_json=as_json)
 
 
 def _print_report(
-    name: str, found: Scenario, loop: "Stability", imported: list[str], *, as_json: bool
+    name: str, scenario: Scenario, loop: "Stability", imported: list[str], *, as_json: bool
 ) -> None:
     """Print the warnings, board backends and stability of a valid scenario."""
     from decmesh.metrics.lost_events import event_warnings
     from decmesh.stability import bus, stability_text
 
-    trouble = address_trouble(rig_of(found).address(0).listens_on)
-    warnings = [] if trouble is None else [f"rig.host is not usable on this machine: {trouble}"]
-    for joint, host in boards_elsewhere(found):
-        trouble = name_trouble(host) or "not an address of this machine; use decmesh run --by-hand"
-        warnings.append(f"{joint} has host {host}: {trouble}")
-    backends, size = _backends(found), expected_size(found)
-    warnings += [*space_warnings(size, RUNS), *stimulus_notes(found), *event_warnings(found)]
-    robot, forecast = fixed_robot(bus.without_bus(found)), bus.bus_forecast(found)
-    warnings += bus.bus_warnings(found, forecast) if forecast else ()
+    problem = address_trouble(rig_of(scenario).address(0).listens_on)
+    warnings = [] if problem is None else [f"rig.host is not usable on this machine: {problem}"]
+    for joint, host in boards_elsewhere(scenario):
+        problem = name_trouble(host) or "not an address of this machine; use decmesh run --by-hand"
+        warnings.append(f"{joint} has host {host}: {problem}")
+    backends, size = _backends(scenario), expected_size(scenario)
+    warnings += [*space_warnings(size, RUNS), *stimulus_notes(scenario), *event_warnings(scenario)]
+    robot, forecast = fixed_robot(bus.without_bus(scenario)), bus.bus_forecast(scenario)
+    warnings += bus.bus_warnings(scenario, forecast) if forecast else ()
     warnings += stability_text.election_warnings(robot, loop)
     warnings += stability_text.friction_notes(robot)
-    if emulated := [board.joint for board in found.boards if board.mcu is not None]:
+    if emulated := [board.joint for board in scenario.boards if board.mcu is not None]:
         warnings.append(
             f"the firmware and clock rate of {', '.join(emulated)} are not analysed: the verdicts"
             " assume the built-in control law without overruns; run the scenario to test them"
@@ -148,20 +149,20 @@ def _print_report(
     if is_resolved(name) and any("--set " in line for line in warnings):
         warnings.append("a resolved scenario accepts no --set; apply the settings to its TOML file")
     if as_json:
-        about: dict[str, Any] = {"boards": found.joints, "digest": found.digest.hex()}
-        about |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}
-        about |= {"backends": backends, "recording": size, "bus": forecast}
-        print_json({"scenario": name, "fine": True, **about})
+        details: dict[str, Any] = {"boards": scenario.joints, "digest": scenario.digest.hex()}
+        details |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}
+        details |= {"backends": backends, "recording": size, "bus": forecast}
+        print_json({"scenario": name, "fine": True, **details})
         return
     status = "valid, with warnings" if warnings else "valid"
     overload = ["bus overloaded"] if forecast and forecast.overloaded else []
-    if failures := overload + stability_text.failures(found, loop):
+    if failures := overload + stability_text.failures(scenario, loop):
         status = ", ".join(failures)
     elif loop.stable_with_elections is None:
         status += ", stability unknown"
-    joints = ", ".join(found.joints)
+    joints = ", ".join(scenario.joints)
     rounds = loop.agreement.rounds_needed if loop.agreement else None
-    headline = f"{name}: {status}; boards {joints}; digest {found.digest.hex()[:12]}"
+    headline = f"{name}: {status}; boards {joints}; digest {scenario.digest.hex()[:12]}"
     for line in (
         headline,
         *warnings,

@@ -1,4 +1,4 @@
-"""Commands that run many twins: `decmesh study loss`, `readings`, `posture`."""
+"""The command group `decmesh study`: parameter sweeps, `loss`, `readings` and `posture`."""
 
 from pathlib import Path
 from typing import Annotated, Any
@@ -7,7 +7,7 @@ import typer
 from typer.core import TyperGroup
 
 from decmesh.cli import study_scenario
-from decmesh.cli.control import faults as live_cli
+from decmesh.cli.control.faults import quantity
 from decmesh.cli.strict import StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
@@ -26,16 +26,16 @@ from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 
 OWN = "SCENARIO"
-"""What the command for studies of one's own is called in lists; nobody need type it."""
+"""The name under which the help lists the parameter sweep. Users need not type it."""
 
 
 class StudyCommands(TyperGroup):
-    """What is no study by name is the scenario of one's own."""
+    """A command group that treats an unknown subcommand as the scenario of a sweep."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Read the words after `decmesh study`."""
-        own = args and args[0] not in {*self.commands, "--help"}
-        return super().parse_args(ctx, [OWN, *args] if own else args)
+        """Parse the arguments after `decmesh study`."""
+        is_sweep = args and args[0] not in {*self.commands, "--help"}
+        return super().parse_args(ctx, [OWN, *args] if is_sweep else args)
 
 
 app = typer.Typer(
@@ -62,15 +62,15 @@ def loss(
 
     Example: decmesh study loss --seeds 2
     """
-    from decmesh.studies import loss as losses
+    from decmesh.studies import loss as loss_study
     from decmesh.studies.legacy_outputs import loss_means, write_loss_csv
     from decmesh.studies.loss_figure import loss_figure
     from decmesh.studies.loss_table import fall_tables, loss_table
     from decmesh.studies.study.files import write_rows
 
-    points, settings = losses.points(), [f"run.duration_s={live_cli.quantity(duration, 'time')}"]
+    points, settings = loss_study.points(), [f"run.duration_s={quantity(duration, 'time')}"]
     with studying(
-        losses.SCENARIO,
+        loss_study.SCENARIO,
         settings,
         out_folder,
         "study-loss",
@@ -78,20 +78,20 @@ def loss(
         seeds=seeds,
         further=True,
         scheduler=scheduler,
-    ) as running:
-        running.run(points)
-    if running.rows:
-        groups = losses.summed_up(running.rows)
+    ) as study:
+        study.run(points)
+    if study.rows:
+        groups = loss_study.summed_up(study.rows)
 
         def write() -> list[Path]:
-            files = [*write_rows(running), write_loss_csv(running.rows, running.folder)]
-            return [*files, *loss_figure(groups, running.folder / "loss")]
+            files = [*write_rows(study), write_loss_csv(study.rows, study.folder)]
+            return [*files, *loss_figure(groups, study.folder / "loss")]
 
-        means = list(loss_means(running.rows))
-        facts = {"complete": running.complete, "groups": groups, "means": means}
+        means = list(loss_means(study.rows))
+        facts = {"complete": study.complete, "groups": groups, "means": means}
         tables = [loss_table(groups), *fall_tables(groups)]
-        tell(facts, [*tables, *warnings_of(statuses_of(running))], write, as_json=as_json)
-    close_study(running, strict=strict)
+        tell(facts, [*tables, *warnings_of(statuses_of(study))], write, as_json=as_json)
+    close_study(study, strict=strict)
 
 
 @app.command()
@@ -119,32 +119,32 @@ def readings(
 
     Example: decmesh study readings --only equation,empty
     """
-    from decmesh.studies.interpretations import run as studies
-    from decmesh.studies.interpretations import table as tables
+    from decmesh.studies.interpretations import run as fitting
+    from decmesh.studies.interpretations import table
     from decmesh.studies.interpretations.figure import readings_figure
 
-    effort = studies.THOROUGH if thorough else studies.QUICK
+    effort = fitting.THOROUGH if thorough else fitting.QUICK
     names = [name for name in only.replace(" ", "").split(",") if name]
-    names = names or studies.reading_names(combined=thorough)
+    names = names or fitting.reading_names(combined=thorough)
     try:
-        cases = studies.cases(names, effort, seed)
+        cases = fitting.cases(names, effort, seed)
     except ValueError as error:
         raise typer.BadParameter(str(error), param_hint="--only") from error
     results, folder, complete = run_sweep(
-        studies.FITS, cases, out_folder, "study-readings", scheduler
+        fitting.FITS, cases, out_folder, "study-readings", scheduler
     )
-    runs = [status for result in results for status in studies.statuses(result)]
+    runs = [status for result in results for status in fitting.statuses(result)]
     if results:
 
         def write() -> list[Path]:
-            studies.write_csv(results, folder / studies.CSV)
-            return [folder / studies.CSV, *readings_figure(results, folder / "readings")]
+            fitting.write_csv(results, folder / fitting.CSV)
+            return [folder / fitting.CSV, *readings_figure(results, folder / "readings")]
 
-        best = studies.best(results)
-        fits = [studies.facts(result) for result in results]
+        best = fitting.best(results)
+        fits = [fitting.facts(result) for result in results]
         facts = {"complete": complete, "best": best.name, "settings": best.settings, "fits": fits}
-        words = [tables.LEGEND, tables.in_words(best), *warnings_of(runs), ""]
-        tell(facts, [tables.readings_table(results), *words], write, as_json=as_json)
+        notes = [table.LEGEND, table.in_words(best), *warnings_of(runs), ""]
+        tell(facts, [table.readings_table(results), *notes], write, as_json=as_json)
     if not complete:
         stop_with_hint(f"{len(results)} of {len(cases)} interpretations", folder)
     close_runs(runs, strict=strict)
@@ -184,7 +184,7 @@ def posture(
 
     periods_s, settings = numbers(periods, float, "--te", "0.05,0.1"), settings or []
     losses = numbers(loss, fraction, "--loss", "0,0.1 or 0,10%")
-    check_run_count(1 + len(periods_s) * sum(seeds if one else 1 for one in losses))
+    check_run_count(1 + len(periods_s) * sum(seeds if probability else 1 for probability in losses))
     cases = elections.grid(
         scenario=scenario,
         settings=settings,

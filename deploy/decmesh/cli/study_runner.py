@@ -46,10 +46,10 @@ def studying(
     optimising: bool = False,
     scheduler: str | None = None,
 ) -> "Iterator[Study]":
-    """Have runs done, and show how far they are; results are for `out_folder`, or a new one.
+    """Yield a study with a progress bar. It writes to `out_folder`, or to a new folder.
 
-    A stop ends what is in the context, and no more; `Study.complete` says afterwards whether there
-    was one. Raises `ScenarioError` if the scenario cannot be run as it is.
+    A stop signal ends only the `with` block; `Study.complete` is then false. Raises `ScenarioError`
+    if the scenario is invalid before any variation.
     """
     from decmesh.scenario.load import load
     from decmesh.studies.study.run import SCENARIO_RUNS, Study
@@ -90,7 +90,7 @@ def warn_of_replaced(settings: Sequence[str], cases: "Sequence[PostureCase]") ->
     """Print a warning for each `--set` that the cases of a posture study override."""
     from decmesh.studies.study.overlaps import replaced_settings
 
-    for line in replaced_settings(cases[0].scenario, settings, (one.settings for one in cases)):
+    for line in replaced_settings(cases[0].scenario, settings, (case.settings for case in cases)):
         say(line)
 
 
@@ -130,8 +130,8 @@ def close_runs(runs: "Sequence[RunStatus]", *, strict: bool) -> None:
     code = ExitCode.OK
     if runs and all(run.ending == FAILED for run in runs):
         code = ExitCode.FAULTED if any(run.verdicts for run in runs) else ExitCode.BAD_INPUT
-    if final := strict_code(code, strict=strict, warned=bool(errors or warnings_of(runs))):
-        raise typer.Exit(final)
+    if exit_code := strict_code(code, strict=strict, warned=bool(errors or warnings_of(runs))):
+        raise typer.Exit(exit_code)
 
 
 def stop_with_hint(done: str, folder: Path) -> NoReturn:
@@ -172,12 +172,12 @@ def _open_sweep(
 ) -> Iterator[Sweep[Work, Result]]:
     work = experiment.work
     with (
-        LocalPool(work) if scheduler is None else ClusterPool(work, scheduler) as crew,
+        LocalPool(work) if scheduler is None else ClusterPool(work, scheduler) as pool,
         Journal(study_folder(out_folder, name, exclusive=True)) as journal,
     ):
         if len(journal):
             say(f"{journal.folder} has {len(journal)} runs already; matching runs are reused")
-        yield Sweep(experiment, journal, crew, _report_change)
+        yield Sweep(experiment, journal, pool, _report_change)
 
 
 def _report_change(name: str) -> None:

@@ -1,4 +1,4 @@
-"""The command `decmesh study SCENARIO`: a study of one's own."""
+"""`decmesh study SCENARIO`: a parameter sweep or optimisation of any scenario."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 MEASURED = "overshoot_deg,settling_band_s,energy_j,several_enabled"
 CANDIDATES = 200
 SHOWN = 10
-"""Candidates that are told of a search; the file has all."""
+"""Number of best candidates that an optimisation prints. `runs.csv` has all of them."""
 BEST = "best.toml"
 VaryOption = Annotated[
     list[str],
@@ -58,20 +58,20 @@ OptimiseOption = Annotated[
 
 
 class AskedStudy(NamedTuple):
-    """What somebody wants to know."""
+    """A study as specified on the command line."""
 
     scenario: str
     settings: Sequence[str]
     keys: Sequence[str]
-    """All that vary."""
+    """All varied keys."""
     axes: Sequence[str]
-    """Those over which to look at the runs."""
+    """The keys against which the runs are plotted."""
     points: "Sequence[Point]"
-    """None: the least is searched for, within `ranges`."""
+    """Empty for an optimisation, which searches within `ranges`."""
     ranges: "dict[str, ValueRange]"
     in_samples: bool
     measured: Sequence[str]
-    """Names of measures, first that of which the least is searched for."""
+    """Names of the measures. In an optimisation, the first one is minimised."""
 
 
 def study(
@@ -100,29 +100,36 @@ def study(
     from decmesh.studies.study.optimise import least
 
     names = [*([optimise] if optimise else []), *measure.split(",")]
-    drawing = samples or (CANDIDATES if optimise else None)
-    asked = _asked(
-        scenario, settings or [], vary, names, drawing, sampling, seeds=seeds, search=bool(optimise)
+    sample_count = samples or (CANDIDATES if optimise else None)
+    request = _asked(
+        scenario,
+        settings or [],
+        vary,
+        names,
+        sample_count,
+        sampling,
+        seeds=seeds,
+        search=bool(optimise),
     )
-    runs, best = len(asked.points) or drawing or 0, None
+    runs, best = len(request.points) or sample_count or 0, None
     with studying(
         scenario,
-        asked.settings,
+        request.settings,
         out_folder,
         f"study-{Path(scenario).stem}",
         runs=runs,
         seeds=seeds,
-        further=_needs_further_runs(asked),
-        measured=asked.measured,
+        further=_needs_further_runs(request),
+        measured=request.measured,
         optimising=optimise is not None,
         scheduler=scheduler,
-    ) as running:
+    ) as sweep:
         if optimise is None:
-            running.run(asked.points)
+            sweep.run(request.points)
         else:
-            best = least(optimise, asked.ranges, running.run, candidates=runs, seed=1)
-    _tell(asked, running, best, as_json=as_json)
-    close_study(running, strict=strict)
+            best = least(optimise, request.ranges, sweep.run, candidates=runs, seed=1)
+    _tell(request, sweep, best, as_json=as_json)
+    close_study(sweep, strict=strict)
 
 
 def _asked(
@@ -136,63 +143,68 @@ def _asked(
     seeds: int,
     search: bool,
 ) -> AskedStudy:
-    """Make sense of what was typed. Raises `typer.BadParameter`."""
+    """Parse the options of a study. Raises `typer.BadParameter`."""
     from decmesh.studies.study import design
     from decmesh.studies.study.overlaps import overlap_warnings
 
     try:
-        given = [design.read(text) for text in vary]
-        if seeds > 1 and (key := design.seed_key(given)):
+        variations = [design.read(text) for text in vary]
+        if seeds > 1 and (key := design.seed_key(variations)):
             raise typer.BadParameter(f"--seeds cannot be combined with --vary {key}")
-        asked = AskedStudy(
+        request = AskedStudy(
             scenario=scenario,
-            settings=[*settings, *design.constructor_settings(given, settings)],
-            keys=[one.key for keys in given for one in keys],
-            axes=design.axes(given, in_samples=samples is not None),
-            points=[] if search else design.points(given, samples, sampling, runs_per_point=seeds),
-            ranges=design.searched(given) if search else {},
+            settings=[*settings, *design.constructor_settings(variations, settings)],
+            keys=[varied.key for keys in variations for varied in keys],
+            axes=design.axes(variations, in_samples=samples is not None),
+            points=[]
+            if search
+            else design.points(variations, samples, sampling, runs_per_point=seeds),
+            ranges=design.searched(variations) if search else {},
             in_samples=samples is not None,
             measured=list(dict.fromkeys(measured)),
         )
-        for warning in (*design.step_warnings(given), *overlap_warnings(scenario, settings, given)):
+        for warning in (
+            *design.step_warnings(variations),
+            *overlap_warnings(scenario, settings, variations),
+        ):
             say(warning)
     except design.DesignError as error:
         raise typer.BadParameter(str(error), param_hint="--vary") from error
-    return asked
+    return request
 
 
-def _needs_further_runs(asked: AskedStudy) -> bool:
-    """See that the scenario can be run and measured so; tell whether that takes further runs.
+def _needs_further_runs(request: AskedStudy) -> bool:
+    """Validate the scenario and the measures; return whether the measures need extra runs.
 
-    Raises `ScenarioError`, or `typer.BadParameter`.
+    Raises `ScenarioError` or `typer.BadParameter`.
     """
     from decmesh.scenario.load import load
     from decmesh.scenario.settings import hint
     from decmesh.studies.study.measures import FurtherMeasures, names_for
     from protocol.robot.scenario_conflicts import lockstep_overrides
 
-    found = load(asked.scenario, list(asked.settings))
-    if found.realtime is not None:
-        options = " --set ".join(lockstep_overrides(found.rig.transport))
+    scenario = load(request.scenario, list(request.settings))
+    if scenario.realtime is not None:
+        options = " --set ".join(lockstep_overrides(scenario.rig.transport))
         raise typer.BadParameter(
             f"studies run in-process and do not support realtime; add --set {options}"
         )
-    known = names_for(found)
-    for name in asked.measured:
-        if name not in known:
-            line = f"unknown measure {name!r}; {hint(name, known)}"
+    available = names_for(scenario)
+    for name in request.measured:
+        if name not in available:
+            line = f"unknown measure {name!r}; {hint(name, available)}"
             raise typer.BadParameter(line, param_hint="--measure")
-    return not set(asked.measured).isdisjoint(FurtherMeasures._fields)
+    return not set(request.measured).isdisjoint(FurtherMeasures._fields)
 
 
 def _is_solution(point: "Point", rows: "Sequence[Row]", measure: str) -> bool:
-    """Whether the runs of all seeds at a point count for the optimisation."""
+    """Return whether the runs of all seeds at a point are valid for the optimisation."""
     from decmesh.studies.study.design import cell_of
     from decmesh.studies.study.optimise import NEVER, cost
 
     values = {key: cell_of(text) for key, text in point.items()}
-    own = [row for row in rows if all(row[key] == value for key, value in values.items())]
-    return all(cost(row, measure) < NEVER for row in own)
+    point_rows = [row for row in rows if all(row[key] == value for key, value in values.items())]
+    return all(cost(row, measure) < NEVER for row in point_rows)
 
 
 def _best_rows(rows: "Sequence[Row]", keys: Sequence[str], measure: str) -> "list[Row]":
@@ -215,22 +227,22 @@ def _best_line(measure: str, best: "tuple[Point, float] | None") -> str:
             "No solution: every candidate failed, fell, lost its posture, was unstable or had no"
             f" {measure}. Change the --vary ranges or increase run.duration_s."
         )
-    point, least = best
+    point, minimum = best
     setting = " ".join(f"{key}={value}" for key, value in point.items())
-    return f"{measure} is {least:.4g} with {setting}"
+    return f"{measure} is {minimum:.4g} with {setting}"
 
 
 def _tell(
-    asked: AskedStudy, study: "Study", best: "tuple[Point, float] | None", *, as_json: bool
+    request: AskedStudy, study: "Study", best: "tuple[Point, float] | None", *, as_json: bool
 ) -> None:
-    """Write all rows, and tell what they come to. Raises `FailedError` if there was no run."""
+    """Write all rows and print their summary. Raises `FailedError` if every run failed."""
     from decmesh.studies.run_status import FAILED
     from decmesh.studies.study.figure import study_figure
     from decmesh.studies.study.files import write_rows, write_scenario
     from decmesh.studies.study.groups import grouped
     from decmesh.studies.study.table import study_table, table_notes
 
-    rows, title, words = study.rows, f"{len(study.rows):,} runs", list[str]()
+    rows, title, notes = study.rows, f"{len(study.rows):,} runs", list[str]()
     if not rows:
         return
     if all(row["ending"] == FAILED and not row.get("verdicts") for row in rows):
@@ -239,24 +251,24 @@ def _tell(
         )
     facts: dict[str, Any] = {"complete": study.complete, "runs": len(rows)}
     if best is not None:
-        rows = _best_rows(rows, asked.keys, asked.measured[0])
+        rows = _best_rows(rows, request.keys, request.measured[0])
         title = f"The best of {title}"
-        best = best if _is_solution(best[0], study.rows, asked.measured[0]) else None
-        words = [_best_line(asked.measured[0], best), ""]
+        best = best if _is_solution(best[0], study.rows, request.measured[0]) else None
+        notes = [_best_line(request.measured[0], best), ""]
         facts |= dict(zip(("best", "least"), best or (None, None), strict=True))
-    groups = grouped(rows, asked.keys, asked.measured)
+    groups = grouped(rows, request.keys, request.measured)
 
     def write() -> list[Path]:
         files = write_rows(study)
         if best is not None:
             files.append(study.folder / BEST)
-            write_scenario(asked.scenario, study.settings_of(best[0]), files[-1])
-        picture = study.folder / "runs"
-        drawn = study_figure(
-            study.rows, asked.axes, asked.measured, picture, drawn=asked.in_samples
+            write_scenario(request.scenario, study.settings_of(best[0]), files[-1])
+        figure_stem = study.folder / "runs"
+        figure_files = study_figure(
+            study.rows, request.axes, request.measured, figure_stem, drawn=request.in_samples
         )
-        return [*files, *drawn]
+        return [*files, *figure_files]
 
-    shown: list[Table | str] = [study_table(title, asked.keys, asked.measured, groups)]
-    shown += [*table_notes(groups), *words, *warnings_of(statuses_of(study))]
-    tell({**facts, "groups": groups}, shown, write, as_json=as_json)
+    renderables: list[Table | str] = [study_table(title, request.keys, request.measured, groups)]
+    renderables += [*table_notes(groups), *notes, *warnings_of(statuses_of(study))]
+    tell({**facts, "groups": groups}, renderables, write, as_json=as_json)

@@ -59,7 +59,7 @@ def _block(table: Table, columns: Sequence[Column], width: int) -> Table:
     block = copy(table)
     block.columns = [replace(column, _index=index) for index, column in enumerate(columns)]
     measured = [(_text_widths(column), column) for column in block.columns]
-    for (longest_line, longest_word), column in sorted(measured, key=lambda one: -one[0][0]):
+    for (longest_line, longest_word), column in sorted(measured, key=lambda entry: -entry[0][0]):
         excess = natural_width(block) - width
         wrapped = max(longest_line - excess, longest_word, WRAPPED_WIDTH_MIN)
         if wrapped < longest_line:

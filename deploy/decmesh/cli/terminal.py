@@ -1,7 +1,7 @@
-"""How decmesh speaks to who runs it: results on standard output, the way there on standard error.
+"""Terminal output and shared options: results on standard output, messages on standard error.
 
-Rule 1: what is piped has no colours, no bars and no line that a program would trip over.
-Rule 2: with `--json`, standard output holds one JSON value and nothing else.
+1. Piped output has no colours, progress bars or other lines that would break a parser.
+2. With `--json`, standard output contains exactly one JSON value.
 """
 
 import json
@@ -16,7 +16,6 @@ from rich.table import Table
 
 from decmesh.cli.table_layout import fitted, natural_width
 from decmesh.failure import write_failure
-from decmesh.failure import writing as writing  # noqa: PLC0414 - commands import it from here
 from decmesh.progress import PlainConsole, err
 from protocol.process.streams import printable_json, write_utf8
 
@@ -46,17 +45,17 @@ def fraction(text: str) -> float:
     return float(f"{number.removesuffix('%').rstrip()}e-2")
 
 
-def numbers(text: str, read: Callable[[str], Value], option: str, example: str) -> list[Value]:
-    """Read an option of several numbers, each once. Raises `typer.BadParameter`."""
+def numbers(text: str, parse: Callable[[str], Value], option: str, example: str) -> list[Value]:
+    """Parse comma-separated numbers and drop duplicates. Raises `typer.BadParameter`."""
     try:
-        return list(dict.fromkeys(map(read, text.split(","))))
+        return list(dict.fromkeys(map(parse, text.split(","))))
     except ValueError as error:
         line = f"{text!r}: expected comma-separated numbers, e.g. {example}"
         raise typer.BadParameter(line, param_hint=option) from error
 
 
 def print_json(value: Any) -> None:
-    """Print one JSON value; what is no number is null, tuples with names are objects."""
+    """Print one JSON value. Non-finite numbers become null, and named tuples become objects."""
     write_utf8()
     text = json.dumps(_plain(value), indent=2, allow_nan=False, ensure_ascii=False)
     print(printable_json(text))
@@ -74,22 +73,22 @@ def print_table(table: Table) -> None:
 
 
 def print_files(paths: Iterable[Path]) -> None:
-    """Print where results are, a line each."""
+    """Print the paths of the output files, one per line."""
     for path in paths:
         print_dim(str(path))
 
 
 def print_dim(line: str) -> None:
-    """Print a line of lesser weight, to the letter: brackets are no markup."""
+    """Print a dimmed line literally, without interpreting brackets as markup."""
     out.print_line(line, style="dim")
 
 
 PAGE_ANSWER: ContextVar[list[str] | None] = ContextVar("page_answer", default=None)
-"""Where the lines go with which a command answers that was given in a page."""
+"""The list that collects the output of a command sent from the live page; otherwise None."""
 
 
 def answer(line: str) -> None:
-    """Answer a command on a running robot, to whoever gave it."""
+    """Print the reply to a control command, or collect it if the live page sent the command."""
     lines = PAGE_ANSWER.get()
     if lines is None:
         out.print_line(line)
@@ -98,38 +97,39 @@ def answer(line: str) -> None:
 
 
 def say(line: str) -> None:
-    """Say a line on the way to a result."""
+    """Print a status message or a warning to standard error."""
     err.print_line(line)
 
 
 def tell(
-    facts: dict[str, Any],
-    shown: Iterable[Table | str],
+    json_fields: dict[str, Any],
+    renderables: Iterable[Table | str],
     write: Callable[[], list[Path]],
     *,
     as_json: bool,
 ) -> None:
-    """Write files, and print what came out: the facts for programs, or what is shown to people.
+    """Write the output files, then print the result as JSON or as tables and lines.
 
-    Where the files cannot be written the rest is not lost: it is printed, and then `FailedError`
-    is raised.
+    If the files cannot be written, the result is still printed before `FailedError` is raised.
     """
-    files, trouble = [], None
+    files, write_error = [], None
     try:
         files = write()
     except OSError as error:
-        trouble = error
+        write_error = error
     if as_json:
-        print_json({**facts, "files": files})
+        print_json({**json_fields, "files": files})
     else:
-        for one in shown:
-            if isinstance(one, Table):
-                print_table(one)
+        for renderable in renderables:
+            if isinstance(renderable, Table):
+                print_table(renderable)
             else:
-                print_dim(one)
+                print_dim(renderable)
         print_files(files)
-    if trouble is not None:
-        raise write_failure(trouble.filename or "the output folder", trouble) from trouble
+    if write_error is not None:
+        raise write_failure(
+            write_error.filename or "the output folder", write_error
+        ) from write_error
 
 
 def _plain(value: Any) -> Any:

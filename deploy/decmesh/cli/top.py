@@ -1,4 +1,4 @@
-"""The command `decmesh top`: a running robot in a terminal, refreshed."""
+"""`decmesh top`: a continuously refreshed status display in the terminal."""
 
 import os
 import select
@@ -39,40 +39,40 @@ def top(rig: RigOption = None) -> None:
     if not (sys.stdin.isatty() and out.is_terminal):
         line = "top needs an interactive terminal; use decmesh status in scripts"
         raise FailedError(ExitCode.BAD_INPUT, line)
-    with ControlClient(find_rig(rig)) as terminal:
-        before, before_s = terminal.status(), time.monotonic()
-        with _keys() as pressed, Live(console=out, screen=True, auto_refresh=False) as screen:
-            while pressed(REFRESH_EVERY_S) not in QUIT:
+    with ControlClient(find_rig(rig)) as client:
+        previous, previous_s = client.status(), time.monotonic()
+        with _keys() as read_key, Live(console=out, screen=True, auto_refresh=False) as screen:
+            while read_key(REFRESH_EVERY_S) not in QUIT:
                 try:
-                    now, now_s = terminal.status(), time.monotonic()
+                    current, now_s = client.status(), time.monotonic()
                 except LiveError:
                     break
-                rate = (now["tick"] - before["tick"]) / (now_s - before_s)
-                screen.update(shown(now, rate), refresh=True)
-                before, before_s = now, now_s
+                rate = (current["tick"] - previous["tick"]) / (now_s - previous_s)
+                screen.update(shown(current, rate), refresh=True)
+                previous, previous_s = current, now_s
             else:
                 return
     out.print("The run is over.")
 
 
-def shown(now: dict[str, Any], ticks_per_s: float) -> Group:
-    """A robot, and how fast it goes."""
-    speed = "paused" if now["held"] else f"{ticks_per_s:,.0f} ticks/s"
-    return Group(f"{speed}; press q to quit", *status_shown(now))
+def shown(status: dict[str, Any], ticks_per_s: float) -> Group:
+    """Render the status of a robot with its simulation speed."""
+    speed = "paused" if status["held"] else f"{ticks_per_s:,.0f} ticks/s"
+    return Group(f"{speed}; press q to quit", *status_shown(status))
 
 
 @contextmanager
 def _keys() -> Iterator[Any]:
-    """Yield what waits for a key, for so many seconds at most; none is echoed meanwhile."""
+    """Yield a function that waits for a key press with a timeout. Echo is off in the block."""
     descriptor = sys.stdin.fileno()
-    before = termios.tcgetattr(descriptor)
+    saved_attributes = termios.tcgetattr(descriptor)
 
-    def pressed(within_s: float) -> bytes:
-        ready, _, _ = select.select([descriptor], [], [], within_s)
+    def read_key(timeout_s: float) -> bytes:
+        ready, _, _ = select.select([descriptor], [], [], timeout_s)
         return os.read(descriptor, 1) if ready else b""
 
     try:
         tty.setcbreak(descriptor)
-        yield pressed
+        yield read_key
     finally:
-        termios.tcsetattr(descriptor, termios.TCSADRAIN, before)
+        termios.tcsetattr(descriptor, termios.TCSADRAIN, saved_attributes)

@@ -1,4 +1,4 @@
-"""The command `decmesh tune`: better servo gains for an existing scenario."""
+"""`decmesh tune`: search for better servo gains for an existing scenario."""
 
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated

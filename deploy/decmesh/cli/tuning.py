@@ -16,7 +16,8 @@ from rich import box
 from rich.table import Table
 
 from decmesh.atomic_file import atomic_new
-from decmesh.cli.terminal import out, print_table, say, writing
+from decmesh.cli.terminal import out, print_table, say
+from decmesh.failure import writing
 from decmesh.progress import err, progress
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
@@ -59,15 +60,18 @@ def verify(text: str, file: Path) -> StandingVerdict:
 
 def tune_with_progress(source: WrittenScenario, kinds: Collection[Kind] = KINDS) -> Tuned:
     """Tune a scenario and show the progress on standard error."""
-    shown = 0.0
+    share_shown = 0.0
 
-    def show(now: Progress) -> None:
-        nonlocal shown
-        advance(now.share - shown)
-        due = int(now.share * PROGRESS_LINES) > int(shown * PROGRESS_LINES)
+    def show(step: Progress) -> None:
+        nonlocal share_shown
+        advance(step.share - share_shown)
+        due = int(step.share * PROGRESS_LINES) > int(share_shown * PROGRESS_LINES)
         if due and not err.is_terminal:
-            say(f"tuning {now.share:.0%}: {now.candidates} candidates, best {_cost(now.best_cost)}")
-        shown = now.share
+            say(
+                f"tuning {step.share:.0%}: {step.candidates} candidates,"
+                f" best {_cost(step.best_cost)}"
+            )
+        share_shown = step.share
 
     # Custom controllers run in this process, and may print or change the working folder.
     with (

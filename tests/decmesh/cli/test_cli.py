@@ -1,4 +1,4 @@
-"""The command line teaches, and a program can use it."""
+"""The command line: help texts, error messages, exit codes and JSON output."""
 
 import json
 import os
@@ -26,12 +26,12 @@ SHORT = ("--twin", "--set", "run.duration_s=0.05")
 
 
 def decmesh(*arguments: str, cwd: Path | None = None) -> subprocess.CompletedProcess[str]:
-    """Run it on a terminal of 100 columns."""
+    """Run the command with a terminal width of 100 columns."""
     return tests.commands.decmesh(*arguments, cwd=cwd, env={**os.environ, "COLUMNS": "100"})
 
 
 def commands(group: typer.Typer, prefix: tuple[str, ...] = ()) -> Iterator[tuple[str, ...]]:
-    """The words of every command, those in groups included."""
+    """Yield the path of every command, including those in groups."""
     for command in group.registered_commands:
         assert command.callback is not None
         yield (*prefix, command.name or command.callback.__name__.replace("_", "-"))
@@ -43,65 +43,67 @@ def commands(group: typer.Typer, prefix: tuple[str, ...] = ()) -> Iterator[tuple
 
 COMMANDS = list(commands(app))
 TO_LOOK_AT = [("live",), ("top",)]
-"""Commands that end when somebody has seen enough; programs have `status --json`."""
+"""Commands that run until the user quits. They have no `--json`; scripts use `status`."""
 WIDTH = 76
-"""Of a line in a terminal of 80 columns, margins taken off."""
+"""Usable line width in an 80-column terminal, without the margins."""
 
 
-def shown(*words: str) -> str:
-    """The help of a command, as a program gets it."""
-    found = CliRunner().invoke(app_for(words), [*words, "--help"], prog_name="decmesh")
-    assert found.exit_code == ExitCode.OK
-    return found.output
+def shown(*argv: str) -> str:
+    """Return the help of a command as it is printed to a pipe."""
+    result = CliRunner().invoke(app_for(argv), [*argv, "--help"], prog_name="decmesh")
+    assert result.exit_code == ExitCode.OK
+    return result.output
 
 
-def test_the_guide_says_what_it_is_what_to_do_first_and_what_there_is() -> None:
+def test_the_main_help_lists_first_steps_and_all_commands() -> None:
     guide = decmesh("--help").stdout
     first = [guide.index(f"decmesh {word}") for word in ("doctor", "paper", "run blackout")]
     assert first == sorted(first)
     panels = ("Run", "Scenarios", "On a running robot", "Measure")
     assert all(f"─ {panel} ─" in guide for panel in panels)
-    assert "─ Commands ─" not in guide, "every command is in a group with a name"
-    for words in COMMANDS:
-        assert f"│ {words[0]} " in guide
+    assert "─ Commands ─" not in guide, "every command is in a named panel"
+    for argv in COMMANDS:
+        assert f"│ {argv[0]} " in guide
     assert "\x1b" not in guide
 
 
-def test_without_a_word_it_shows_the_guide() -> None:
-    done = decmesh()
-    assert done.stdout.strip() == decmesh("--help").stdout.strip()
-    assert done.stderr == ""
+def test_no_arguments_print_the_main_help() -> None:
+    process = decmesh()
+    assert process.stdout.strip() == decmesh("--help").stdout.strip()
+    assert process.stderr == ""
 
 
-@pytest.mark.parametrize("words", COMMANDS, ids=" ".join)
-def test_every_command_explains_itself_with_an_example_that_can_be_typed(
-    words: tuple[str, ...],
+@pytest.mark.parametrize("argv", COMMANDS, ids=" ".join)
+def test_every_command_has_a_valid_example(
+    argv: tuple[str, ...],
 ) -> None:
-    """The example is parsed as a command line, though not run."""
-    command = f"decmesh {' '.join(words)}"
-    (example,) = re.findall(r"Example: (decmesh .*)", shown(*words))
+    """The example is parsed but not run."""
+    command = f"decmesh {' '.join(argv)}"
+    (example,) = re.findall(r"Example: (decmesh .*)", shown(*argv))
     assert example.startswith(command.removesuffix(" SCENARIO"))
     context = typer.main.get_command(app).make_context("decmesh", shlex.split(example)[1:])
     arguments = [*context._protected_args, *context.args]
-    assert arguments[0] == words[0]
-    here: Any = context.command
-    for _ in words:
-        name, here, arguments = here.resolve_command(context, arguments)
-        context = here.make_context(name, arguments, parent=context)
+    assert arguments[0] == argv[0]
+    current: Any = context.command
+    for _ in argv:
+        name, current, arguments = current.resolve_command(context, arguments)
+        context = current.make_context(name, arguments, parent=context)
         arguments = [*context._protected_args, *context.args]
     assert context.command_path == command
 
 
-@pytest.mark.parametrize("words", COMMANDS, ids=" ".join)
-def test_what_a_command_says_of_itself_fits_a_terminal(words: tuple[str, ...]) -> None:
-    lines = shown(*words).splitlines()
+@pytest.mark.parametrize("argv", COMMANDS, ids=" ".join)
+def test_help_text_fits_80_columns(argv: tuple[str, ...]) -> None:
+    lines = shown(*argv).splitlines()
     text = [line for line in lines if line.startswith(" ") and "Usage:" not in line]
     assert all(len(line.rstrip()) <= WIDTH + 1 for line in text)
 
 
-@pytest.mark.parametrize("words", [one for one in COMMANDS if one not in TO_LOOK_AT], ids=" ".join)
-def test_every_command_has_its_facts_for_programs(words: tuple[str, ...]) -> None:
-    assert "--json" in shown(*words)
+@pytest.mark.parametrize(
+    "argv", [argv for argv in COMMANDS if argv not in TO_LOOK_AT], ids=" ".join
+)
+def test_every_non_interactive_command_has_json_output(argv: tuple[str, ...]) -> None:
+    assert "--json" in shown(*argv)
 
 
 @pytest.mark.parametrize(
@@ -123,154 +125,160 @@ def test_every_command_has_its_facts_for_programs(words: tuple[str, ...]) -> Non
         (["study", "loss", "--duration", "5"], "decmesh study loss: Invalid value: '5'"),
     ],
 )
-def test_a_slip_gets_exit_code_2_and_one_line_that_says_what_to_do(
+def test_a_usage_error_prints_one_line_and_exits_with_code_2(
     arguments: list[str], line: str
 ) -> None:
-    done = decmesh(*arguments)
-    assert done.returncode == ExitCode.BAD_INPUT
-    assert line in done.stderr
-    assert len(done.stderr.splitlines()) == 1
-    assert not done.stdout
+    process = decmesh(*arguments)
+    assert process.returncode == ExitCode.BAD_INPUT
+    assert line in process.stderr
+    assert len(process.stderr.splitlines()) == 1
+    assert not process.stdout
 
 
-def test_json_is_all_there_is_on_stdout_and_the_terminal_stays_quiet(tmp_path: Path) -> None:
-    done = decmesh("run", "paper", *SHORT, "--json", "--out", str(tmp_path / "run"))
-    assert done.returncode == ExitCode.OK
-    assert done.stderr == ""
-    summary = json.loads(done.stdout)
+def test_json_mode_prints_only_the_summary(tmp_path: Path) -> None:
+    process = decmesh("run", "paper", *SHORT, "--json", "--out", str(tmp_path / "run"))
+    assert process.returncode == ExitCode.OK
+    assert process.stderr == ""
+    summary = json.loads(process.stdout)
     assert summary == json.loads((tmp_path / "run" / "summary.json").read_text())
     assert (summary["scenario"], summary["mode"], summary["ticks"]) == ("paper", "twin", 50)
 
 
 def test_a_piped_run_prints_its_table_without_colours_or_bars(tmp_path: Path) -> None:
-    done = decmesh("run", "paper", *SHORT, "--out", str(tmp_path / "run"))
-    assert done.returncode == ExitCode.OK
-    assert done.stderr == ""
-    assert "\x1b" not in done.stdout
-    assert done.stdout.split()[:2] == ["Result", "complete"]
-    assert "Latency" in done.stdout
+    process = decmesh("run", "paper", *SHORT, "--out", str(tmp_path / "run"))
+    assert process.returncode == ExitCode.OK
+    assert process.stderr == ""
+    assert "\x1b" not in process.stdout
+    assert process.stdout.split()[:2] == ["Result", "complete"]
+    assert "Latency" in process.stdout
     files = [str(tmp_path / "run" / name) for name in ("summary.json", "run.mcap")]
-    assert done.stdout.splitlines()[-2:] == files
+    assert process.stdout.splitlines()[-2:] == files
 
 
-def test_json_also_tells_of_a_fall(tmp_path: Path) -> None:
+def test_json_mode_reports_a_fall(tmp_path: Path) -> None:
     fall = ("--set", "board.0.servo.torque_limit_nm=1")
-    done = decmesh("run", "paper", "--twin", *fall, "--json", "--out", str(tmp_path / "run"))
-    assert done.returncode == ExitCode.FELL
-    assert done.stderr.startswith("fell at ")
-    assert json.loads(done.stdout)["ending"] == "fell"
+    process = decmesh("run", "paper", "--twin", *fall, "--json", "--out", str(tmp_path / "run"))
+    assert process.returncode == ExitCode.FELL
+    assert process.stderr.startswith("fell at ")
+    assert json.loads(process.stdout)["ending"] == "fell"
 
 
-def test_the_seed_is_a_setting(tmp_path: Path) -> None:
-    done = decmesh("run", "paper", *SHORT, "--seed", "7", "--json", "--out", str(tmp_path / "run"))
-    assert json.loads(done.stdout)["seed"] == 7
+def test_the_seed_option_overrides_the_seed(tmp_path: Path) -> None:
+    process = decmesh(
+        "run", "paper", *SHORT, "--seed", "7", "--json", "--out", str(tmp_path / "run")
+    )
+    assert json.loads(process.stdout)["seed"] == 7
 
 
 def test_results_go_to_a_new_folder_in_runs(tmp_path: Path) -> None:
-    done = decmesh("run", "paper", *SHORT, cwd=tmp_path)
-    assert done.returncode == ExitCode.OK
+    process = decmesh("run", "paper", *SHORT, cwd=tmp_path)
+    assert process.returncode == ExitCode.OK
     (folder,) = (tmp_path / "runs").iterdir()
     assert folder.name.startswith("paper-")
     assert {path.name for path in folder.iterdir()} == {"run.mcap", "scenario.json", "summary.json"}
 
 
-def test_the_paper_is_both_controllers_and_their_pictures(tmp_path: Path) -> None:
-    done = decmesh("paper", *SHORT, "--out", str(tmp_path / "paper"))
-    assert done.returncode == ExitCode.OK, done.stderr
-    assert "Original" in done.stdout
-    assert "Distributed" in done.stdout
+def test_paper_runs_both_controllers_and_writes_figures(tmp_path: Path) -> None:
+    process = decmesh("paper", *SHORT, "--out", str(tmp_path / "paper"))
+    assert process.returncode == ExitCode.OK, process.stderr
+    assert "Original" in process.stdout
+    assert "Distributed" in process.stdout
     for stem in ("original", "distributed", "comparison"):
-        for ending in ("png", "pdf", "svg"):
-            assert (tmp_path / "paper" / f"{stem}.{ending}").stat().st_size > 10_000
-            assert f"{stem}.{ending}" in done.stdout
+        for suffix in ("png", "pdf", "svg"):
+            assert (tmp_path / "paper" / f"{stem}.{suffix}").stat().st_size > 10_000
+            assert f"{stem}.{suffix}" in process.stdout
 
 
-def test_the_paper_for_programs_is_both_summaries_and_the_files(tmp_path: Path) -> None:
-    done = decmesh("paper", *SHORT, "--json", "--out", str(tmp_path / "paper"))
-    told = json.loads(done.stdout)
-    assert done.stderr == ""
+def test_paper_json_has_both_summaries_and_the_files(tmp_path: Path) -> None:
+    process = decmesh("paper", *SHORT, "--json", "--out", str(tmp_path / "paper"))
+    output = json.loads(process.stdout)
+    assert process.stderr == ""
     for controller in ("original", "distributed"):
         summary = json.loads((tmp_path / "paper" / controller / "summary.json").read_text())
-        assert told[controller] == summary
-    assert len(told["files"]) == 9
-    assert all(Path(file).is_file() for file in told["files"])
+        assert output[controller] == summary
+    assert len(output["files"]) == 9
+    assert all(Path(file).is_file() for file in output["files"])
 
 
-def test_scenarios_are_listed_with_what_they_show() -> None:
-    done = decmesh("scenarios")
-    assert done.returncode == ExitCode.OK
-    told = json.loads(decmesh("scenarios", "--json").stdout)
-    assert sorted(told) == available(emulated=True)
-    listed = " ".join(done.stdout.split())
-    assert all(f"{name} {description}" in listed for name, description in told.items())
+def test_scenarios_are_listed_with_their_descriptions() -> None:
+    process = decmesh("scenarios")
+    assert process.returncode == ExitCode.OK
+    output = json.loads(decmesh("scenarios", "--json").stdout)
+    assert sorted(output) == available(emulated=True)
+    listed = " ".join(process.stdout.split())
+    assert all(f"{name} {description}" in listed for name, description in output.items())
 
 
-def test_a_scenario_that_would_chatter_can_be_run_but_is_not_fine() -> None:
-    wrong = ("check", "paper", "--set", "board.2.servo.kd_nm_s_rad=150")
-    checked = decmesh(*wrong)
+def test_check_reports_an_unstable_scenario_as_valid_but_not_stable() -> None:
+    arguments = ("check", "paper", "--set", "board.2.servo.kd_nm_s_rad=150")
+    checked = decmesh(*arguments)
     assert checked.returncode == 0
     assert checked.stdout.startswith("paper: not stable; boards ankle, knee, hip; ")
     assert "loop not stable: hip oscillates at 28 Hz" in checked.stdout
-    told = json.loads(decmesh(*wrong, "--json").stdout)
-    assert (told["fine"], told["loop"]["stable"], told["loop"]["culprit"]) == (True, False, "hip")
+    output = json.loads(decmesh(*arguments, "--json").stdout)
+    assert (output["fine"], output["loop"]["stable"], output["loop"]["culprit"]) == (
+        True,
+        False,
+        "hip",
+    )
 
 
-def test_a_checked_scenario_can_be_had_in_full() -> None:
+def test_check_prints_a_valid_scenario_resolved_or_as_json() -> None:
     assert decmesh("check", "paper").stdout.startswith("paper: valid; boards ankle, knee, hip; ")
     resolved = json.loads(decmesh("check", "paper", "--resolved").stdout)
     assert resolved["run"]["ticks"] == 10_000
     assert resolved["board"][2]["joint"] == "hip"
-    told = json.loads(decmesh("check", "paper", "--json").stdout)
-    assert (told["fine"], told["boards"]) == (True, ["ankle", "knee", "hip"])
-    assert told["mistakes"] == []
+    output = json.loads(decmesh("check", "paper", "--json").stdout)
+    assert (output["fine"], output["boards"]) == (True, ["ankle", "knee", "hip"])
+    assert output["mistakes"] == []
 
 
-def test_a_host_that_this_machine_does_not_know_is_told_and_no_mistake() -> None:
-    """Another machine may know it."""
-    wrong = ("check", "paper", "--set", "rig.host=nohost.invalid", "--set", "rig.security=open")
-    checked, told = decmesh(*wrong), json.loads(decmesh(*wrong, "--json").stdout)
+def test_an_unresolvable_host_is_only_a_warning() -> None:
+    """Another machine may be able to resolve the name."""
+    arguments = ("check", "paper", "--set", "rig.host=nohost.invalid", "--set", "rig.security=open")
+    checked, output = decmesh(*arguments), json.loads(decmesh(*arguments, "--json").stdout)
     assert checked.returncode == ExitCode.OK
     first, second, *_ = checked.stdout.splitlines()
     assert first.startswith("paper: valid, with warnings; boards ankle, knee, hip; ")
     assert second.startswith("rig.host")
     assert "nohost.invalid" in second
-    assert (told["fine"], told["warnings"]) == (True, [second])
+    assert (output["fine"], output["warnings"]) == (True, [second])
     assert json.loads(decmesh("check", "paper", "--json").stdout)["warnings"] == []
 
 
-def test_mistakes_are_the_same_for_programs() -> None:
-    wrong = ("check", "paper", "--set", "run.secs=1", "--set", "election.rounds=0")
-    done, told = decmesh(*wrong), decmesh(*wrong, "--json")
-    assert done.returncode == told.returncode == ExitCode.BAD_INPUT
-    assert json.loads(told.stdout)["mistakes"] == done.stderr.splitlines()
-    assert json.loads(told.stdout)["fine"] is False
-    assert told.stderr == ""
-    assert len(done.stderr.splitlines()) == 2
+def test_json_mode_lists_the_same_errors() -> None:
+    arguments = ("check", "paper", "--set", "run.secs=1", "--set", "election.rounds=0")
+    process, output = decmesh(*arguments), decmesh(*arguments, "--json")
+    assert process.returncode == output.returncode == ExitCode.BAD_INPUT
+    assert json.loads(output.stdout)["mistakes"] == process.stderr.splitlines()
+    assert json.loads(output.stdout)["fine"] is False
+    assert output.stderr == ""
+    assert len(process.stderr.splitlines()) == 2
 
 
-def test_a_folder_with_results_is_left_alone(tmp_path: Path) -> None:
+def test_a_non_empty_output_folder_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "summary.json").write_text("mine")
-    done = decmesh("run", "paper", *SHORT, "--out", str(tmp_path))
-    assert done.returncode == ExitCode.NO_OUTPUT
-    assert done.stderr == f"{tmp_path} is not empty; choose another folder with --out\n"
+    process = decmesh("run", "paper", *SHORT, "--out", str(tmp_path))
+    assert process.returncode == ExitCode.NO_OUTPUT
+    assert process.stderr == f"{tmp_path} is not empty; choose another folder with --out\n"
     assert [path.name for path in tmp_path.iterdir()] == ["summary.json"]
 
 
-def test_a_run_of_one_tick_in_a_folder_with_brackets_is_a_run_as_any_other(tmp_path: Path) -> None:
+def test_a_one_tick_run_works_in_a_folder_with_brackets(tmp_path: Path) -> None:
     folder = tmp_path / "one [red]tick"
-    words = ("paper", "--twin", "--set", "run.duration_s=0.001", "--out", str(folder))
-    done = decmesh("run", *words)
-    assert done.returncode == ExitCode.OK, done.stderr
+    argv = ("paper", "--twin", "--set", "run.duration_s=0.001", "--out", str(folder))
+    process = decmesh("run", *argv)
+    assert process.returncode == ExitCode.OK, process.stderr
     files = [str(folder / name) for name in ("summary.json", "run.mcap")]
-    assert done.stdout.splitlines()[-2:] == files
+    assert process.stdout.splitlines()[-2:] == files
     assert decmesh("replay", str(folder)).stdout == "identical: 1 ticks\n"
 
 
-@pytest.mark.parametrize("words", [(), ("study",), ("measure",), *COMMANDS], ids=" ".join)
-def test_help_shows_no_flag_type_and_loses_no_text_to_markup(words: tuple[str, ...]) -> None:
-    assert "<bool>" not in shown(*words)
-    command: Any = typer.main.get_command(app_for(words))
-    for word in words:
+@pytest.mark.parametrize("argv", [(), ("study",), ("measure",), *COMMANDS], ids=" ".join)
+def test_help_shows_no_flag_type_and_loses_no_text_to_markup(argv: tuple[str, ...]) -> None:
+    assert "<bool>" not in shown(*argv)
+    command: Any = typer.main.get_command(app_for(argv))
+    for word in argv:
         command = command.commands[word]
     for text in [command.help, *(parameter.help for parameter in command.params)]:
         assert {span.style for span in Text.from_markup(text).spans} <= {"bold"}, text
@@ -278,9 +286,9 @@ def test_help_shows_no_flag_type_and_loses_no_text_to_markup(words: tuple[str, .
 
 @pytest.mark.parametrize("command", ["keys", "deploy"])
 def test_write_error_names_the_option_of_the_command(command: str, tmp_path: Path) -> None:
-    done = decmesh(command, "paper", "--to", str(tmp_path))
-    assert done.returncode == ExitCode.NO_OUTPUT
-    assert "--to" in done.stderr
+    process = decmesh(command, "paper", "--to", str(tmp_path))
+    assert process.returncode == ExitCode.NO_OUTPUT
+    assert "--to" in process.stderr
 
 
 def test_keys_asks_only_for_the_settings_that_are_missing(tmp_path):
@@ -301,6 +309,6 @@ def test_keys_asks_only_for_the_settings_that_are_missing(tmp_path):
     ],
 )
 def test_seeds_count_against_the_run_limit(command, tmp_path):
-    done = decmesh(*command.split(), "--seeds", "1000000", cwd=tmp_path)
-    assert done.returncode == ExitCode.BAD_INPUT
-    assert "limit of 1,000,000" in done.stderr
+    process = decmesh(*command.split(), "--seeds", "1000000", cwd=tmp_path)
+    assert process.returncode == ExitCode.BAD_INPUT
+    assert "limit of 1,000,000" in process.stderr

@@ -1,4 +1,4 @@
-"""The doctor: every look says what it found, and what is not right comes with what to do."""
+"""`decmesh doctor`: every check reports its result, and every problem comes with a fix."""
 
 import json
 import os
@@ -10,8 +10,7 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
-from decmesh.cli import doctor
-from decmesh.cli import doctor_checks as look
+from decmesh.cli import doctor, doctor_checks
 from decmesh.cli.doctor_checks import Check
 from decmesh.launch import rigs
 from decmesh.scenario.load import load
@@ -19,7 +18,7 @@ from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 
 ORDINARY = dict(os.environ)
-"""Where robots of other tests are found, which run meanwhile: their ports are not to be used."""
+"""The original environment. Its rig folder lists the ports in use by concurrent tests."""
 FINE = Check("cores", "ok", "2")
 MIND = Check("ports", "mind", "17700 is taken", "take another")
 WRONG = Check("numpy", "wrong", "not installed", "pip install 'numpy>=2.0'")
@@ -27,7 +26,7 @@ WRONG = Check("numpy", "wrong", "not installed", "pip install 'numpy>=2.0'")
 
 @pytest.fixture(autouse=True)
 def runtime_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A runtime folder of the test's own."""
+    """Give each test a private runtime folder."""
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
     return tmp_path / "decmesh"
 
@@ -39,26 +38,33 @@ def written(checks: list[Check]) -> str:
     return capture.get()
 
 
-def test_it_asks_for_what_the_project_asks_for() -> None:
-    wanted = look.needs()
-    assert wanted.python == "3.11"
-    assert wanted.packages["eclipse-zenoh"] == "1.10.2"
-    assert set(wanted.packages) >= {"msgpack", "numpy", "scipy", "matplotlib", "pydantic", "typer"}
-    assert "pytest" not in wanted.packages
+def test_requirements_come_from_pyproject() -> None:
+    requirements = doctor_checks.needs()
+    assert requirements.python == "3.11"
+    assert requirements.packages["eclipse-zenoh"] == "1.10.2"
+    assert set(requirements.packages) >= {
+        "msgpack",
+        "numpy",
+        "scipy",
+        "matplotlib",
+        "pydantic",
+        "typer",
+    }
+    assert "pytest" not in requirements.packages
 
 
-def test_installed_it_knows_the_same_from_its_metadata(
+def test_requirements_fall_back_to_the_installed_metadata(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(look, "ROOT", tmp_path)
-    wanted = look.needs()
-    assert wanted.python == "3.11"
-    assert wanted.packages["eclipse-zenoh"] == "1.10.2"
-    assert "pytest" not in wanted.packages
+    monkeypatch.setattr(doctor_checks, "ROOT", tmp_path)
+    requirements = doctor_checks.needs()
+    assert requirements.python == "3.11"
+    assert requirements.packages["eclipse-zenoh"] == "1.10.2"
+    assert "pytest" not in requirements.packages
 
 
 @pytest.mark.parametrize(
-    ("found", "wanted", "verdict"),
+    ("installed", "required", "verdict"),
     [
         ("1.10.2", "1.10.2", "ok"),
         ("1.11.0", "1.10.2", "ok"),
@@ -67,85 +73,90 @@ def test_installed_it_knows_the_same_from_its_metadata(
         ("1.10", "1.10.2", "wrong"),
     ],
 )
-def test_versions_are_compared_as_numbers(found: str, wanted: str, verdict: str) -> None:
-    check = look.package("zenoh", wanted, lambda _name: found)
+def test_versions_are_compared_as_numbers(installed: str, required: str, verdict: str) -> None:
+    check = doctor_checks.package("zenoh", required, lambda _name: installed)
     assert check.verdict == verdict
-    assert look.python(wanted, found).verdict == verdict
+    assert doctor_checks.python(required, installed).verdict == verdict
     if verdict == "wrong":
-        assert check.found == f"{found}, needs {wanted}"
-        assert check.do == f"pip install 'zenoh>={wanted}'"
+        assert check.found == f"{installed}, needs {required}"
+        assert check.do == f"pip install 'zenoh>={required}'"
 
 
-def test_a_missing_package_comes_with_how_to_install_it() -> None:
+def test_a_missing_package_gets_an_install_command() -> None:
     def missing(name: str) -> str:
         raise PackageNotFoundError(name)
 
-    check = look.package("numpy", "2.0", missing)
+    check = doctor_checks.package("numpy", "2.0", missing)
     assert check == WRONG
-    assert look.package("msgpack", "1.0").found == version("msgpack")
+    assert doctor_checks.package("msgpack", "1.0").found == version("msgpack")
 
 
-def test_what_the_system_does_not_tell_is_not_known(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Where nothing is mounted at /proc."""
+def test_unavailable_system_information_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+    """This is the case if /proc is not mounted."""
 
-    def untold() -> list[int]:
+    def unavailable() -> list[int]:
         raise FileNotFoundError
 
-    monkeypatch.setattr("psutil.process_iter", untold)
-    for check in (look.memory(None), look.processes()):
+    monkeypatch.setattr("psutil.process_iter", unavailable)
+    for check in (doctor_checks.memory(None), doctor_checks.processes()):
         assert (check.verdict, check.found, check.do) == ("mind", "unknown", "mount /proc")
 
 
-def test_what_only_slows_a_robot_down_is_no_fault() -> None:
-    assert [look.cores(n).verdict for n in (1, 2, 64)] == ["mind", "ok", "ok"]
-    assert [look.boards_in_c(there=there).verdict for there in (True, False)] == ["ok", "mind"]
-    assert [look.memory(mb).verdict for mb in (100_000, 50)] == ["ok", "mind"]
-    assert look.ports(17_700, 17_700, 4) == Check("ports", "ok", "17700 to 17703 are free")
-    moved = look.ports(17_700, 17_732, 4)
+def test_problems_that_do_not_prevent_a_run_are_warnings() -> None:
+    assert [doctor_checks.cores(n).verdict for n in (1, 2, 64)] == ["mind", "ok", "ok"]
+    assert [doctor_checks.boards_in_c(there=compiled).verdict for compiled in (True, False)] == [
+        "ok",
+        "mind",
+    ]
+    assert [doctor_checks.memory(mb).verdict for mb in (100_000, 50)] == ["ok", "mind"]
+    assert doctor_checks.ports(17_700, 17_700, 4) == Check("ports", "ok", "17700 to 17703 are free")
+    moved = doctor_checks.ports(17_700, 17_732, 4)
     assert moved.verdict == "mind"
     assert "17732 to 17735" in moved.found
     assert "rig.base_port=17732" in moved.do
 
 
-def test_a_folder_that_is_not_there_yet_can_be_made_where_one_can_write(tmp_path: Path) -> None:
-    assert look.folder("run folder", tmp_path / "runs" / "deep", "?").verdict == "ok"
+def test_a_missing_folder_with_a_writable_parent_passes(tmp_path: Path) -> None:
+    assert doctor_checks.folder("run folder", tmp_path / "runs" / "deep", "?").verdict == "ok"
     assert list(tmp_path.iterdir()) == []
 
 
 @pytest.mark.skipif(os.getuid() == 0, reason="root can write anywhere")
-def test_a_folder_of_somebody_else_is_wrong(tmp_path: Path) -> None:
+def test_a_read_only_folder_is_an_error(tmp_path: Path) -> None:
     tmp_path.chmod(0o500)
-    check = look.folder("run folder", tmp_path / "runs", "choose another")
+    check = doctor_checks.folder("run folder", tmp_path / "runs", "choose another")
     assert (check.verdict, check.do) == ("wrong", "choose another")
 
 
-def test_a_folder_that_is_a_file_is_wrong(tmp_path: Path) -> None:
+def test_a_file_in_place_of_a_folder_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "runs").write_text("")
-    assert look.folder("run folder", tmp_path / "runs" / "mine", "choose another") == Check(
+    assert doctor_checks.folder(
+        "run folder", tmp_path / "runs" / "mine", "choose another"
+    ) == Check(
         "run folder", "wrong", f"{tmp_path / 'runs' / 'mine'}: Not a directory", "choose another"
     )
 
 
-def test_a_rig_file_is_left_over_when_nobody_holds_it(tmp_path: Path, runtime_folder: Path) -> None:
-    assert look.rig_files().verdict == "ok"
+def test_an_unclaimed_rig_file_is_stale(tmp_path: Path, runtime_folder: Path) -> None:
+    assert doctor_checks.rig_files().verdict == "ok"
     with rigs.claim(load("paper", ["rig.base_port=40000"]), tmp_path):
-        assert look.rig_files().found.endswith("running: 1")
-    left = runtime_folder / "40000.json"
-    left.write_text("{}")
-    check = look.rig_files()
+        assert doctor_checks.rig_files().found.endswith("running: 1")
+    stale = runtime_folder / "40000.json"
+    stale.write_text("{}")
+    check = doctor_checks.rig_files()
     assert check.verdict == "mind"
-    assert str(left) in check.do
+    assert str(stale) in check.do
 
 
-def test_zenoh_that_does_not_work_is_told_in_its_own_words() -> None:
-    check = look.zenoh("no.such.host.invalid", 17_700)
+def test_a_zenoh_failure_is_reported_without_a_traceback() -> None:
+    check = doctor_checks.zenoh("no.such.host.invalid", 17_700)
     assert check.verdict == "wrong"
     assert check.found
     assert "Traceback" not in check.found
     assert check.do
 
 
-def test_the_worst_decides() -> None:
+def test_the_worst_verdict_determines_the_conclusion() -> None:
     assert doctor.fit([FINE, MIND])
     assert not doctor.fit([FINE, MIND, WRONG])
     assert "passed" in written([FINE])
@@ -162,16 +173,16 @@ def run_doctor(
 
 
 @pytest.mark.slow
-def test_where_the_tests_run_a_robot_can_too() -> None:
-    """Zenoh end to end included; and JSON has the same facts."""
-    done = run_doctor("--json", env=ORDINARY)
-    assert done.stderr == ""
-    told = json.loads(done.stdout)
-    assert told["fit"] is True
-    assert done.returncode == ExitCode.OK
-    looked = {check["about"] for check in told["checks"]}
-    packages = set(look.needs().packages)
-    assert looked == packages | {
+def test_the_test_machine_passes_all_checks() -> None:
+    """The checks include a real Zenoh connection."""
+    process = run_doctor("--json", env=ORDINARY)
+    assert process.stderr == ""
+    output = json.loads(process.stdout)
+    assert output["fit"] is True
+    assert process.returncode == ExitCode.OK
+    subjects = {check["about"] for check in output["checks"]}
+    packages = set(doctor_checks.needs().packages)
+    assert subjects == packages | {
         "Python",
         "boards in C",
         "firmware",
@@ -187,26 +198,26 @@ def test_where_the_tests_run_a_robot_can_too() -> None:
         "ports",
         "Zenoh",
     }
-    assert all((check["do"] == "") == (check["verdict"] == "ok") for check in told["checks"])
+    assert all((check["do"] == "") == (check["verdict"] == "ok") for check in output["checks"])
 
 
 @pytest.mark.slow
-def test_what_is_wrong_has_an_exit_code_of_its_own(tmp_path: Path) -> None:
-    """A runtime folder that cannot be: a file is in its place."""
+def test_a_failed_check_exits_with_unfit(tmp_path: Path) -> None:
+    """A file occupies the path of the rig folder."""
     (tmp_path / "decmesh").write_text("")
-    done = run_doctor()
-    assert done.returncode == ExitCode.UNFIT
-    assert "\x1b" not in done.stdout
-    assert "error  rig folder" in done.stdout
-    assert "fix: set XDG_RUNTIME_DIR" in done.stdout
-    assert done.stderr == ""
+    process = run_doctor()
+    assert process.returncode == ExitCode.UNFIT
+    assert "\x1b" not in process.stdout
+    assert "error  rig folder" in process.stdout
+    assert "fix: set XDG_RUNTIME_DIR" in process.stdout
+    assert process.stderr == ""
 
 
 @pytest.mark.slow
-def test_without_its_packages_it_says_so_in_one_line(tmp_path: Path) -> None:
-    """No traceback, also where not even the command line can be read."""
+def test_a_missing_dependency_is_reported_in_one_line(tmp_path: Path) -> None:
+    """There is no traceback, even if the command line itself cannot be imported."""
     (tmp_path / "pydantic.py").write_text("raise ModuleNotFoundError(name='pydantic')")
-    done = subprocess.run(
+    process = subprocess.run(
         [sys.executable, "-m", "decmesh", "doctor"],
         capture_output=True,
         text=True,
@@ -214,6 +225,6 @@ def test_without_its_packages_it_says_so_in_one_line(tmp_path: Path) -> None:
         timeout=60,
         env={**os.environ, "PYTHONPATH": os.pathsep.join([str(tmp_path), *sys.path])},
     )
-    assert done.returncode == ExitCode.UNFIT
-    (line,) = done.stderr.splitlines()
+    assert process.returncode == ExitCode.UNFIT
+    (line,) = process.stderr.splitlines()
     assert "pydantic" in line

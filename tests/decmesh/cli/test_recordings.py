@@ -1,4 +1,4 @@
-"""replay, recover and export, as they are typed; and files that are none of theirs."""
+"""`decmesh replay`, `recover` and `export`, on valid, damaged and invalid files."""
 
 import csv
 import json
@@ -17,13 +17,13 @@ from decmesh.cli.application import app_for
 from decmesh.failure import FailedError
 from decmesh.metrics import results
 from decmesh.metrics.indices import all_indices
-from decmesh.recording import writing as mcap_file
+from decmesh.recording import writing
 from decmesh.recording.files import UnreadableError
 from decmesh.recording.posture import com_m
 from decmesh.recording.reading import collect, read_recording
 from decmesh.recording.source import RecordSource
 from plant_server.session.record import CUT_OFF
-from plant_server.spool import spool as spools
+from plant_server.spool import spool as spool_module
 from plant_server.spool.spool import Spool, SpoolWriter
 from protocol.process.exit_codes import ExitCode
 from protocol.process.fingerprint import fingerprint
@@ -38,12 +38,12 @@ pytestmark = pytest.mark.slow
 Change = Callable[[dict[str, Any]], dict[str, Any]]
 
 
-def typed(*words: str | Path) -> Result:
-    """Run a command in this process; errors that are told as a line are raised."""
-    done = CliRunner().invoke(app_for([str(words[0])]), [str(word) for word in words])
-    if done.exception is not None and not isinstance(done.exception, SystemExit):
-        raise done.exception
-    return done
+def typed(*argv: str | Path) -> Result:
+    """Run a command in this process. Errors that `main` would print are raised instead."""
+    result = CliRunner().invoke(app_for([str(argv[0])]), [str(word) for word in argv])
+    if result.exception is not None and not isinstance(result.exception, SystemExit):
+        raise result.exception
+    return result
 
 
 def of_here() -> Spool:
@@ -52,55 +52,55 @@ def of_here() -> Spool:
 
 @pytest.fixture(scope="module")
 def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The folder of a run."""
+    """Write the recording of a complete run, and return its folder."""
     folder = tmp_path_factory.mktemp("run")
     filed(of_here(), folder)
     return folder
 
 
-def spooled(of: Spool, folder: Path) -> Path:
-    """A spool as the plant would write it, in chunks of some ticks."""
+def spooled(recorded: Spool, folder: Path) -> Path:
+    """Write a spool file in chunks, as the plant does."""
     folder.mkdir(exist_ok=True)
     path = folder / "run.spool"
-    with SpoolWriter(path, of.scenario, of.facts) as writer:
-        for record, walls in zip(of.ticks, of.walls, strict=True):
+    with SpoolWriter(path, recorded.scenario, recorded.facts) as writer:
+        for record, walls in zip(recorded.ticks, recorded.walls, strict=True):
             writer.append(record, walls)
-        writer.close(of.outcome)
+        writer.close(recorded.outcome)
     return path
 
 
-def filed(of: Spool, folder: Path) -> Path:
-    """The file that is made of a run."""
+def filed(recorded: Spool, folder: Path) -> Path:
+    """Write the MCAP file of a run."""
     path = folder / "run.mcap"
-    write_mcap(of, path)
+    write_mcap(recorded, path)
     return path
 
 
-def test_a_run_that_cannot_have_been_has_a_summary_and_its_spool(tmp_path: Path) -> None:
-    """Such as of foreign boards. It is told in a line; what was recorded stays."""
-    of = of_here()
+def test_an_inconsistent_run_keeps_its_summary_and_spool(tmp_path: Path) -> None:
+    """An external board could cause such events. The error is reported and the spool is kept."""
+    recorded = of_here()
     ticks = [
-        *of.ticks[:50],
-        of.ticks[50]._replace(
+        *recorded.ticks[:50],
+        recorded.ticks[50]._replace(
             events=(FrameWaived(0, 1), MidwayDeparture(1, "died"), FrameWaived(0, 1))
         ),
-        *of.ticks[51:],
+        *recorded.ticks[51:],
     ]
-    spooled(of._replace(ticks=ticks), tmp_path)
+    spooled(recorded._replace(ticks=ticks), tmp_path)
     source = RecordSource(tmp_path)
-    concluded = results.summed_up(source, collect(source))
-    assert concluded is not None
+    finished = results.summed_up(source, collect(source))
+    assert finished is not None
     with pytest.raises(UnreadableError, match=r"invalid event Excuse"):
-        list(results.write(concluded, tmp_path, lambda _tick: None))
+        list(results.write(finished, tmp_path, lambda _tick: None))
     assert {path.name for path in tmp_path.iterdir()} == {"run.spool", "summary.json"}
 
 
 @pytest.mark.parametrize("command", ["replay", "recover", "export"])
-def test_every_command_explains_itself_with_an_example(command: str) -> None:
+def test_every_command_has_an_example(command: str) -> None:
     assert f"Example: decmesh {command} runs/" in typed(command, "--help").output
 
 
-def test_a_replay_says_identical_and_how_many_ticks(whole: Path) -> None:
+def test_replay_reports_identical_and_the_tick_count(whole: Path) -> None:
     assert typed("replay", whole).output == "identical: 500 ticks\n"
     assert typed("replay", whole / "run.mcap").exit_code == ExitCode.OK
     facts = json.loads(typed("replay", whole, "--json").stdout)
@@ -120,20 +120,20 @@ def test_a_replay_says_identical_and_how_many_ticks(whole: Path) -> None:
     }
 
 
-def test_a_spool_is_a_recording_too(tmp_path: Path) -> None:
+def test_a_spool_can_be_replayed(tmp_path: Path) -> None:
     assert typed("replay", spooled(of_here(), tmp_path)).output == "identical: 500 ticks\n"
 
 
-def test_a_recording_of_another_arithmetic_is_compared_and_named(tmp_path: Path) -> None:
-    of = of_here()._replace(facts={"mode": "twin", "fingerprint": "0123456789abcdef"})
-    done = typed("replay", spooled(of, tmp_path))
-    assert "fingerprint of plant" in done.stderr
-    assert "run.arithmetic" in done.stderr
-    assert done.stdout == "identical: 500 ticks\n"
+def test_replay_warns_about_a_different_arithmetic_fingerprint(tmp_path: Path) -> None:
+    recorded = of_here()._replace(facts={"mode": "twin", "fingerprint": "0123456789abcdef"})
+    result = typed("replay", spooled(recorded, tmp_path))
+    assert "fingerprint of plant" in result.stderr
+    assert "run.arithmetic" in result.stderr
+    assert result.stdout == "identical: 500 ticks\n"
 
 
 def tampered(source: Path, target: Path, topic: str, tick: int, change: Change) -> None:
-    """Write an MCAP file again with one message changed, all checksums right."""
+    """Copy an MCAP file with one message changed and all checksums valid."""
     with source.open("rb") as old, target.open("wb") as new:
         reader, writer = make_reader(old), Writer(new)
         writer.start()
@@ -155,12 +155,12 @@ def tampered(source: Path, target: Path, topic: str, tick: int, change: Change) 
 
 
 def of_each(lowest: Any, others: Any) -> dict[str, Any]:
-    """What each joint has."""
+    """Return a value per joint: `lowest` for the ankle and `others` for knee and hip."""
     return {"ankle": lowest, "knee": others, "hip": others}
 
 
 @pytest.mark.parametrize(
-    ("topic", "tick", "change", "said"),
+    ("topic", "tick", "change", "message"),
     [
         ("/plant/tick", 77, {"angles_rad": of_each(0.1, 0.2)}, "tick 77: angles_rad of ankle: "),
         ("/plant/tick", 78, {"torques_nm": of_each("NaN", 0)}, "tick 78: torques_nm of ankle: "),
@@ -172,28 +172,28 @@ def of_each(lowest: Any, others: Any) -> dict[str, Any]:
         ("/outcome", 500, {"ending": "fell"}, "tick 500: ending of the outcome: "),
     ],
 )
-def test_a_tampered_value_is_found_in_its_tick(
-    tmp_path: Path, whole: Path, topic: str, tick: int, change: dict[str, Any], said: str
+def test_replay_reports_a_tampered_value_with_its_tick(
+    tmp_path: Path, whole: Path, topic: str, tick: int, change: dict[str, Any], message: str
 ) -> None:
     path = tmp_path / "run.mcap"
     tampered(whole / "run.mcap", path, topic, tick, lambda body: {**body, **change})
-    done = typed("replay", path)
-    assert done.exit_code == ExitCode.FAILED
-    assert done.stdout.startswith(said)
-    assert len(done.stdout.splitlines()) == 1
+    result = typed("replay", path)
+    assert result.exit_code == ExitCode.FAILED
+    assert result.stdout.startswith(message)
+    assert len(result.stdout.splitlines()) == 1
     difference = json.loads(typed("replay", path, "--json").stdout)["difference"]
     assert difference["tick"] == tick
 
 
-def test_what_a_file_says_of_itself_is_verified_too(tmp_path: Path, whole: Path) -> None:
-    """The report shows it: a digest that is not of these records would be believed."""
+def test_replay_verifies_the_hash_in_the_metadata(tmp_path: Path, whole: Path) -> None:
+    """The report shows the stored hash, so a wrong one would mislead the reader."""
     path = tmp_path / "run.mcap"
     with (whole / "run.mcap").open("rb") as old, path.open("wb") as new:
         reader, writer = make_reader(old), Writer(new)
         writer.start()
         for metadata in reader.iter_metadata():
-            known = {name: "0" * 64 for name in metadata.metadata if name == "logical_sha256"}
-            writer.add_metadata(metadata.name, {**metadata.metadata, **known})
+            forged = {name: "0" * 64 for name in metadata.metadata if name == "logical_sha256"}
+            writer.add_metadata(metadata.name, {**metadata.metadata, **forged})
         numbers: dict[str, int] = {}
         for schema, channel, message in reader.iter_messages(log_time_order=False):
             assert schema is not None
@@ -202,71 +202,71 @@ def test_what_a_file_says_of_itself_is_verified_too(tmp_path: Path, whole: Path)
                 numbers[channel.topic] = writer.register_channel(channel.topic, "json", number)
             writer.add_message(numbers[channel.topic], message.log_time, message.data, 0)
         writer.finish()
-    done = typed("replay", path)
-    assert done.exit_code == ExitCode.FAILED
-    assert done.stdout.startswith("tick -10: logical_sha256 in the metadata: recorded '0000")
+    result = typed("replay", path)
+    assert result.exit_code == ExitCode.FAILED
+    assert result.stdout.startswith("tick -10: logical_sha256 in the metadata: recorded '0000")
 
 
-def test_written_by_another_hand_it_is_the_same_recording(tmp_path: Path, whole: Path) -> None:
-    """Other spaces, another order of names, no metadata but ours: what it says counts."""
+def test_a_re_encoded_recording_replays_identically(tmp_path: Path, whole: Path) -> None:
+    """Whitespace, key order and container layout differ; only the content is compared."""
     path = tmp_path / "run.mcap"
     tampered(whole / "run.mcap", path, "/knee/torque", 7, lambda body: dict(sorted(body.items())))
     assert typed("replay", path).output == "identical: 500 ticks\n"
 
 
 def drop_chunks(path: Path, share: float) -> None:
-    """Cut a spool somewhere: the last chunk is no longer whole."""
+    """Truncate a spool, so that its last chunk is incomplete."""
     content = path.read_bytes()
     path.write_bytes(content[: int(share * len(content))])
 
 
 @pytest.fixture
 def small_chunks(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(spools, "CHUNK_BYTES", 4000)
+    monkeypatch.setattr(spool_module, "CHUNK_BYTES", 4000)
 
 
 @pytest.mark.parametrize("share", [0.1, 0.5, 0.99])
 @pytest.mark.usefixtures("small_chunks")
-def test_what_is_whole_of_a_cut_recording_is_recovered(tmp_path: Path, share: float) -> None:
-    of = of_here()
-    path = spooled(of, tmp_path / "run")
+def test_the_intact_part_of_a_truncated_spool_is_recovered(tmp_path: Path, share: float) -> None:
+    recorded = of_here()
+    path = spooled(recorded, tmp_path / "run")
     drop_chunks(path, share)
-    kept = path.read_bytes()
-    done = typed("recover", path.parent)
-    back = read_spool_of(path.with_suffix(".mcap"))
-    ticks = len(back.ticks) - 10
-    assert done.stdout.endswith(f"run.mcap: {ticks} ticks; the recording is incomplete\n")
-    assert back.ticks == of.ticks[: len(back.ticks)]
+    truncated = path.read_bytes()
+    result = typed("recover", path.parent)
+    recovered = read_spool_of(path.with_suffix(".mcap"))
+    ticks = len(recovered.ticks) - 10
+    assert result.stdout.endswith(f"run.mcap: {ticks} ticks; the recording is incomplete\n")
+    assert recovered.ticks == recorded.ticks[: len(recovered.ticks)]
     assert 0.9 * share * 500 - 50 < ticks < 500
-    assert not back.complete
-    assert path.read_bytes() == kept, "what it was made from stays"
+    assert not recovered.complete
+    assert path.read_bytes() == truncated, "the input is unchanged"
     replayed = typed("replay", path.parent)
     assert replayed.stdout == f"identical: {ticks} ticks; the recording is incomplete\n"
 
 
 @pytest.mark.usefixtures("small_chunks")
-def test_a_recovered_run_has_indices_up_to_where_it_was_cut(tmp_path: Path) -> None:
-    of = of_here()
-    path = spooled(of, tmp_path / "run")
+def test_a_recovered_run_has_indices_up_to_the_truncation(tmp_path: Path) -> None:
+    recorded = of_here()
+    path = spooled(recorded, tmp_path / "run")
     drop_chunks(path, 0.5)
     typed("recover", path.parent)
-    found = read_recording(path.parent)
-    run = found.trajectory
-    assert (run.ending, found.complete) == (CUT_OFF, False)
-    assert read_run(path.parent) is None, "it has no end"
+    recovered = read_recording(path.parent)
+    run = recovered.trajectory
+    assert (run.ending, recovered.complete) == (CUT_OFF, False)
+    assert read_run(path.parent) is None, "the run has no outcome"
     assert 100 < run.ticks < 400
-    first = recorded_trajectory(of)
-    assert np.array_equal(run.angles_rad, first.angles_rad[: run.ticks + 1])
-    assert np.array_equal(run.torques_nm, first.torques_nm[: run.ticks])
-    assert run.wall_s == pytest.approx(run.ticks / 1000), "by the clock of the plant"
+    original = recorded_trajectory(recorded)
+    assert np.array_equal(run.angles_rad, original.angles_rad[: run.ticks + 1])
+    assert np.array_equal(run.torques_nm, original.torques_nm[: run.ticks])
+    assert run.wall_s == pytest.approx(run.ticks / 1000), "taken from the plant's clock"
     assert set(all_indices(run)) == {"TS", "KNEE", "BS"}
-    assert all(len(frames.fate) == run.ticks for frames in found.links.values())
+    assert all(len(frames.fate) == run.ticks for frames in recovered.links.values())
 
 
-def test_a_whole_spool_becomes_a_whole_file(tmp_path: Path, whole: Path) -> None:
-    """As of a plant that was started by hand."""
-    of = of_here()._replace(reports=[])
-    path = spooled(of, tmp_path / "run")
+def test_a_complete_spool_is_recovered_completely(tmp_path: Path, whole: Path) -> None:
+    """A plant that was started by hand leaves such a spool."""
+    recorded = of_here()._replace(reports=[])
+    path = spooled(recorded, tmp_path / "run")
     facts = json.loads(typed("recover", path, "--json").stdout)
     assert facts == {
         "summary": str(path.with_name("summary.json")),
@@ -277,7 +277,7 @@ def test_a_whole_spool_becomes_a_whole_file(tmp_path: Path, whole: Path) -> None
     }
 
 
-def test_of_a_damaged_file_the_beginning_is_recovered(tmp_path: Path, whole: Path) -> None:
+def test_the_beginning_of_a_damaged_mcap_file_is_recovered(tmp_path: Path, whole: Path) -> None:
     path = tmp_path / "run.mcap"
     path.write_bytes((whole / "run.mcap").read_bytes()[:-20_000])
     with pytest.raises(UnreadableError, match="decmesh recover"):
@@ -288,8 +288,10 @@ def test_of_a_damaged_file_the_beginning_is_recovered(tmp_path: Path, whole: Pat
     assert not read_spool_of(tmp_path / "run.recovered.mcap").complete
 
 
-def test_what_is_recovered_elsewhere_is_a_folder_as_any_other(tmp_path: Path, whole: Path) -> None:
-    """And is not written over."""
+def test_recovery_into_another_folder_gives_a_normal_run_folder(
+    tmp_path: Path, whole: Path
+) -> None:
+    """A second recovery does not overwrite it."""
     (tmp_path / "cut").mkdir()
     (tmp_path / "cut" / "run.mcap").write_bytes((whole / "run.mcap").read_bytes()[:-20_000])
     other = tmp_path / "whole"
@@ -302,9 +304,7 @@ def test_what_is_recovered_elsewhere_is_a_folder_as_any_other(tmp_path: Path, wh
     assert caught.value.code == ExitCode.NO_OUTPUT
 
 
-def test_of_a_file_cut_before_its_first_tick_nothing_can_be_recovered(
-    tmp_path: Path, whole: Path
-) -> None:
+def test_a_file_truncated_before_its_first_tick_is_unreadable(tmp_path: Path, whole: Path) -> None:
     path = tmp_path / "run.mcap"
     path.write_bytes((whole / "run.mcap").read_bytes()[:100])
     for command in ("replay", "recover"):
@@ -313,31 +313,31 @@ def test_of_a_file_cut_before_its_first_tick_nothing_can_be_recovered(
 
 
 @pytest.mark.parametrize(
-    "words", [("recover",), ("export", "--to", "csv"), ("export", "--to", "npz")]
+    "argv", [("recover",), ("export", "--to", "csv"), ("export", "--to", "npz")]
 )
-def test_a_place_that_cannot_be_written_is_one_line(
-    tmp_path: Path, whole: Path, words: tuple[str, ...]
+def test_an_unwritable_output_gives_a_one_line_error(
+    tmp_path: Path, whole: Path, argv: tuple[str, ...]
 ) -> None:
     (tmp_path / "file").write_text("no folder")
     with pytest.raises(FailedError, match=r"^cannot write to .*; choose another --out$") as caught:
-        typed(*words, whole, "--out", tmp_path / "file")
+        typed(*argv, whole, "--out", tmp_path / "file")
     assert caught.value.code == ExitCode.NO_OUTPUT
 
 
 @pytest.mark.parametrize(
-    ("words", "said"),
+    ("argv", "message"),
     [
         ((), "decmesh export: Missing option '--to'. Choose from: csv, npz, parquet; see "),
         (("--to", "xlsx"), "decmesh export: Invalid value for '--to': 'xlsx' is not one of "),
     ],
 )
-def test_a_kind_of_file_that_there_is_none_of_is_one_line(
-    whole: Path, words: tuple[str, ...], said: str
+def test_a_missing_or_unknown_format_gives_a_one_line_error(
+    whole: Path, argv: tuple[str, ...], message: str
 ) -> None:
-    done = decmesh("export", str(whole), *words)
-    assert done.returncode == ExitCode.BAD_INPUT
-    assert done.stderr.startswith(said)
-    assert len(done.stderr.splitlines()) == 1
+    result = decmesh("export", str(whole), *argv)
+    assert result.returncode == ExitCode.BAD_INPUT
+    assert result.stderr.startswith(message)
+    assert len(result.stderr.splitlines()) == 1
 
 
 def read_csv(path: Path) -> dict[str, list[str]]:
@@ -347,45 +347,45 @@ def read_csv(path: Path) -> dict[str, list[str]]:
 
 
 def test_tables_have_a_row_for_each_tick_epoch_and_event(tmp_path: Path, whole: Path) -> None:
-    done = typed("export", whole, "--to", "csv", "--out", tmp_path)
+    result = typed("export", whole, "--to", "csv", "--out", tmp_path)
     names = ["ticks", "epochs", "events"]
-    assert done.stdout.split() == [str(tmp_path / f"{name}.csv") for name in names]
+    assert result.stdout.split() == [str(tmp_path / f"{name}.csv") for name in names]
     ticks, epochs, events = (read_csv(tmp_path / f"{name}.csv") for name in names)
-    of = of_here()
-    free = [record for record in of.ticks if record.tick >= 0]
-    assert ticks["tick"] == [str(record.tick) for record in free]
+    recorded = of_here()
+    released = [record for record in recorded.ticks if record.tick >= 0]
+    assert ticks["tick"] == [str(record.tick) for record in released]
     exact = [float(text) for text in ticks["knee_angle_rad"]]
-    assert exact == [record.angles_rad[1] for record in free], "every bit comes back"
-    assert [float(text) for text in ticks["hip_torque_nm"]] == [r.torques_nm[2] for r in free]
-    away = [i for i, record in enumerate(free) if not record.answers[2]]
-    assert away
-    assert [i for i, state in enumerate(ticks["hip_state"]) if state == "absent"] == away
+    assert exact == [record.angles_rad[1] for record in released], "values are bit-identical"
+    assert [float(text) for text in ticks["hip_torque_nm"]] == [r.torques_nm[2] for r in released]
+    absent = [i for i, record in enumerate(released) if not record.answers[2]]
+    assert absent
+    assert [i for i, state in enumerate(ticks["hip_state"]) if state == "absent"] == absent
     assert set(ticks["knee_to_hip_fate"]) >= {"late", "lost", "cut", "nobody"}
     assert len(epochs["epoch"]) == 5
     assert max(float(w) for w in epochs["hip_w_rad"]) > 0.5
-    orientations_rad = np.cumsum([record.angles_rad for record in free], axis=1)
+    orientations_rad = np.cumsum([record.angles_rad for record in released], axis=1)
     com = np.array([[float(x) for x in ticks[f"com_{axis}_m"]] for axis in "xy"])
-    assert np.array_equal(com.T, com_m(of.scenario.boards, orientations_rad))
-    told = [(r.tick, event) for r in of.ticks for event in r.events]
-    assert [int(tick) for tick in events["tick"]] == [tick for tick, _ in told]
-    assert events["what"] == [tag_of(event) for _, event in told]
+    assert np.array_equal(com.T, com_m(recorded.scenario.boards, orientations_rad))
+    recorded_events = [(r.tick, event) for r in recorded.ticks for event in r.events]
+    assert [int(tick) for tick in events["tick"]] == [tick for tick, _ in recorded_events]
+    assert events["what"] == [tag_of(event) for _, event in recorded_events]
 
 
-def test_other_formats_hold_the_same(tmp_path: Path, whole: Path) -> None:
-    found = read_recording(whole)
-    for ending in ("npz", "parquet"):
-        typed("export", whole, "--to", ending, "--out", tmp_path)
+def test_npz_and_parquet_contain_the_same_data(tmp_path: Path, whole: Path) -> None:
+    recording = read_recording(whole)
+    for file_format in ("npz", "parquet"):
+        typed("export", whole, "--to", file_format, "--out", tmp_path)
     with np.load(tmp_path / "ticks.npz") as file:
         arrays = dict(file)
-    assert np.array_equal(arrays["knee_angle_rad"], found.trajectory.angles_rad[:-1, 1])
-    assert np.array_equal(arrays["plant_opened_ns"], found.opened_ns)
+    assert np.array_equal(arrays["knee_angle_rad"], recording.trajectory.angles_rad[:-1, 1])
+    assert np.array_equal(arrays["plant_opened_ns"], recording.opened_ns)
     table = parquet.read_table(tmp_path / "ticks.parquet")
     assert table.column_names == list(arrays)
     assert table["knee_angle_rad"].to_pylist() == arrays["knee_angle_rad"].tolist()
     assert table["knee_state"].to_pylist() == arrays["knee_state"].tolist()
 
 
-def test_without_its_library_parquet_says_what_to_install(
+def test_parquet_without_pyarrow_gives_an_install_hint(
     tmp_path: Path, whole: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(__import__("sys").modules, "pyarrow", None)
@@ -394,9 +394,9 @@ def test_without_its_library_parquet_says_what_to_install(
     assert not (tmp_path / "new").exists()
 
 
-def test_without_elections_there_is_no_table_of_them(tmp_path: Path) -> None:
-    of = spool("paper", "run.duration_s=0.05", "election.enabled=false")
-    typed("export", filed(of, tmp_path), "--to", "npz")
+def test_a_run_without_elections_has_no_epochs_table(tmp_path: Path) -> None:
+    recorded = spool("paper", "run.duration_s=0.05", "election.enabled=false")
+    typed("export", filed(recorded, tmp_path), "--to", "npz")
     assert {path.name for path in tmp_path.iterdir()} == {"run.mcap", "ticks.npz", "events.npz"}
 
 
@@ -410,19 +410,19 @@ def test_without_elections_there_is_no_table_of_them(tmp_path: Path) -> None:
         ("cut.mcap", b"\x89MCAP0\r\n", "cut.mcap is not a valid recording: it is corrupt"),
     ],
 )
-def test_a_file_that_is_no_recording_gets_one_line(
+def test_an_invalid_recording_gives_a_one_line_error(
     tmp_path: Path, command: tuple[str, ...], name: str, content: bytes | None, line: str
 ) -> None:
     path = tmp_path / name
     if content is not None:
         path.write_bytes(content)
-    with pytest.raises(UnreadableError, match=line) as told:
+    with pytest.raises(UnreadableError, match=line) as caught:
         typed(command[0], path, *command[1:])
-    assert told.value.code == ExitCode.BAD_INPUT
-    assert "\n" not in str(told.value)
+    assert caught.value.code == ExitCode.BAD_INPUT
+    assert "\n" not in str(caught.value)
 
 
-def test_a_folder_without_a_recording_says_where_there_are_some(tmp_path: Path) -> None:
+def test_a_folder_without_a_recording_lists_those_in_its_subfolders(tmp_path: Path) -> None:
     with pytest.raises(UnreadableError, match=r"neither run\.mcap nor run\.spool$"):
         typed("replay", tmp_path)
     for name in ("original", "distributed"):
@@ -433,23 +433,25 @@ def test_a_folder_without_a_recording_says_where_there_are_some(tmp_path: Path) 
 
 
 @pytest.mark.parametrize(
-    ("change", "why"),
+    ("change", "message"),
     [
         ({"ticks": [], "walls": []}, "it ends before its first tick"),
         ({"ticks": [], "walls": [], "outcome": None}, "it ends before its first tick"),
     ],
 )
-def test_a_spool_without_a_run_is_refused(tmp_path: Path, change: dict[str, Any], why: str) -> None:
+def test_a_spool_without_ticks_is_rejected(
+    tmp_path: Path, change: dict[str, Any], message: str
+) -> None:
     path = spooled(of_here()._replace(**change), tmp_path)
-    with pytest.raises(UnreadableError, match=why):
+    with pytest.raises(UnreadableError, match=message):
         typed("replay", path)
 
 
-def test_a_tick_of_another_body_is_refused(tmp_path: Path) -> None:
-    of = of_here()
-    ticks = list(of.ticks)
+def test_a_tick_with_the_wrong_joint_count_is_rejected(tmp_path: Path) -> None:
+    recorded = of_here()
+    ticks = list(recorded.ticks)
     ticks[20] = ticks[20]._replace(angles_rad=(1.0, 2.0))
-    path = spooled(of._replace(ticks=ticks), tmp_path)
+    path = spooled(recorded._replace(ticks=ticks), tmp_path)
     with pytest.raises(UnreadableError, match=r"tick 10 .* 3 joints"):
         typed("replay", path)
 
@@ -458,19 +460,19 @@ def test_a_tick_of_another_body_is_refused(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "command", [("replay",), ("recover",), ("report",), ("export", "--to", "csv")]
 )
-def test_a_recording_of_another_version_of_the_wire_is_refused(
+def test_a_recording_of_another_wire_version_is_rejected(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, command: tuple[str, ...], version: int
 ) -> None:
-    """By one line that says what to do. Its frames may be readable, and mean something else."""
-    monkeypatch.setattr(spools, "VERSION", version)
-    monkeypatch.setattr(mcap_file, "VERSION", version)
+    """Its frames might decode but have a different meaning."""
+    monkeypatch.setattr(spool_module, "VERSION", version)
+    monkeypatch.setattr(writing, "VERSION", version)
     spool, file = spooled(of_here(), tmp_path), filed(of_here(), tmp_path)
     monkeypatch.undo()
     for path in (spool, file):
-        with pytest.raises(UnreadableError) as refused:
+        with pytest.raises(UnreadableError) as caught:
             typed(command[0], path, *command[1:])
-        assert f"wire version {version}" in str(refused.value)
-        assert refused.value.code == ExitCode.BAD_INPUT
+        assert f"wire version {version}" in str(caught.value)
+        assert caught.value.code == ExitCode.BAD_INPUT
 
 
 @pytest.mark.parametrize("command", [("report",), ("export", "--to", "csv")])
@@ -479,9 +481,11 @@ def test_a_spool_opens_without_recovery(tmp_path: Path, command: tuple[str, ...]
     assert typed(command[0], path.parent, *command[1:]).exit_code == ExitCode.OK
 
 
-def test_the_shell_sees_one_line_and_an_exit_code(tmp_path: Path, whole: Path) -> None:
-    done = decmesh("replay", str(tmp_path))
-    assert (done.returncode, done.stdout) == (ExitCode.BAD_INPUT, "")
-    assert len(done.stderr.splitlines()) == 1
-    done = decmesh("replay", str(whole))
-    assert (done.returncode, done.stdout, done.stderr) == (0, "identical: 500 ticks\n", "")
+def test_replay_as_a_process_prints_one_line_and_sets_the_exit_code(
+    tmp_path: Path, whole: Path
+) -> None:
+    result = decmesh("replay", str(tmp_path))
+    assert (result.returncode, result.stdout) == (ExitCode.BAD_INPUT, "")
+    assert len(result.stderr.splitlines()) == 1
+    result = decmesh("replay", str(whole))
+    assert (result.returncode, result.stdout, result.stderr) == (0, "identical: 500 ticks\n", "")

@@ -45,18 +45,18 @@ def test_strict_turns_a_warning_into_an_exit_code(tmp_path, command, options, co
 
 def test_a_fault_keeps_its_exit_code_and_is_printed_once(tmp_path):
     options = ("--twin", "--strict", *SHORT, "--set", f"{KD}=5")
-    done = decmesh("run", raising(tmp_path), *options, cwd=tmp_path)
-    assert done.returncode == ExitCode.FAULTED
-    assert (done.stdout + done.stderr).count("hip failed at") == 1
+    process = decmesh("run", raising(tmp_path), *options, cwd=tmp_path)
+    assert process.returncode == ExitCode.FAULTED
+    assert (process.stdout + process.stderr).count("hip failed at") == 1
 
 
 def test_a_study_marks_a_controller_fault_and_excludes_it(tmp_path):
     options = ("--vary", f"{KD}=5,20", "--measure", "energy_j", "--json", "--out", "out", *SHORT)
-    done = decmesh("study", raising(tmp_path), *options, cwd=tmp_path)
-    failed, healthy = json.loads(done.stdout)["groups"]
+    process = decmesh("study", raising(tmp_path), *options, cwd=tmp_path)
+    failed, healthy = json.loads(process.stdout)["groups"]
     assert (failed["complete"], failed["failed"], failed["spreads"]["energy_j"]) == (0, 1, None)
     assert (healthy["complete"], healthy["failed"]) == (1, 0)
-    assert "too little damping" in done.stderr
+    assert "too little damping" in process.stderr
     row = next(csv.DictReader((tmp_path / "out/runs.csv").read_text().splitlines()))
     assert row["ending"] == "failed"
     assert "controller-fault" in row["verdicts"]
@@ -65,7 +65,7 @@ def test_a_study_marks_a_controller_fault_and_excludes_it(tmp_path):
 
 def test_an_optimisation_of_failing_runs_has_no_result(tmp_path):
     options = ("--vary", f"{KD}=1:9", "--optimise", "energy_j", "--samples", "5", *SHORT)
-    done = decmesh("study", raising(tmp_path), *options, "--json", "--out", "out", cwd=tmp_path)
-    assert done.returncode == ExitCode.FAULTED
-    assert json.loads(done.stdout)["best"] is None
+    process = decmesh("study", raising(tmp_path), *options, "--json", "--out", "out", cwd=tmp_path)
+    assert process.returncode == ExitCode.FAULTED
+    assert json.loads(process.stdout)["best"] is None
     assert not (tmp_path / "out/best.toml").exists()

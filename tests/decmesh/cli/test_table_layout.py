@@ -1,4 +1,4 @@
-"""A table fits the terminal, and keeps every value whole."""
+"""Tables are fitted to the terminal without truncating any value."""
 
 from io import StringIO
 

@@ -1,4 +1,4 @@
-"""How decmesh speaks: nothing cut, nothing lost, and programs get the same facts."""
+"""Terminal output: JSON conversion, piped tables, progress bars and write failures."""
 
 import errno
 import json
@@ -16,21 +16,23 @@ from protocol.process.exit_codes import ExitCode
 
 
 class Pair(NamedTuple):
-    one: float
-    other: float | None
+    first: float
+    second: float | None
 
 
 def table() -> Table:
-    found = Table("number", box=None)
-    found.add_row("123456789" * 12, style="red")
-    return found
+    wide = Table("number", box=None)
+    wide.add_row("123456789" * 12, style="red")
+    return wide
 
 
-def test_names_paths_and_what_is_no_number_become_json(capsys: pytest.CaptureFixture[str]) -> None:
+def test_named_tuples_paths_and_non_finite_numbers_convert_to_json(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     value = {"pairs": [Pair(1.5, None), Pair(float("nan"), float("inf"))], "file": Path("a/b")}
     print_json(value)
     assert json.loads(capsys.readouterr().out) == {
-        "pairs": [{"one": 1.5, "other": None}, {"one": None, "other": None}],
+        "pairs": [{"first": 1.5, "second": None}, {"first": None, "second": None}],
         "file": "a/b",
     }
 
@@ -40,19 +42,19 @@ def test_a_table_is_not_cut_and_not_coloured_in_a_pipe(
 ) -> None:
     monkeypatch.setenv("COLUMNS", "20")
     print_table(table())
-    said = capsys.readouterr().out
-    assert "123456789" * 12 in said
-    assert "\x1b" not in said
+    output = capsys.readouterr().out
+    assert "123456789" * 12 in output
+    assert "\x1b" not in output
 
 
-def test_a_bar_is_for_terminals_only(capsys: pytest.CaptureFixture[str]) -> None:
+def test_no_progress_bar_is_drawn_without_a_terminal(capsys: pytest.CaptureFixture[str]) -> None:
     with progress("work", 10) as advance:
         advance(5)
     assert capsys.readouterr() == ("", "")
 
 
 @pytest.mark.parametrize("as_json", [True, False])
-def test_a_full_disk_loses_the_files_and_nothing_else(
+def test_the_result_is_printed_even_if_the_disk_is_full(
     capsys: pytest.CaptureFixture[str], *, as_json: bool
 ) -> None:
     def write() -> list[Path]:
@@ -61,9 +63,9 @@ def test_a_full_disk_loses_the_files_and_nothing_else(
     with pytest.raises(FailedError, match=r"^cannot write to out/te\.csv: No space left") as caught:
         tell({"runs": [1, 2]}, [table(), "A legend."], write, as_json=as_json)
     assert caught.value.code == ExitCode.NO_OUTPUT
-    said = capsys.readouterr().out
+    output = capsys.readouterr().out
     if as_json:
-        assert json.loads(said) == {"runs": [1, 2], "files": []}
+        assert json.loads(output) == {"runs": [1, 2], "files": []}
     else:
-        assert "123456789" in said
-        assert "A legend." in said
+        assert "123456789" in output
+        assert "A legend." in output

@@ -34,8 +34,8 @@ def _short_search(tmp_path, monkeypatch):
     monkeypatch.setattr(search, "VERIFY_MAX_S", 2.0)
 
 
-def decmesh(*words):
-    return CliRunner().invoke(app, list(words))
+def decmesh(*argv):
+    return CliRunner().invoke(app, list(argv))
 
 
 @pytest.mark.slow
@@ -43,13 +43,13 @@ def test_an_unstable_file_is_tuned_into_a_new_one_deterministically():
     original = '# My notes.\nextends = "paper"\n'
     Path("robot.toml").write_text(original)
     Path("other").mkdir()
-    done = decmesh("tune", "robot.toml", "--set", UNSTABLE, "--json")
-    again = decmesh("tune", "robot.toml", "--set", UNSTABLE, "--out", "other/again.toml")
-    assert (done.exit_code, again.exit_code) == (ExitCode.OK, ExitCode.OK)
-    facts = json.loads(done.stdout)
+    result = decmesh("tune", "robot.toml", "--set", UNSTABLE, "--json")
+    repeated = decmesh("tune", "robot.toml", "--set", UNSTABLE, "--out", "other/again.toml")
+    assert (result.exit_code, repeated.exit_code) == (ExitCode.OK, ExitCode.OK)
+    facts = json.loads(result.stdout)
     assert (facts["stands"], facts["stable_with_elections"]) == (True, True)
     assert facts["tuning"]["cost"] < facts["tuning"]["initial_cost"]
-    assert "%" in done.stderr
+    assert "%" in result.stderr
     assert Path("robot.toml").read_text() == original
     changes = [f"{change['key']}={change['new']}" for change in facts["tuning"]["changes"]]
     expected = load("paper", [UNSTABLE, *changes]).boards
@@ -58,9 +58,9 @@ def test_an_unstable_file_is_tuned_into_a_new_one_deterministically():
 
 @pytest.mark.slow
 def test_the_best_result_is_written_even_if_it_falls():
-    done = decmesh("tune", "paper", "--set", "board.*.servo.torque_limit_nm=1", "--json")
-    facts = json.loads(done.stdout)
-    assert (done.exit_code, facts["stands"]) == (ExitCode.FELL, False)
+    result = decmesh("tune", "paper", "--set", "board.*.servo.torque_limit_nm=1", "--json")
+    facts = json.loads(result.stdout)
+    assert (result.exit_code, facts["stands"]) == (ExitCode.FELL, False)
     assert "fell" in facts["problems"][0]
     assert load("paper-tuned.toml").boards[0].servo.torque_limit_nm == 1
 
@@ -70,18 +70,18 @@ def test_a_failing_controller_is_named_and_its_output_stays_out_of_the_json():
     Path("robot").mkdir()
     Path("robot/tuned_servo.py").write_text(SERVO)
     Path("robot/a.toml").write_text('extends = "paper"\ncontroller = "tuned_servo:Servo"\n')
-    done = decmesh("tune", "robot/a.toml", "--gains", "damping", "--json")
-    assert done.exit_code == ExitCode.FELL
-    assert any("broken servo" in problem for problem in json.loads(done.stdout)["problems"])
+    result = decmesh("tune", "robot/a.toml", "--gains", "damping", "--json")
+    assert result.exit_code == ExitCode.FELL
+    assert any("broken servo" in problem for problem in json.loads(result.stdout)["problems"])
     assert load("a-tuned.toml").boards[0].controller is not None
 
 
-@pytest.mark.parametrize("words", [["tune", "paper"], ["new", "--tune"]])
+@pytest.mark.parametrize("argv", [["tune", "paper"], ["new", "--tune"]])
 @pytest.mark.parametrize("name", ["mine.toml", "missing/new.toml"])
-def test_an_unusable_output_is_rejected_before_the_search(words, name, monkeypatch):
+def test_an_unusable_output_is_rejected_before_the_search(argv, name, monkeypatch):
     monkeypatch.delattr(tuning, "tuned")
     Path("mine.toml").write_text("# Mine.")
-    error = decmesh(*words, "--out", name).exception
+    error = decmesh(*argv, "--out", name).exception
     assert error.code == ExitCode.NO_OUTPUT
     assert name in str(error)
     assert Path("mine.toml").read_text() == "# Mine."
@@ -106,9 +106,9 @@ def test_an_interrupted_search_leaves_no_file(monkeypatch, tmp_path):
 
 @pytest.mark.slow
 def test_new_writes_the_tuned_gains():
-    done = decmesh("new", "--joints", "ankle", "--tune", "--json")
-    facts = json.loads(done.stdout)
-    assert (done.exit_code, facts["stands"]) == (ExitCode.OK, True)
+    result = decmesh("new", "--joints", "ankle", "--tune", "--json")
+    facts = json.loads(result.stdout)
+    assert (result.exit_code, facts["stands"]) == (ExitCode.OK, True)
     assert decmesh("new", "--joints", "ankle", "--out", "plain.toml").exit_code == ExitCode.OK
     changes = [f"{change['key']}={change['new']}" for change in facts["tuning"]["changes"]]
     assert changes
@@ -121,8 +121,10 @@ def test_new_writes_the_tuned_gains():
     [(80, 1.8, "ankle,knee,hip"), (3, 0.5, "ankle,knee,hip"), (600, 4, "ankle,knee")],
 )
 def test_a_new_body_stands_on_a_plausible_sole(mass_kg, height_m, joints):
-    done = decmesh("new", f"--mass={mass_kg}", f"--height={height_m}", "--joints", joints, "--json")
-    facts = json.loads(done.stdout)
+    result = decmesh(
+        "new", f"--mass={mass_kg}", f"--height={height_m}", "--joints", joints, "--json"
+    )
+    facts = json.loads(result.stdout)
     assert (facts["problems"], facts["stable_with_elections"]) == ([], True)
     boards = load("body.toml").boards
     assert boards[0].foot == plausible_sole(boards)

@@ -1,4 +1,4 @@
-"""A command that cannot finish a file leaves none, and names the cause and its option."""
+"""A failed write leaves no partial file, and the error names the cause and the option."""
 
 import errno
 
@@ -26,9 +26,9 @@ def test_no_unfinished_file_is_left(command, failing, kept, tmp_path, monkeypatc
         raise OSError(errno.ENOSPC, "No space left")
 
     monkeypatch.setattr(failing, disk_full)
-    words = command.split()
-    with pytest.raises(FailedError, match=f"target.*: No space left; choose another {words[-1]}$"):
-        CliRunner().invoke(app, [*words, str(tmp_path / "target")], catch_exceptions=False)
+    argv = command.split()
+    with pytest.raises(FailedError, match=f"target.*: No space left; choose another {argv[-1]}$"):
+        CliRunner().invoke(app, [*argv, str(tmp_path / "target")], catch_exceptions=False)
     assert {path.name for path in tmp_path.rglob("*")} - {CLAIM} == kept
 
 

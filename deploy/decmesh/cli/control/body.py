@@ -1,4 +1,4 @@
-"""Commands on a running robot that make another body of it: load, unload, swap."""
+"""Commands that change the body of a running robot: load, unload, swap."""
 
 from collections.abc import Callable
 from typing import Annotated, Any
@@ -76,8 +76,8 @@ def swap(
     mass_kg, length_m = quantity(mass, "mass"), quantity(length, "length")
     slender_kg_m2 = mass_kg * length_m**2 / 12.0
     inertia_kg_m2 = slender_kg_m2 if inertia is None else quantity(inertia, "inertia")
-    sheet = mass_kg, length_m, quantity(com, "length"), inertia_kg_m2
-    _on_link(segment, lambda link, _com_m: Swap(link, *sheet), rig, as_json=as_json)
+    properties = mass_kg, length_m, quantity(com, "length"), inertia_kg_m2
+    _on_link(segment, lambda link, _com_m: Swap(link, *properties), rig, as_json=as_json)
 
 
 ALL = (load, unload, swap)
@@ -88,10 +88,10 @@ def _load(
 ) -> None:
     at_m = _metres(point)
 
-    def made(link: int, com_m: float) -> Command:
+    def build(link: int, com_m: float) -> Command:
         return Load(link, mass_kg, com_m if at_m is None else at_m, 0.0)
 
-    _on_link(segment, made, rig, as_json=as_json)
+    _on_link(segment, build, rig, as_json=as_json)
 
 
 def _metres(text: str | None) -> float | None:
@@ -100,15 +100,15 @@ def _metres(text: str | None) -> float | None:
 
 def _on_link(
     segment: str | None,
-    made: Callable[[int, float], Command],
+    build: Callable[[int, float], Command],
     rig: str | None,
     *,
     as_json: bool,
 ) -> None:
-    """Have a command carried out on a link, made from its number and its centre of mass."""
+    """Send the command that `build` creates from a segment's index and centre of mass."""
 
-    def command(status: dict[str, Any], live: Any) -> Command:
-        link = live.link_of(segment, status)
-        return made(link, status.get("queued_coms_m", status["coms_m"])[link])
+    def command(status: dict[str, Any], control_client: Any) -> Command:
+        link = control_client.link_of(segment, status)
+        return build(link, status.get("queued_coms_m", status["coms_m"])[link])
 
     do(command, rig, as_json=as_json)

@@ -35,20 +35,20 @@ def cable_loss(
     from decmesh.launch.processes import SCENARIO
     from protocol.process.scenario_loader import load
 
-    found = find_rig(rig)
-    about = about_rig(found)
+    address = find_rig(rig)
+    description = about_rig(address)
     hosts = None
-    if about.get("run") and found.host.startswith(f"{NET}.") and os.geteuid() == 0:
-        hosts = Hosts(load(str(Path(about["run"]) / SCENARIO), []))
+    if description.get("run") and address.host.startswith(f"{NET}.") and os.geteuid() == 0:
+        hosts = Hosts(load(str(Path(description["run"]) / SCENARIO), []))
     if hosts is None or not hosts.exist():
         line = (
-            f"the robot at {found.host}:{found.base_port} has no virtual cables; start it with"
+            f"the robot at {address.host}:{address.base_port} has no virtual cables; start it with"
             " --namespaces, or use decmesh loss for modelled loss"
         )
         raise FailedError(ExitCode.BAD_INPUT, line)
     losses = cables.cable_losses(hosts, cable, loss)
     cables.apply_losses(hosts, losses)
-    names = [cables.cable_name(hosts, one.ends) for one in losses]
+    names = [cables.cable_name(hosts, entry.ends) for entry in losses]
     if as_json:
         print_json({"cables": names, "loss": losses[0].probability})
     else:

@@ -1,4 +1,4 @@
-"""Commands on a running robot: cut, heal, loss, delay, push, reference, sensor, and so on."""
+"""Commands that inject faults and events into a running robot, and `decmesh status`."""
 
 import math
 import re
@@ -59,7 +59,7 @@ QUANTITIES: dict[str, dict[str, float]] = {
 
 
 def quantity(text: str, kind: str) -> float:
-    """Read a number with its unit, such as 40N, 5ms or 3deg. Raises `typer.BadParameter`."""
+    """Parse a number with a unit, such as 40N, 5ms or 3deg. Raises `typer.BadParameter`."""
     units = QUANTITIES[kind]
     match = re.fullmatch(rf"([-+]?[0-9]*\.?[0-9]+)({'|'.join(units)})", text.strip())
     if match is None:
@@ -102,8 +102,8 @@ def heal(
     Example: decmesh heal
     """
 
-    def command(status: dict[str, Any], live: Any) -> Command:
-        return events.LinkRepair(live.pairs_of(link, status, one_way=one_way))
+    def command(status: dict[str, Any], control_client: Any) -> Command:
+        return events.LinkRepair(control_client.pairs_of(link, status, one_way=one_way))
 
     do(command, rig, as_json=as_json)
 
@@ -139,14 +139,17 @@ def delay(
 
     Example: decmesh delay 5ms ankle-knee
     """
-    late_s = quantity(time, "time")
+    delay_s = quantity(time, "time")
 
-    def command(status: dict[str, Any], live: Any) -> Command:
-        pairs, tick_ms = live.pairs_of(link, status, one_way=one_way), 1e3 * status["tick_s"]
-        ticks = whole_ticks(1e3 * late_s, tick_ms)
+    def command(status: dict[str, Any], control_client: Any) -> Command:
+        pairs, tick_ms = (
+            control_client.pairs_of(link, status, one_way=one_way),
+            1e3 * status["tick_s"],
+        )
+        ticks = whole_ticks(1e3 * delay_s, tick_ms)
         if ticks is None or not 0 <= ticks <= DELAY_TICKS_MAX:
-            most = f"{DELAY_TICKS_MAX * tick_ms:g} ms, in whole ticks of {tick_ms:g} ms"
-            raise typer.BadParameter(f"delay {time!r} must be 0 to {most}")
+            limit = f"{DELAY_TICKS_MAX * tick_ms:g} ms, in whole ticks of {tick_ms:g} ms"
+            raise typer.BadParameter(f"delay {time!r} must be 0 to {limit}")
         return events.LinkChange(pairs, {"delay_ticks": float(ticks)})
 
     do(command, rig, duration, as_json=as_json)
@@ -167,8 +170,8 @@ def push(
     """
     force_n, duration_s = quantity(force, "force"), quantity(duration, "time")
 
-    def command(status: dict[str, Any], live: Any) -> Command:
-        link = live.link_of(segment, status)
+    def command(status: dict[str, Any], control_client: Any) -> Command:
+        link = control_client.link_of(segment, status)
         return events.Push(link, force_n, max(1, round(duration_s / status["tick_s"])))
 
     do(command, rig, as_json=as_json)
@@ -212,17 +215,17 @@ def sensor(
 
     for_ms = None if duration is None else quantity(duration, "time") * 1e3
     amount = _aliased_amount(fault, amount, period=period, delay=delay, probability=probability)
-    given = _amount_given(fault, amount)
+    amounts = _amount_given(fault, amount)
 
-    def command(status: dict[str, Any], live: Any) -> Command:
+    def command(status: dict[str, Any], control_client: Any) -> Command:
         tick_ms = status["tick_s"] * 1e3
         try:
-            size = fault_amount(fault, given, tick_ms=tick_ms)
+            size = fault_amount(fault, amounts, tick_ms=tick_ms)
         except ResolutionError as error:
             raise typer.BadParameter(str(error)) from error
         ticks = 0 if for_ms is None else max(1, round(for_ms / tick_ms))
         joints = [board["joint"] for board in status["boards"]]
-        board = live.index_of(joint, joints, "joint")
+        board = control_client.index_of(joint, joints, "joint")
         return events.SensorFault(board, which, fault, size, ticks)
 
     do(command, rig, as_json=as_json)
@@ -254,8 +257,10 @@ def plug(
     Example: decmesh plug knee
     """
 
-    def command(status: dict[str, Any], live: Any) -> Command:
-        board = live.index_of(joint, [board["joint"] for board in status["boards"]], "joint")
+    def command(status: dict[str, Any], control_client: Any) -> Command:
+        board = control_client.index_of(
+            joint, [board["joint"] for board in status["boards"]], "joint"
+        )
         return events.Plug(board) if module is None else attachment(board, module, status)
 
     do(command, rig, as_json=as_json)
@@ -275,21 +280,21 @@ def status(
 
     Example: decmesh status
     """
-    from decmesh.launch import control_client as live
+    from decmesh.launch import control_client
 
     if zenoh_config:
-        print_json(live.tools_config(live.find_rig(rig)))
+        print_json(control_client.tools_config(control_client.find_rig(rig)))
         return
-    with live.ControlClient(live.find_rig(rig)) as terminal:
-        now = terminal.status()
+    with control_client.ControlClient(control_client.find_rig(rig)) as client:
+        reply = client.status()
     if as_json:
-        print_json(now)
+        print_json(reply)
         return
-    for shown in status_shown(now):
-        if isinstance(shown, Table):
-            out.print(shown)
+    for renderable in status_shown(reply):
+        if isinstance(renderable, Table):
+            out.print(renderable)
         else:
-            out.print(shown, highlight=False, markup=False, soft_wrap=True)
+            out.print(renderable, highlight=False, markup=False, soft_wrap=True)
 
 
 TO_DO = (cut, heal, loss, delay, push, reference, sensor, unplug, plug)
@@ -313,23 +318,23 @@ def _change(
     one_way: bool,
     as_json: bool,
 ) -> None:
-    def command(status: dict[str, Any], live: Any) -> Command:
-        return events.LinkChange(live.pairs_of(link, status, one_way=one_way), changes)
+    def command(status: dict[str, Any], control_client: Any) -> Command:
+        return events.LinkChange(control_client.pairs_of(link, status, one_way=one_way), changes)
 
     do(command, rig, duration, as_json=as_json)
 
 
 def _of_joint(
     joint: str,
-    made: Callable[[int], Command],
+    build: Callable[[int], Command],
     rig: str | None,
     duration: str | None = None,
     *,
     as_json: bool,
 ) -> None:
-    def command(status: dict[str, Any], live: Any) -> Command:
+    def command(status: dict[str, Any], control_client: Any) -> Command:
         joints = [board["joint"] for board in status["boards"]]
-        return made(live.index_of(joint, joints, "joint"))
+        return build(control_client.index_of(joint, joints, "joint"))
 
     do(command, rig, duration, as_json=as_json)
 
@@ -349,21 +354,21 @@ def _aliased_amount(fault: FaultKind, amount: str | None, **aliases: str | None)
 
 
 def _amount_given(fault: FaultKind, text: str | None) -> "FaultAmounts":
-    """A fault's size as somebody typed it, under the key of its kind."""
+    """Parse `--amount` into the key that this kind of fault uses."""
     from decmesh.scenario.sensor_faults import FaultAmounts
 
     if text is None:
         return FaultAmounts()
-    taken = amount_of(fault)
-    if taken is None:
+    parameter = amount_of(fault)
+    if parameter is None:
         raise typer.BadParameter(f"the fault {fault!r} takes no --amount; omit it")
     try:
-        value = quantity(text, "time") * 1e3 if taken.in_ms else fraction(text)
-        return FaultAmounts.model_validate({taken.key: value})
+        value = quantity(text, "time") * 1e3 if parameter.in_ms else fraction(text)
+        return FaultAmounts.model_validate({parameter.key: value})
     except ValueError as error:
         raise typer.BadParameter(
-            f"--amount {text!r} is not a valid {taken.key}; expected e.g."
-            f" {taken.default:g}{'ms' * taken.in_ms}"
+            f"--amount {text!r} is not a valid {parameter.key}; expected e.g."
+            f" {parameter.default:g}{'ms' * parameter.in_ms}"
         ) from error
 
 
@@ -377,26 +382,26 @@ def _timed(command: Command, duration_s: float, tick_s: float) -> TimedOrder:
 
 def do(command: Any, rig: str | None, duration: str | None = None, *, as_json: bool) -> None:
     """Build a command from the plant's status, send it, and print when it takes effect."""
-    from decmesh.launch import control_client as live
+    from decmesh.launch import control_client
 
     duration_s = None if duration is None else quantity(duration, "time")
-    with live.terminal_for(rig) as terminal:
-        now = terminal.status()
-        order = command(now, live)
+    with control_client.terminal_for(rig) as client:
+        now = client.status()
+        order = command(now, control_client)
         if duration_s is not None:
             order = _timed(order, duration_s, now["tick_s"])
-        found = terminal.command(order)
-    at_s = found["tick"] * now["tick_s"]
+        reply = client.command(order)
+    at_s = reply["tick"] * now["tick_s"]
     if as_json:
-        print_json({**found, "at_s": at_s})
+        print_json({**reply, "at_s": at_s})
         return
-    line = f"takes effect in tick {found['tick']} ({at_s:.3f} s)"
-    if found.get("until_tick", 0) >= now["ticks"]:
+    line = f"takes effect in tick {reply['tick']} ({at_s:.3f} s)"
+    if reply.get("until_tick", 0) >= now["ticks"]:
         line += ", until the end of the run"
-    elif "until_tick" in found:
-        line += f", until tick {found['until_tick']} ({found['until_tick'] * now['tick_s']:.3f} s)"
-    if "waits_for" in found:
-        line += f"; tick {found['open_tick']} waits for {', '.join(found['waits_for'])}"
+    elif "until_tick" in reply:
+        line += f", until tick {reply['until_tick']} ({reply['until_tick'] * now['tick_s']:.3f} s)"
+    if "waits_for" in reply:
+        line += f"; tick {reply['open_tick']} waits for {', '.join(reply['waits_for'])}"
     answer(line)
-    if "to_do" in found:
-        answer(f"then {found['to_do']}")
+    if "to_do" in reply:
+        answer(f"then {reply['to_do']}")

@@ -1,4 +1,4 @@
-"""Commands on the time of a running robot: pause, resume, step, pace, stop."""
+"""Commands that control the time of a running robot: pause, resume, step, pace, stop."""
 
 from typing import Annotated, Any
 
@@ -64,32 +64,32 @@ def stop(rig: RigOption = None, as_json: JsonOption = False) -> None:
 
     Example: decmesh stop
     """
-    from decmesh.launch import control_client as live
+    from decmesh.launch import control_client
 
     order: Any = StopOrder()
-    with live.terminal_for(rig) as terminal:
-        robot = live.describe_rig(terminal.rig)
-        found = terminal.command(order)
+    with control_client.terminal_for(rig) as client:
+        robot = control_client.describe_rig(client.rig)
+        reply = client.command(order)
     if as_json:
-        print_json(found)
+        print_json(reply)
     else:
-        answer(f"stopped before tick {max(found['tick'], 0)}: {robot}")
+        answer(f"stopped before tick {max(reply['tick'], 0)}: {robot}")
 
 
 ALL = (pause, resume, step, pace, stop)
 
 
 def _order(order: PaceOrder, rig: str | None, *, as_json: bool) -> None:
-    from decmesh.launch import control_client as live
+    from decmesh.launch import control_client
 
-    with live.terminal_for(rig) as terminal:
-        found = terminal.keep_pace(order)
-    held_at_tick = found["held_at_tick"]
+    with control_client.terminal_for(rig) as client:
+        reply = client.keep_pace(order)
+    held_at_tick = reply["held_at_tick"]
     if as_json:
-        print_json(found)
+        print_json(reply)
     elif held_at_tick is None:
-        answer(f"running from tick {found['tick']}")
-    elif held_at_tick > found["tick"]:
-        answer(f"running from tick {found['tick']}; will be paused before tick {held_at_tick}")
+        answer(f"running from tick {reply['tick']}")
+    elif held_at_tick > reply["tick"]:
+        answer(f"running from tick {reply['tick']}; will be paused before tick {held_at_tick}")
     else:
         answer(f"paused before tick {held_at_tick}")

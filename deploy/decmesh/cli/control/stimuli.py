@@ -1,4 +1,4 @@
-"""Commands on a running robot that go on as a stimulus does: tilt, translate, wrench."""
+"""Commands that apply a stimulus to a running robot: tilt, translate, wrench."""
 
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
@@ -37,8 +37,8 @@ def tilt(
     Example: decmesh tilt prts cycles=3 --by 1deg
     """
     rad, rad_s = _quantity(by, "angle"), _quantity(velocity, "angular velocity")
-    found = stimulus_typed(kind, keys, rad, rad_s, unit="rad")
-    do(lambda _status, _live: events.Tilt(*found), rig, as_json=as_json)
+    stimulus = stimulus_typed(kind, keys, rad, rad_s, unit="rad")
+    do(lambda _status, _control_client: events.Tilt(*stimulus), rig, as_json=as_json)
 
 
 def translate(
@@ -53,10 +53,10 @@ def translate(
 
     Example: decmesh translate raised-cosine out_s=0.5 hold_s=1 --by 2cm
     """
-    found = stimulus_typed(
+    stimulus = stimulus_typed(
         kind, keys, _quantity(by, "length"), _quantity(velocity, "velocity"), unit="m"
     )
-    do(lambda _status, _live: events.Translation(*found), rig, as_json=as_json)
+    do(lambda _status, _control_client: events.Translation(*stimulus), rig, as_json=as_json)
 
 
 def wrench(
@@ -80,15 +80,15 @@ def wrench(
     Example: decmesh wrench raised-cosine out_s=0.5 hold_s=0 --forward 20N
     """
     at_m = _quantity(point, "length")
-    acting = quantity(forward, "force"), quantity(up, "force"), quantity(moment, "moment")
-    if not any(acting):
+    components = quantity(forward, "force"), quantity(up, "force"), quantity(moment, "moment")
+    if not any(components):
         raise typer.BadParameter("a wrench needs --forward, --up or --moment")
-    _, stimulus = stimulus_typed(kind, keys, 1.0, None, unit="", force=max(map(abs, acting)))
+    _, stimulus = stimulus_typed(kind, keys, 1.0, None, unit="", force=max(map(abs, components)))
 
-    def command(status: dict[str, Any], live: Any) -> Command:
-        link = live.link_of(segment, status)
-        place_m = status["coms_m"][link] if at_m is None else at_m
-        return events.Wrench(link, place_m, *acting, stimulus)
+    def command(status: dict[str, Any], control_client: Any) -> Command:
+        link = control_client.link_of(segment, status)
+        point_m = status["coms_m"][link] if at_m is None else at_m
+        return events.Wrench(link, point_m, *components, stimulus)
 
     do(command, rig, as_json=as_json)
 
@@ -109,7 +109,7 @@ def stimulus_typed(
     unit: str,
     force: float = 1.0,
 ) -> "SizedStimulus":
-    """Read a stimulus as somebody typed it. Raises `typer.BadParameter`."""
+    """Parse a stimulus from command-line arguments. Raises `typer.BadParameter`."""
     from pydantic import TypeAdapter, ValidationError
 
     from decmesh.scenario.stimulus_tables import (
@@ -118,20 +118,20 @@ def stimulus_typed(
         sized,
     )
 
-    given = Amplitude(peak_to_peak, velocity, force)
+    amplitude = Amplitude(peak_to_peak, velocity, force)
     table: dict[str, Any] = {"kind": kind}
-    for word in keys or []:
-        key, separator, text = word.partition("=")
+    for assignment in keys or []:
+        key, separator, text = assignment.partition("=")
         if not separator:
-            raise typer.BadParameter(f"{word!r}: expected key=value, such as cycles=3")
+            raise typer.BadParameter(f"{assignment!r}: expected key=value, such as cycles=3")
         table[key] = value_of(text)
     try:
-        read = TypeAdapter[Any](AnyStimulus).validate_python(table)
-        return sized(read, given, unit=unit, folders=[Path.cwd()])
+        validated = TypeAdapter[Any](AnyStimulus).validate_python(table)
+        return sized(validated, amplitude, unit=unit, folders=[Path.cwd()])
     except ValidationError as error:
         issue = error.errors()[0]
         path = ".".join(map(str, issue["loc"][1:])) or "kind"
         raise typer.BadParameter(f"{path}: {issue['msg']}") from error
     except ResolutionError as error:
-        line = str(error).replace("peak_to_peak:", "--by:").replace("velocity:", "--velocity:")
-        raise typer.BadParameter(line.removeprefix("stimulus.")) from error
+        message = str(error).replace("peak_to_peak:", "--by:").replace("velocity:", "--velocity:")
+        raise typer.BadParameter(message.removeprefix("stimulus.")) from error

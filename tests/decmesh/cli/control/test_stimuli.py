@@ -1,4 +1,4 @@
-"""Stimuli as they are typed on a command line: the keys are those of a scenario."""
+"""Stimuli on the command line use the same keys as in a scenario file."""
 
 from math import pi, radians
 from pathlib import Path
@@ -11,26 +11,30 @@ from decmesh.cli.control.stimuli import stimulus_typed
 from protocol.robot.stimuli import Points, Prts, RaisedCosine, Ramp, Sines
 
 
-def test_words_are_the_keys_of_the_kind() -> None:
-    words = ["states=242", "cycles=3", "seed=5"]
-    assert stimulus_typed("prts", words, 0.02, None, unit="rad") == (
+def test_arguments_set_the_keys_of_the_stimulus() -> None:
+    keys = ["states=242", "cycles=3", "seed=5"]
+    assert stimulus_typed("prts", keys, 0.02, None, unit="rad") == (
         0.02,
         Prts(242, 0.25, 3, 0.01, 5),
     )
-    found = stimulus_typed("sines", ["frequencies_hz=[0.5, 1]", "length_s=9"], 0.1, None, unit="m")
-    assert found == (0.1, Sines((0.5, 1.0), (), 9.0, 1.0, 0))
+    stimulus = stimulus_typed(
+        "sines", ["frequencies_hz=[0.5, 1]", "length_s=9"], 0.1, None, unit="m"
+    )
+    assert stimulus == (0.1, Sines((0.5, 1.0), (), 9.0, 1.0, 0))
 
 
-def test_a_velocity_stands_for_a_time_or_a_size() -> None:
-    found = stimulus_typed("ramp", ["hold_s=1"], 0.1, 0.05, unit="m")
-    assert found == (0.1, Ramp(2.0, 0.01, 1.0))
-    found = stimulus_typed("raised-cosine", None, -0.1, 0.05, unit="m")
-    assert found == (-0.1, RaisedCosine(4.0, None))
+def test_a_velocity_determines_the_duration_or_the_amplitude() -> None:
+    stimulus = stimulus_typed("ramp", ["hold_s=1"], 0.1, 0.05, unit="m")
+    assert stimulus == (0.1, Ramp(2.0, 0.01, 1.0))
+    stimulus = stimulus_typed("raised-cosine", None, -0.1, 0.05, unit="m")
+    assert stimulus == (-0.1, RaisedCosine(4.0, None))
     size, _ = stimulus_typed("prts", None, None, radians(0.4444), unit="rad")
     assert size == pytest.approx(radians(1.0), rel=1e-3)
 
 
-def test_a_file_lies_in_the_working_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_stimulus_file_is_found_in_the_working_folder(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     (tmp_path / "mine.csv").write_text("time_s,way_mm\n0,0\n0.1,5\n", encoding="utf-8")
     monkeypatch.chdir(tmp_path)
     size, stimulus = stimulus_typed("file", ["file=mine.csv"], None, None, unit="m")
@@ -39,7 +43,7 @@ def test_a_file_lies_in_the_working_folder(tmp_path: Path, monkeypatch: pytest.M
 
 
 @pytest.mark.parametrize(
-    ("kind", "words", "line"),
+    ("kind", "keys", "line"),
     [
         ("square", [], "kind: Input tag 'square'"),
         ("prts", ["cycles"], "'cycles': expected key=value, such as cycles=3"),
@@ -49,9 +53,9 @@ def test_a_file_lies_in_the_working_folder(tmp_path: Path, monkeypatch: pytest.M
         ("sines", ["length_s=9"], "frequencies_hz: Field required"),
     ],
 )
-def test_a_slip_is_told_by_its_key(kind: str, words: list[str], line: str) -> None:
+def test_an_error_names_its_key(kind: str, keys: list[str], line: str) -> None:
     with pytest.raises(typer.BadParameter) as caught:
-        stimulus_typed(kind, words, 0.1, None, unit="m")
+        stimulus_typed(kind, keys, 0.1, None, unit="m")
     assert str(caught.value).startswith(line)
 
 
@@ -65,5 +69,5 @@ def test_a_slip_is_told_by_its_key(kind: str, words: list[str], line: str) -> No
         ("-2Nm", "moment", -2.0),
     ],
 )
-def test_quantities_have_units(text: str, kind: str, value: float) -> None:
+def test_quantities_are_converted_to_si_units(text: str, kind: str, value: float) -> None:
     assert quantity(text, kind) == pytest.approx(value)
