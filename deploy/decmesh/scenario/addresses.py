@@ -1,9 +1,10 @@
-"""Where the processes of a robot live: as a scenario file says it, and as it is resolved.
+"""Validation and resolution of the network addresses of a robot's processes.
 
-Rule 1: everybody lives at `rig.host` unless a file says otherwise, for all boards at once
-        (`rig.board_host`) or for one of them (`host`, `port` and `listen` of a board).
-Rule 2: what others dial and what a process listens on may differ: behind a router, in a container.
-Rule 3: an address that other machines reach is refused unless it is said who may take part there.
+1. Every process is at `rig.host` unless the scenario overrides it, for all boards
+   (`rig.board_host`) or for one (its `host`, `port` and `listen`).
+2. The address that peers connect to may differ from the listening address, for example behind a
+   router or in a container.
+3. An address that other machines can reach is rejected unless `rig.security` is "mtls" or "open".
 """
 
 import re
@@ -36,19 +37,19 @@ Host = Annotated[str, StringConstraints(pattern=HOST_PATTERN)]
 HostOfEach = Annotated[
     str, StringConstraints(pattern=HOST_OF_EACH_PATTERN), AfterValidator(_checked)
 ]
-"""A host in which {n} and {joint} stand for the board's."""
+"""A host name in which `{n}` and `{joint}` stand for the board's number and joint."""
 Port = Annotated[int, Field(ge=1024, le=PORT_MAX)]
 
 
 def settle_keys(tree: dict[str, Any], folder: Path) -> None:
-    """Fill in where a scenario file is, which names the folder of its keys from there on."""
+    """Resolve `rig.keys` in place against the folder of the scenario file."""
     rig = tree.get("rig")
     if isinstance(rig, dict) and isinstance(rig.get("keys"), str):
         rig["keys"] = str((folder / rig["keys"]).resolve())
 
 
 class Residence(Protocol):
-    """What the table of a board says of where it lives."""
+    """The address keys of a board's table."""
 
     joint: str
     host: str | None
@@ -57,26 +58,26 @@ class Residence(Protocol):
 
 
 def board_addresses(board_host: str | None, boards: Sequence[Residence]) -> dict[str, BoardAddress]:
-    """Where boards live that do not live beside the plant, by joint."""
-    found = {}
+    """Return the address of each board that does not use the default one, by joint."""
+    addresses = {}
     for number, board in enumerate(boards, 1):
         host = board.host
         if host is None and board_host is not None:
             host = board_host.replace("{n}", str(number)).replace("{joint}", board.joint)
         address = BoardAddress(host, board.port, board.listen)
         if address != BoardAddress():
-            found[board.joint] = address
-    return found
+            addresses[board.joint] = address
+    return addresses
 
 
 def address_misfits(
     host: str, base_port: int, board_host: str | None, boards: Sequence[Residence]
 ) -> Iterator[str]:
-    """Find two processes at one address, each as `path: reason`."""
-    own = board_addresses(board_host, boards)
-    taken = {(host, base_port): "the plant"}
+    """Yield an error, as `path: reason`, for each duplicate address or port out of range."""
+    addresses = board_addresses(board_host, boards)
+    owners = {(host, base_port): "the plant"}
     for i, board in enumerate(boards):
-        address = own.get(board.joint, BoardAddress())
+        address = addresses.get(board.joint, BoardAddress())
         port = address.port or base_port + 1 + i
         if port > PORT_MAX:
             yield (
@@ -84,7 +85,7 @@ def address_misfits(
                 f" {PORT_MAX}; use a lower base port"
             )
             return
-        other = taken.setdefault((address.host or host, port), board.joint)
+        other = owners.setdefault((address.host or host, port), board.joint)
         if other != board.joint:
             yield (
                 f"board.{i}.port: {address.host or host}:{port} is already used by {other}; choose"
@@ -95,14 +96,14 @@ def address_misfits(
 def exposure_misfits(
     host: str, listen: str | None, board_host: str | None, boards: Sequence[Residence]
 ) -> Iterator[str]:
-    """Find the first address that other machines reach, as `path: reason`."""
-    named = {"rig.host": host, "rig.listen": listen, "rig.board_host": board_host}
+    """Yield an error, as `path: reason`, for the first address that is not loopback."""
+    hosts = {"rig.host": host, "rig.listen": listen, "rig.board_host": board_host}
     for i, board in enumerate(boards):
-        named |= {f"board.{i}.host": board.host, f"board.{i}.listen": board.listen}
-    for path, own in named.items():
-        if own is not None and not is_loopback(own):
+        hosts |= {f"board.{i}.host": board.host, f"board.{i}.listen": board.listen}
+    for path, address in hosts.items():
+        if address is not None and not is_loopback(address):
             yield (
-                f"{path}: anyone who can reach {own} could join or control the robot; set"
+                f"{path}: anyone who can reach {address} could join or control the robot; set"
                 ' rig.security to "mtls" (see decmesh keys), or to "open" to allow this'
             )
             return

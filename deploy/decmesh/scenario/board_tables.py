@@ -1,10 +1,10 @@
-"""Tables of a board's hardware: its clock, sensors, actuator, and what the joint itself does.
+"""Scenario tables for a board's hardware: clock, sensors, actuator and joint mechanics.
 
     [board.clock]      [board.sensors]      [board.actuator]      [board.passive]      [board.foot]
-    [board.stops]
+    [board.stops]      [board.estimators]
 
-Everything is ideal unless a table says otherwise. What a file may say is here, what it becomes in a
-resolved scenario is beside it; what values mean together is in `hardware_misfits`.
+All hardware is ideal by default. This module defines the tables and converts them to their resolved
+form. `hardware_misfits` checks the values against each other.
 """
 
 from collections.abc import Iterator
@@ -172,7 +172,7 @@ class FootTable(HardwareTable):
 
 
 class BoardHardware(BaseModel):
-    """What a board has, as a part of `[[board]]`."""
+    """The hardware keys of a `[[board]]` table."""
 
     imu: bool = False
     """Whether an IMU measures the segment's orientation in space. Required on the top board."""
@@ -188,7 +188,7 @@ class BoardHardware(BaseModel):
 
 
 def clock_sheet(clock: ClockTable, tick_ms: float) -> ClockSpec:
-    """A clock in seconds and ticks."""
+    """Convert a clock table to seconds and ticks."""
     overruns = {whole_ticks(at_s * 1e3, tick_ms) or 0 for at_s in clock.overrun_at_s}
     return ClockSpec(
         skew_ppm=clock.skew_ppm,
@@ -200,7 +200,7 @@ def clock_sheet(clock: ClockTable, tick_ms: float) -> ClockSpec:
 
 
 def sensor_sheet(sensors: SensorTable) -> SensorSpec:
-    """Sensors in SI units."""
+    """Convert a sensor table to SI units."""
     return SensorSpec(
         encoder_step_rad=2.0 * pi / 2**sensors.encoder_bits if sensors.encoder_bits else 0.0,
         encoder_offset_rad=radians(sensors.encoder_offset_deg),
@@ -221,7 +221,7 @@ def sensor_sheet(sensors: SensorTable) -> SensorSpec:
 
 
 def motor_sheet(actuator: ActuatorTable) -> MotorSpec:
-    """A motor in SI units."""
+    """Convert an actuator table to SI units."""
     return MotorSpec(
         torque_rate_nm_s=actuator.torque_rate_nm_s,
         torque_step_nm=actuator.torque_step_nm,
@@ -231,7 +231,7 @@ def motor_sheet(actuator: ActuatorTable) -> MotorSpec:
 
 
 def passive_element(passive: PassiveTable) -> PassiveElement:
-    """Spring and damper in SI units."""
+    """Convert the spring and the damper to SI units."""
     return PassiveElement(
         rest_rad=radians(passive.rest_deg),
         stiffness_nm_rad=passive.stiffness_nm_rad,
@@ -240,7 +240,7 @@ def passive_element(passive: PassiveTable) -> PassiveElement:
 
 
 def stop_sheet(stops: StopTable) -> StopSpec | None:
-    """Stops in SI units."""
+    """Convert the end stops to radians. Return None if the joint has none."""
     if stops.low_deg is None and stops.high_deg is None:
         return None
     return StopSpec(
@@ -250,12 +250,12 @@ def stop_sheet(stops: StopTable) -> StopSpec | None:
 
 
 def foot_sheet(foot: FootTable | None) -> FootSpec | None:
-    """The sole of a board that stands on the ground."""
+    """Return the extent of the sole, or None if the board has no foot."""
     return None if foot is None else FootSpec(foot.ahead_m, foot.behind_m)
 
 
 def estimator_sheet(table: EstimatorTable | None, tick_ms: float) -> EstimatorSpec | None:
-    """Estimators in SI units and ticks."""
+    """Convert an estimator table, if there is one, to SI units and ticks."""
     if table is None:
         return None
     return EstimatorSpec(
@@ -278,16 +278,16 @@ def estimator_sheet(table: EstimatorTable | None, tick_ms: float) -> EstimatorSp
 
 
 def sensor_names(board: BoardHardware) -> tuple[SensorName, ...]:
-    """Names of the sensors that a board has."""
+    """Return the names of a board's sensors."""
     return sensors_of(sensor_sheet(board.sensors), imu=board.imu, force_plate=board.force_plate)
 
 
-def hardware_misfits(i: int, board: BoardHardware, body: EventContext) -> Iterator[str]:
-    """What is wrong between the values of board i's hardware, each as `path: reason`."""
+def hardware_misfits(i: int, board: BoardHardware, context: EventContext) -> Iterator[str]:
+    """Yield the conflicts among the hardware values of board `i`, as `path: reason`."""
     path = f"board.{i}"
-    yield from _clock_misfits(f"{path}.clock", board.clock, body)
+    yield from _clock_misfits(f"{path}.clock", board.clock, context)
     yield from sensor_misfits(f"{path}.sensors", board)
-    yield from _estimator_misfits(path, board, body)
+    yield from _estimator_misfits(path, board, context)
     if board.foot is not None and i > 0:
         yield f"{path}.foot: only the lowest board can have a foot; move the table to board.0"
 
@@ -315,18 +315,18 @@ def sensor_misfits(path: str, board: BoardHardware) -> Iterator[str]:
         )
 
 
-def _estimator_misfits(path: str, board: BoardHardware, body: EventContext) -> Iterator[str]:
+def _estimator_misfits(path: str, board: BoardHardware, context: EventContext) -> Iterator[str]:
     if board.estimators is None:
         return
     further_ms, path = board.estimators.further_delay_ms, f"{path}.estimators.further_delay_ms"
-    ticks = whole_ticks(further_ms, body.tick_ms)
+    ticks = whole_ticks(further_ms, context.tick_ms)
     if ticks is None:
-        yield f"{path}: {further_ms:g} ms is not a whole number of ticks of {body.tick_ms:g} ms"
+        yield f"{path}: {further_ms:g} ms is not a whole number of ticks of {context.tick_ms:g} ms"
     elif ticks > LUMPED_DELAY_TICKS_MAX:
         yield f"{path}: {ticks:,} ticks exceed the limit of {LUMPED_DELAY_TICKS_MAX:,} ticks"
 
 
-def _clock_misfits(path: str, clock: ClockTable, body: EventContext) -> Iterator[str]:
+def _clock_misfits(path: str, clock: ClockTable, context: EventContext) -> Iterator[str]:
     overruns = enumerate(clock.overrun_at_s)
     times_ms = {
         "start_up_ms": clock.start_up_ms,
@@ -334,22 +334,22 @@ def _clock_misfits(path: str, clock: ClockTable, body: EventContext) -> Iterator
         **{f"overrun_at_s.{n}": at_s * 1e3 for n, at_s in overruns},
     }
     for key, value_ms in times_ms.items():
-        if whole_ticks(value_ms, body.tick_ms) is None:
+        if whole_ticks(value_ms, context.tick_ms) is None:
             yield (
-                f"{path}.{key}: {value_ms:g} ms is not a whole number of ticks of {body.tick_ms:g}"
-                " ms"
+                f"{path}.{key}: {value_ms:g} ms is not a whole number of ticks of"
+                f" {context.tick_ms:g} ms"
             )
-    if clock.jitter_ms >= body.tick_ms:
+    if clock.jitter_ms >= context.tick_ms:
         yield (
             f"{path}.jitter_ms: {clock.jitter_ms:g} ms must be less than one tick"
-            f" ({body.tick_ms:g} ms)"
+            f" ({context.tick_ms:g} ms)"
         )
 
 
 def realtime_clock_misfits(path: str, clock: ClockTable) -> Iterator[str]:
-    """What of a clock means nothing in realtime, each as `path: reason`."""
-    real = "realtime mode measures jitter and overruns instead of simulating them; remove the key"
+    """Yield an error, as `path: reason`, for each clock key that realtime mode rejects."""
+    reason = "realtime mode measures jitter and overruns instead of simulating them; remove the key"
     if clock.jitter_ms:
-        yield f"{path}.jitter_ms: {real}"
+        yield f"{path}.jitter_ms: {reason}"
     if clock.overrun_at_s:
-        yield f"{path}.overrun_at_s: {real}"
+        yield f"{path}.overrun_at_s: {reason}"

@@ -37,7 +37,7 @@ class BusTable(HardwareTable):
     bit_rate: BitRate | None = None
     """In bit/s; on CAN-FD, of the arbitration phase. Default: 1,000,000 on CAN, else 3,000,000."""
     data_bit_rate: BitRate | None = None
-    """Of the data phase of CAN-FD, in bit/s. Default: 5,000,000."""
+    """Bit rate of the CAN-FD data phase, in bit/s. Default: 5,000,000."""
     arbitration: Arbitration | None = None
     """Fixed priorities, or a time slot per link. Default: "slots" on RS-485, else "priority"."""
     stuff_bits: StuffBits = "worst-case"
@@ -59,15 +59,15 @@ class BusTable(HardwareTable):
 
     @model_validator(mode="before")
     @classmethod
-    def _is_table(cls, given: Any) -> Any:
-        if isinstance(given, str):
+    def _is_table(cls, value: Any) -> Any:
+        if isinstance(value, str):
             raise ValueError("must be a table; select the bus with bus.kind")  # noqa: TRY004
-        return given
+        return value
 
 
 def resolve_bus(table: BusTable | None) -> BusSettings | None:
     """Fill in the defaults of the table's kind."""
     if table is None:
         return None
-    given = table.model_dump(exclude_none=True, exclude={"ready_ms"})
-    return bus_settings(**given, ready_s=table.ready_ms / 1e3)
+    values = table.model_dump(exclude_none=True, exclude={"ready_ms"})
+    return bus_settings(**values, ready_s=table.ready_ms / 1e3)

@@ -62,7 +62,7 @@ def require_importable(classes: dict[str, type], purpose: str) -> None:
 
 
 def _slots(tree: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any], str]]:
-    """Yield each place that may name a class: its path, its table and its key."""
+    """Yield the path, table and key of every entry that may name a class."""
     common, election, boards = tree.get("controller"), tree.get("election"), tree.get("board")
     yield "controller", tree, "controller"
     if isinstance(common, dict):

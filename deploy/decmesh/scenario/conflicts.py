@@ -1,6 +1,7 @@
-"""Misfits: what does not go together in a scenario file, though each value is fine by itself.
+"""Conflicts between scenario values that are each valid on their own.
 
-Rule: each is `path: reason`; what could not be read at all is reported elsewhere.
+Every conflict is reported as `path: reason`. Tables that fail validation are skipped here, because
+their errors are reported elsewhere.
 """
 
 from collections.abc import Iterator, Sequence
@@ -48,21 +49,21 @@ MUJOCO_BOARDS_MAX = 100
 
 
 def misfits(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
-    """What is wrong between values that are fine by themselves, each as `path: reason`.
+    """Yield all conflicts in a scenario's tables, as `path: reason`.
 
-    In these folders lie the files that it names.
+    Files that the scenario names are looked up in `folders`.
     """
     run = _if_valid(RunTable, tree.get("run", {}))
     election = _if_valid(ElectionTable, tree.get("election", {}))
     entries = tree.get("board")
     boards = [_if_valid(BoardTable, entry) for entry in entries] if _is_list(entries) else []
     rig = _if_valid(RigTable, tree.get("rig", {}))
-    there_are = [board for board in boards if board is not None]
+    valid_boards = [board for board in boards if board is not None]
     socket_errors, with_all_sockets = _sockets(tree, boards, run or RunTable())
     yield from socket_errors
     if rig is not None and all(boards):
-        yield from _rig_misfits(rig, with_all_sockets or there_are)
-        yield from _transport_misfits(rig, run, there_are, tree)
+        yield from _rig_misfits(rig, with_all_sockets or valid_boards)
+        yield from _transport_misfits(rig, run, valid_boards, tree)
     if run is not None:
         yield from _run_misfits(run, election)
         yield from _engine_misfits(run, len(boards))
@@ -74,16 +75,16 @@ def misfits(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
     if election is not None:
         yield from _air_misfits(election)
     if run is not None and run.mode == "realtime":
-        there = [(i, board) for i, board in enumerate(boards) if board is not None]
-        yield from _realtime_misfits(tree.get("realtime", {}), run, election, there)
+        indexed_boards = [(i, board) for i, board in enumerate(boards) if board is not None]
+        yield from _realtime_misfits(tree.get("realtime", {}), run, election, indexed_boards)
     yield from _joint_misfits(entries if _is_list(entries) else [])
     if run is not None and with_all_sockets is not None:
         reach = 1 if election is None else election.reach
         sockets = len(with_all_sockets) - len(boards)
-        body = body_of(run, with_all_sockets, folders, reach=reach, sockets=sockets)
-        yield from _event_misfits(tree, body)
-    yield from _posture_misfits(there_are, run or RunTable())
-    yield from _stop_misfits(there_are)
+        context = body_of(run, with_all_sockets, folders, reach=reach, sockets=sockets)
+        yield from _event_misfits(tree, context)
+    yield from _posture_misfits(valid_boards, run or RunTable())
+    yield from _stop_misfits(valid_boards)
 
 
 def _sockets(
@@ -106,21 +107,21 @@ def _structure_misfits(
     run: RunTable | None,
     election: ElectionTable | None,
 ) -> Iterator[str]:
-    """What does not fit who stands on whom."""
-    standing = standing_in(tree)
-    wrong = list(parent_misfits(standing))
-    yield from wrong
-    if wrong or not standing:
+    """Yield the conflicts with the body's structure: parents, delays, IMUs and rounds."""
+    entries = standing_in(tree)
+    errors = list(parent_misfits(entries))
+    yield from errors
+    if errors or not entries:
         return
-    structure = structure_from(standing)
+    structure = structure_from(entries)
     for i, board in enumerate(boards):
         if board is None:
             continue
         if run is not None:
             yield from _delay_misfits(i, board, run, hops_up=structure.heights[i])
         if not structure.children[i] and not board.imu:
-            which = "the top board" if structure.is_line else "the last board of a branch"
-            yield f"board.{i}.imu: {which} must carry an IMU; set imu = true"
+            subject = "the top board" if structure.is_line else "the last board of a branch"
+            yield f"board.{i}.imu: {subject} must carry an IMU; set imu = true"
     if election is None or election.protocol == "quorum":  # See `quorum_conflicts`.
         return
     hops = -(-structure.diameter // election.reach)
@@ -154,7 +155,7 @@ def _air_misfits(election: ElectionTable) -> Iterator[str]:
 
 
 def _rig_misfits(rig: RigTable, boards: list[BoardTable]) -> Iterator[str]:
-    """Addresses that cannot be, and those that need to be said who may use them."""
+    """Yield the address conflicts and the missing security settings."""
     yield from address_misfits(rig.host, rig.base_port, rig.board_host, boards)
     if rig.security == "secret":
         yield from exposure_misfits(rig.host, rig.listen, rig.board_host, boards)
@@ -203,7 +204,7 @@ _EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
 
 
 def _posture_misfits(boards: list[BoardTable], run: RunTable) -> Iterator[str]:
-    """A body that has fallen before it begins; the plant's own bound is the same (S21)."""
+    """Yield an error if the initial posture counts as fallen, by the plant's bound (S21)."""
     upright_kg_m = height_kg_m = 0.0
     carried_kg = structure_from(boards).above([board.link.mass_kg for board in boards])
     for board, above_kg in zip(boards, carried_kg, strict=True):
@@ -219,51 +220,54 @@ def _posture_misfits(boards: list[BoardTable], run: RunTable) -> Iterator[str]:
 
 
 def _stop_misfits(boards: list[BoardTable]) -> Iterator[str]:
-    """Joints that begin beyond a stop of theirs."""
+    """Yield an error for each joint that starts beyond a stop or has its stops reversed."""
     angles_deg = structure_from(boards).between([board.initial_deg for board in boards])
     for i, (board, angle_deg) in enumerate(zip(boards, angles_deg, strict=True)):
         low_deg, high_deg = board.stops.low_deg, board.stops.high_deg
-        path, begins = f"board.{i}.stops", f"{board.joint} starts at {angle_deg:g}°"
+        path, start = f"board.{i}.stops", f"{board.joint} starts at {angle_deg:g}°"
         if low_deg is not None and high_deg is not None and low_deg >= high_deg:
             yield f"{path}.low_deg: {low_deg:g} must be less than high_deg ({high_deg:g})"
         elif low_deg is not None and angle_deg < low_deg - ROUNDING_DEG:
             yield (
-                f"{path}.low_deg: {begins}, below the stop at {low_deg:g}°; change the stop or"
+                f"{path}.low_deg: {start}, below the stop at {low_deg:g}°; change the stop or"
                 " initial_deg"
             )
         elif high_deg is not None and angle_deg > high_deg + ROUNDING_DEG:
             yield (
-                f"{path}.high_deg: {begins}, above the stop at {high_deg:g}°; change the stop or"
+                f"{path}.high_deg: {start}, above the stop at {high_deg:g}°; change the stop or"
                 " initial_deg"
             )
 
 
-def _event_misfits(tree: dict[str, Any], body: EventContext) -> Iterator[str]:
-    """Names and times that mean nothing for this body."""
+def _event_misfits(tree: dict[str, Any], context: EventContext) -> Iterator[str]:
+    """Yield the errors in links and events, such as unknown names and invalid times."""
     links, events = tree.get("link", []), tree.get("event", [])
     for i, entry in enumerate(links if _is_list(links) else []):
-        with suppress(ValidationError):  # That has been complained about already.
+        with suppress(ValidationError):  # Validation errors are reported elsewhere.
             try:
-                standing_links(StandingLink.model_validate(entry), body)
+                standing_links(StandingLink.model_validate(entry), context)
             except ResolutionError as error:
                 yield f"link.{i}.{error}"
-    found: list[tuple[int, int, Command]] = []
+    scheduled: list[tuple[int, int, Command]] = []
     for i, entry in enumerate(events if _is_list(events) else []):
         with suppress(ValidationError):
             try:
-                due = commands(_EVENT.validate_python(entry), [], body)
+                event_commands = commands(_EVENT.validate_python(entry), [], context)
             except ResolutionError as error:
                 yield f"event.{i}.{error}"
             else:
-                found += ((tick, i, command) for tick, command in due)
-    yield from _load_misfits(found, body)
+                scheduled += ((tick, i, command) for tick, command in event_commands)
+    yield from _load_misfits(scheduled, context)
 
 
-def _load_misfits(events: list[tuple[int, int, Command]], body: EventContext) -> Iterator[str]:
-    """Loads that cannot be taken off, as nobody has put them on; each with tick and place."""
-    links: Sequence[Segment] = body.links
+def _load_misfits(events: list[tuple[int, int, Command]], context: EventContext) -> Iterator[str]:
+    """Yield an error for each load change that is impossible, such as removing an absent load.
+
+    Each entry of `events` is a tick, the index of the event and a command.
+    """
+    links: Sequence[Segment] = context.links
     for _tick, i, command in sorted(events, key=itemgetter(0)):
-        if isinstance(command, BodyCommand) and command.link not in body.sockets:
+        if isinstance(command, BodyCommand) and command.link not in context.sockets:
             try:
                 links = refitted(links, command)
             except LoadError as error:
@@ -278,7 +282,7 @@ def body_of(
     reach: int = 1,
     sockets: int = 0,
 ) -> EventContext:
-    """What names and times in events stand for; the last `sockets` boards are sockets."""
+    """Return the context for resolving events. The last `sockets` boards are sockets."""
     return EventContext(
         joints=[board.joint for board in boards],
         near=structure_from(boards).within(reach),
@@ -361,10 +365,10 @@ def _delay_misfits(i: int, board: BoardTable, run: RunTable, *, hops_up: int) ->
 
 
 def _if_valid(table: type[AnyTable], values: object) -> AnyTable | None:
-    """The table, for a look at it beside others; keys that it does not know are left out."""
-    known = table.model_fields
+    """Return the validated table without its unknown keys, or None if it is invalid."""
+    fields = table.model_fields
     if isinstance(values, dict):
-        values = {key: value for key, value in values.items() if key in known}
+        values = {key: value for key, value in values.items() if key in fields}
     try:
         return table.model_validate(values)
     except ValidationError:

@@ -1,7 +1,7 @@
-"""Whether somebody's class can be taken for a controller: tried in a process of its own.
+"""Validation of a custom class against its interface, in a separate process.
 
-Its file is executed to find out, and may do to the process what it wants: change its folder, leave
-threads and programs behind, end it. None of that reaches the process that asks.
+The check executes the class's file, which may change the working directory, start threads or
+programs, or exit. The separate process shields the caller from all of these.
 """
 
 import inspect
@@ -25,47 +25,47 @@ from protocol.robot.scenario import ScenarioError
 
 
 class ControllerInterface(NamedTuple):
-    """What a class must have to be taken for a controller."""
+    """The method that a custom class must have, and the name of its argument."""
 
     method: str
     argument: str
 
 
-def misfit(source: Source, door: ControllerInterface, params: Mapping[str, Any]) -> str | None:
+def misfit(source: Source, interface: ControllerInterface, params: Mapping[str, Any]) -> str | None:
     """Return why a class does not fit an interface or its `params`, or None if it fits."""
-    answers: list[str] = []
+    output: list[str] = []
     with Children(_say) as children:
         children.start(
             source.reference,
-            module_command(__name__, *source, *door, json.dumps(params)),
+            module_command(__name__, *source, *interface, json.dumps(params)),
             child_environment(),
-            on_line=answers.append,
+            on_line=output.append,
             on_error=_say,
         )
         while (code := children.ended(source.reference)) is None:
             children.listen(POLL_S)
-    if code != ExitCode.OK or len(answers) != 1:
+    if code != ExitCode.OK or len(output) != 1:
         return (
             f"{source.reference}: the process exited with code {code} while importing the file;"
             " check its top-level code"
         )
-    trouble: str | None = json.loads(answers[0])
-    return trouble
+    problem: str | None = json.loads(output[0])
+    return problem
 
 
 def main() -> int:
-    """Execute a file, and say what is wrong with a class of it, as JSON."""
-    own = output_apart()
+    """Import the class named on the command line, and print its problem, or null, as JSON."""
+    result_stream = output_apart()
     stop_at_end_of_input()
-    source, door = Source(*sys.argv[1:4]), ControllerInterface(*sys.argv[4:6])
+    source, interface = Source(*sys.argv[1:4]), ControllerInterface(*sys.argv[4:6])
     name = Path(source.path).name
 
-    def stuck(where: str) -> None:
-        _say(f"{name}: the import has not finished; it is blocked in {where}")
+    def report_blocked(location: str) -> None:
+        _say(f"{name}: the import has not finished; it is blocked in {location}")
 
-    with Watchdog(lambda: 0, stuck):
-        trouble = _trouble(source, door, json.loads(sys.argv[6]))
-    print(json.dumps(trouble), file=own)
+    with Watchdog(lambda: 0, report_blocked):
+        problem = _trouble(source, interface, json.loads(sys.argv[6]))
+    print(json.dumps(problem), file=result_stream)
     return ExitCode.OK
 
 
@@ -73,15 +73,17 @@ def _say(line: str) -> None:
     print(line, file=sys.stderr, flush=True)
 
 
-def _trouble(source: Source, door: ControllerInterface, params: Mapping[str, Any]) -> str | None:
+def _trouble(
+    source: Source, interface: ControllerInterface, params: Mapping[str, Any]
+) -> str | None:
     try:
-        made = sandbox.load(source)
+        cls = sandbox.load(source)
     except ScenarioError as error:
         return str(error)
     except sandbox.FAILURES as error:
-        what, *where = sandbox.summary(error)
-        return f"{source.reference}: {what}" + (f" ({where[0]})" if where else "")
-    problem = interface_problem(made, door, params)
+        message, *locations = sandbox.summary(error)
+        return f"{source.reference}: {message}" + (f" ({locations[0]})" if locations else "")
+    problem = interface_problem(cls, interface, params)
     return problem and f"{source.reference}: {problem}"
 
 
@@ -99,10 +101,10 @@ def interface_problem(
     return None
 
 
-def _takes(what: Callable[..., Any], count: int) -> bool:
-    """Whether something can be called with so many positional arguments."""
+def _takes(function: Callable[..., Any], count: int) -> bool:
+    """Return whether a callable accepts `count` positional arguments."""
     try:
-        inspect.signature(what).bind(*[None] * count)
+        inspect.signature(function).bind(*[None] * count)
     except TypeError:
         return False
     return True

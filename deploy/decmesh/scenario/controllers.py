@@ -1,12 +1,11 @@
-"""Controllers from outside: where their files are, and whether they fit through their doors.
+"""Lookup and validation of the custom controllers and election rules that a scenario names.
 
-Rule 1: a controller that cannot work is found before anything is started, with file and key of the
-        scenario that names it. To find out, its file is executed in a process of its own (`trial`),
-        but no controller is made.
-Rule 2: whoever reads a scenario may forbid that; then it is only known where the file is.
+1. An unusable class is reported before anything starts, with the file and key that name it. The
+   check executes its file in a separate process (`controller_check`), but creates no instance.
+2. The caller may forbid the execution; the file is then only located.
 
-`my_module:MyServo` means the class `MyServo` of `my_module.py`, which lies beside the scenario, or
-beside one that it extends, or in the working folder, or where Python finds it by itself.
+`my_module:MyServo` is the class `MyServo` in `my_module.py`. The file is searched for beside the
+scenario, beside the scenarios that it extends, in the working directory and on the Python path.
 """
 
 import hashlib
@@ -38,49 +37,49 @@ def _protocol(text: str) -> str:
     return _reference(text) if ":" in text else text  # `find` reports an unknown name.
 
 
-def _of_boards(named: Any) -> Any:
-    match named:
+def _of_boards(value: Any) -> Any:
+    match value:
         case str():
-            _reference(named)
-        case dict() if all(isinstance(reference, str) for reference in named.values()):
-            for reference in named.values():
+            _reference(value)
+        case dict() if all(isinstance(reference, str) for reference in value.values()):
+            for reference in value.values():
                 _reference(reference)
         case _:
             raise ValueError(
                 "must be a class, such as my_module:MyServo, or a table with one for each joint"
             )
-    return named
+    return value
 
 
 Reference = Annotated[str, AfterValidator(_reference)]
-"""A class in a file of the user's own, such as `my_module:MyServo`."""
+"""A reference to a custom class, such as `my_module:MyServo`."""
 ProtocolOrReference = Annotated[str, AfterValidator(_protocol)]
 """The name of a built-in election protocol, or a `Reference`."""
 ControllerOfBoards = Annotated[Any, AfterValidator(_of_boards)]
-"""One class for all boards, or one each for some joints."""
+"""One class for all boards, or a table of classes by joint."""
 
 
 SERVO, ELECTION = ControllerInterface("torque_nm", "seen"), ControllerInterface("vote", "now")
 
 
 class Controllers(NamedTuple):
-    """What a scenario names, and what is wrong with it."""
+    """The custom classes that a scenario names, and the errors in them."""
 
     sources: dict[str, Source]
-    """By reference, such as `my_module:MyServo`."""
+    """Sources by reference, such as `my_module:MyServo`."""
     complaints: list[str]
-    """Each as `path: reason`."""
+    """Errors, each as `path: reason`."""
 
 
 MayImport = Callable[[Source], bool]
-"""Whether a file that is about to be executed may be."""
+"""A predicate that decides whether a file may be executed."""
 
 
 class _Use(NamedTuple):
     """One use of a custom class in a scenario."""
 
     path: str
-    """The key that names it."""
+    """The scenario key that names the class."""
     reference: str
     interface: ControllerInterface
     params: dict[str, Any]
@@ -92,38 +91,42 @@ def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -
     Class objects in `tree` are replaced by their references. Raises `ScenarioError`.
     """
     objects = replace_classes(tree)
-    found = Controllers({}, [*_strangers(tree), *_protocol_problems(tree), *_unused_params(tree)])
-    tried: dict[tuple[Source, ControllerInterface, str], str | None] = {}
-    for path, reference, door, params in _uses(tree):
+    controllers = Controllers(
+        {}, [*_strangers(tree), *_protocol_problems(tree), *_unused_params(tree)]
+    )
+    problems: dict[tuple[Source, ControllerInterface, str], str | None] = {}
+    for path, reference, interface, params in _uses(tree):
         if reference in objects:
-            found.sources[reference] = source_of(reference, objects[reference])
-            if problem := interface_problem(objects[reference], door, params):
-                found.complaints.append(f"{path}: {objects[reference].__name__}: {problem}")
+            controllers.sources[reference] = source_of(reference, objects[reference])
+            if problem := interface_problem(objects[reference], interface, params):
+                controllers.complaints.append(f"{path}: {objects[reference].__name__}: {problem}")
             continue
         module, _, _name = reference.partition(":")
         file = _file(module, [*folders, Path.cwd()])
         if file is None:
-            where = ", ".join(map(str, dict.fromkeys(folders)))
-            found.complaints.append(
-                f"{path}: {module.replace('.', '/')}.py not found in {where}, the working"
+            searched = ", ".join(map(str, dict.fromkeys(folders)))
+            controllers.complaints.append(
+                f"{path}: {module.replace('.', '/')}.py not found in {searched}, the working"
                 " directory or the Python path"
             )
             continue
         source = Source(reference, str(file), hashlib.sha256(file.read_bytes()).hexdigest())
-        found.sources[reference] = source
-        key = source, door, repr(params)
-        if key not in tried:
+        controllers.sources[reference] = source
+        key = source, interface, repr(params)
+        if key not in problems:
             usable = may_import(source) and are_valid(params)
-            tried[key] = misfit(source, door, params) if usable else None
-        if tried[key] is not None:
-            found.complaints.append(f"{path}: {tried[key]}")
-    return found._replace(complaints=list(dict.fromkeys(found.complaints)))
+            problems[key] = misfit(source, interface, params) if usable else None
+        if problems[key] is not None:
+            controllers.complaints.append(f"{path}: {problems[key]}")
+    return controllers._replace(complaints=list(dict.fromkeys(controllers.complaints)))
 
 
-def reference_for(joint: str, own: str | None, common: Any) -> str | None:
-    """Which controller a board has: its own, or what is said for its joint, or for all."""
-    found: str | None = own or (common.get(joint) if isinstance(common, dict) else common)
-    return found
+def reference_for(joint: str, board_reference: str | None, common: Any) -> str | None:
+    """Return a board's controller: from its own table, or else the scenario's `controller`."""
+    reference: str | None = board_reference or (
+        common.get(joint) if isinstance(common, dict) else common
+    )
+    return reference
 
 
 def _uses(tree: dict[str, Any]) -> Iterator[_Use]:
@@ -137,13 +140,13 @@ def _uses(tree: dict[str, Any]) -> Iterator[_Use]:
             if key in election
         ),
     ]
-    return (one for one in uses if isinstance(one.reference, str) and one.reference.count(":") == 1)
+    return (use for use in uses if isinstance(use.reference, str) and use.reference.count(":") == 1)
 
 
 def _servo_uses(tree: dict[str, Any]) -> Iterator[_Use]:
     common, shared = tree.get("controller"), _table(tree, "params")
     unused = (
-        {f"controller.{joint}": one for joint, one in common.items()}
+        {f"controller.{joint}": reference for joint, reference in common.items()}
         if isinstance(common, dict)
         else {"controller": common}
     )
@@ -156,7 +159,11 @@ def _servo_uses(tree: dict[str, Any]) -> Iterator[_Use]:
         elif defaults.get(path) is not None:
             unused.pop(path, None)
             yield _Use(path, defaults[path], SERVO, params)
-    yield from (_Use(path, one, SERVO, shared) for path, one in unused.items() if one is not None)
+    yield from (
+        _Use(path, reference, SERVO, shared)
+        for path, reference in unused.items()
+        if reference is not None
+    )
 
 
 def _unused_params(tree: dict[str, Any]) -> Iterator[str]:
@@ -182,8 +189,8 @@ def _protocol_problems(tree: dict[str, Any]) -> Iterator[str]:
             yield "election.protocol: cannot be combined with election.rule; remove one of them"
     elif isinstance(name, str) and name.count(":") != 1:
         if name not in PROTOCOLS:
-            known = hint(name, [*PROTOCOLS, "my_module:MyRule"])
-            yield f"election.protocol: unknown protocol {name!r:.40}; {known}"
+            suggestion = hint(name, [*PROTOCOLS, "my_module:MyRule"])
+            yield f"election.protocol: unknown protocol {name!r:.40}; {suggestion}"
         elif params and are_valid(params) and (problem := _built_in_problem(name, params)):
             yield f"election.params: {name}: {problem}"
 
@@ -211,28 +218,28 @@ def _boards(tree: dict[str, Any]) -> list[tuple[int, dict[str, Any]]]:
 
 
 def _strangers(tree: dict[str, Any]) -> Iterator[str]:
-    """Joints that have a controller but are none of the body's."""
+    """Yield an error for each unknown joint in the `controller` table."""
     boards, common = tree.get("board"), tree.get("controller")
     if isinstance(common, dict) and isinstance(boards, list):
         joints = [board.get("joint") for board in boards if isinstance(board, dict)]
         for joint in common:
             if joint not in joints:
-                known = ", ".join(map(str, joints))
-                yield f"controller.{joint}: unknown joint; choose from {known}"
+                choices = ", ".join(map(str, joints))
+                yield f"controller.{joint}: unknown joint; choose from {choices}"
 
 
 def _file(module: str, folders: Sequence[Path]) -> Path | None:
-    """The file of a module: in one of the folders, or where Python would import it from."""
+    """Return a module's file from one of the folders or the Python path, or None."""
     for folder in folders:
         path = folder.joinpath(*module.split(".")).with_suffix(".py")
         if path.is_file():
             return path.resolve()
-    places: Sequence[str] | None = sys.path
+    search_path: Sequence[str] | None = sys.path
     parts, spec = module.split("."), None
     for end in range(len(parts)):
-        spec = PathFinder.find_spec(".".join(parts[: end + 1]), places)
+        spec = PathFinder.find_spec(".".join(parts[: end + 1]), search_path)
         if spec is None:
             return None
-        places = spec.submodule_search_locations
+        search_path = spec.submodule_search_locations
     origin = "" if spec is None else spec.origin or ""
     return Path(origin) if origin.endswith(".py") else None

@@ -1,4 +1,4 @@
-"""Events and link faults of a scenario: what a file may say, and the commands that it becomes.
+"""Scenario tables for events and link faults, and their conversion to commands.
 
     [[link]]                        [[event]]
     link = "all"                    at_s = 3.0
@@ -6,8 +6,8 @@
                                     link = "ankle-knee"
                                     duration_s = 1.0
 
-A link is named by its two joints, or "all". With `one_way` only frames from the first joint's board
-to the second's are meant.
+A link is named by its two joints, or "all". With `one_way`, only frames from the first joint's
+board to the second's are affected.
 """
 
 import json
@@ -220,114 +220,117 @@ AnyEvent = Annotated[
 
 
 class EventContext(NamedTuple):
-    """What names and times in events stand for."""
+    """The facts about a robot that are needed to resolve the names and times in events."""
 
     joints: Sequence[str]
     near: Near
-    """Of each board, its neighbours."""
+    """Neighbour indices of each board."""
     segments: Sequence[str]
     sensors: Sequence[Sequence[str]]
-    """Of each board."""
+    """Sensor names of each board."""
     links: Sequence[Segment]
-    """Data sheets, as they are at first."""
+    """Initial mass properties of each segment."""
     tick_ms: float
     ticks: int
     folders: Sequence[Path]
-    """Where files may lie that it names."""
+    """Folders in which to look for the files that events name."""
     arithmetic: ArithmeticName = "libm"
     sockets: Container[int] = ()
     read_module: Callable[[str | dict[str, Any]], str] | None = None
-    """Resolves the `module` key of a plug event; None if there can be no modules."""
+    """A function that resolves the `module` key of a plug event; None if modules are unsupported.
+    """
 
 
-def directed_pairs(link: str, joints: Sequence[str], near: Near, *, one_way: bool) -> Pairs:
-    """Directed links (sender, receiver) that a name stands for; none stand for all.
+def directed_pairs(link: str, joints: Sequence[str], adjacency: Near, *, one_way: bool) -> Pairs:
+    """Return the directed links (sender, receiver) for a link name; an empty tuple means all.
 
-    In `left-knee-hip`, the first dash stands for the underscore of `left_knee`.
+    A dash may stand for an underscore, as the first one in `left-knee-hip` does for `left_knee`.
     Raises `ResolutionError`.
     """
     if link == "all":
         return ()
-    words = link.split("-")
-    if len(words) == 1:
+    parts = link.split("-")
+    if len(parts) == 1:
         raise ResolutionError(
             f"link: invalid link {link!r}; expected two joints, e.g. {'-'.join(joints[:2])}"
         )
-    ends = [("_".join(words[:end]), "_".join(words[end:])) for end in range(1, len(words))]
-    names = max(ends, key=lambda pair: len(set(pair) & set(joints)))
+    splits = [("_".join(parts[:end]), "_".join(parts[end:])) for end in range(1, len(parts))]
+    names = max(splits, key=lambda pair: len(set(pair) & set(joints)))
     for name in names:
         if name not in joints:
             raise ResolutionError(f"link: unknown joint {name!r}; choose from {', '.join(joints)}")
     sender, receiver = (joints.index(name) for name in names)
-    if sender not in near[receiver]:
+    if sender not in adjacency[receiver]:
         raise ResolutionError(
             f"link: {names[0]} and {names[1]} are not neighbours; name two connected joints"
         )
-    there, back = (sender, receiver), (receiver, sender)
-    return (there,) if one_way else (there, back)
+    forward, reverse = (sender, receiver), (receiver, sender)
+    return (forward,) if one_way else (forward, reverse)
 
 
-def changes(table: LinkFaultTable, body: EventContext) -> dict[str, float]:
-    """Give the parameters of a link as `protocol.robot.events.LinkParameters` has them."""
-    found = {}
+def changes(table: LinkFaultTable, context: EventContext) -> dict[str, float]:
+    """Convert a fault table's values to the names and units of `events.LinkParameters`."""
+    parameters = {}
     for name, value in table.model_dump(include=set(LinkFaultTable.model_fields)).items():
         if value is None:
             continue
         if name.endswith("_ms"):
-            ticks = whole(value, body.tick_ms, name)
+            ticks = whole(value, context.tick_ms, name)
             if ticks > DELAY_TICKS_MAX:
                 raise ResolutionError(
                     f"{name}: {ticks} ticks exceed the limit of {DELAY_TICKS_MAX}"
                 )
-            found[name.replace("_ms", "_ticks")] = float(ticks)
+            parameters[name.replace("_ms", "_ticks")] = float(ticks)
         else:
-            found[name] = float(value)
-    return found
+            parameters[name] = float(value)
+    return parameters
 
 
-def standing_links(table: StandingLink, body: EventContext) -> list[LinkFaults]:
-    """Resolve a `[[link]]` table, for each directed link."""
-    pairs = directed_pairs(table.link, body.joints, body.near, one_way=table.one_way)
-    return [LinkFaults(*pair, changes(table, body)) for pair in pairs or all_pairs(body.near)]
+def standing_links(table: StandingLink, context: EventContext) -> list[LinkFaults]:
+    """Resolve a `[[link]]` table to the faults of each directed link."""
+    pairs = directed_pairs(table.link, context.joints, context.near, one_way=table.one_way)
+    return [LinkFaults(*pair, changes(table, context)) for pair in pairs or all_pairs(context.near)]
 
 
-def merged_links(tables: Sequence[StandingLink], body: EventContext) -> list[LinkFaults]:
-    """Resolve all `[[link]]` tables: one entry for each directed link, later tables on top."""
-    found: dict[tuple[int, int], dict[str, float]] = {}
+def merged_links(tables: Sequence[StandingLink], context: EventContext) -> list[LinkFaults]:
+    """Resolve all `[[link]]` tables to one entry per directed link. Later tables take priority."""
+    faults: dict[tuple[int, int], dict[str, float]] = {}
     for table in tables:
-        for link in standing_links(table, body):
-            found.setdefault((link.sender, link.receiver), {}).update(link.changes)
-    return [LinkFaults(*pair, new) for pair, new in sorted(found.items())]
+        for link in standing_links(table, context):
+            faults.setdefault((link.sender, link.receiver), {}).update(link.changes)
+    return [LinkFaults(*pair, parameters) for pair, parameters in sorted(faults.items())]
 
 
 def commands(
-    event: "AnyEvent", standing: Sequence[LinkFaults], body: EventContext
+    event: "AnyEvent", initial_faults: Sequence[LinkFaults], context: EventContext
 ) -> list[tuple[int, Command]]:
     """Resolve an `[[event]]` table to commands with their ticks. Raises `ResolutionError`."""
-    tick = whole(event.at_s * 1e3, body.tick_ms, "at_s")
-    if tick >= body.ticks:
+    tick = whole(event.at_s * 1e3, context.tick_ms, "at_s")
+    if tick >= context.ticks:
         raise ResolutionError(
             f"at_s: {event.at_s:g} s is not before the end of the run; use an earlier time or"
             " increase run.duration_s"
         )
     if isinstance(event, CutTable | LinkFaultEventTable):
-        found = _for_a_while(event, tick, standing, body)
+        scheduled = _for_a_while(event, tick, initial_faults, context)
     else:
-        found = [(tick, _command(event, body))]
+        scheduled = [(tick, _command(event, context))]
         if isinstance(event, PlugTable) and event.link is not None:
-            board = _index(event.joint, body.joints, "joint")
-            found.insert(0, (tick, Swap(board, *said_of(link_of(event.link, body.arithmetic)))))
+            board = _index(event.joint, context.joints, "joint")
+            scheduled.insert(
+                0, (tick, Swap(board, *said_of(link_of(event.link, context.arithmetic))))
+            )
         if isinstance(event, PlugTable) and event.duration_s is not None:
-            end = tick + whole(event.duration_s * 1e3, body.tick_ms, "duration_s")
-            if end < body.ticks:
-                found.append((end, events.Plug(_index(event.joint, body.joints, "joint"))))
+            end = tick + whole(event.duration_s * 1e3, context.tick_ms, "duration_s")
+            if end < context.ticks:
+                scheduled.append((end, events.Plug(_index(event.joint, context.joints, "joint"))))
     try:
-        for _, command in found:
-            events.check_event(command, list(body.joints), body.near)
+        for _, command in scheduled:
+            events.check_event(command, list(context.joints), context.near)
     except EventError as error:
         key = "command" if isinstance(event, ResolvedCommandTable) else "do"
         raise ResolutionError(f"{key}: {error}") from error
-    return found
+    return scheduled
 
 
 Commanding = (
@@ -342,105 +345,107 @@ Commanding = (
     | PlugTable
     | ResolvedCommandTable
 )
-"""What becomes one command."""
+"""The event tables that `_command` converts."""
 
 
-def _command(event: Commanding, body: EventContext) -> Command:
-    """The one command that an event becomes."""
+def _command(event: Commanding, context: EventContext) -> Command:
+    """Convert an event table to its command."""
     command: Command
     match event:
         case HealTable():
             command = events.LinkRepair(
-                directed_pairs(event.link, body.joints, body.near, one_way=event.one_way)
+                directed_pairs(event.link, context.joints, context.near, one_way=event.one_way)
             )
         case PushTable():
-            link = _index(event.segment, body.segments, "segment")
-            ticks = _duration_ticks(event.duration_s, body)
+            link = _index(event.segment, context.segments, "segment")
+            ticks = _duration_ticks(event.duration_s, context)
             command = events.Push(link, float(event.force_n), ticks)
         case WrenchTable():
-            command = _wrench(event, body)
+            command = _wrench(event, context)
         case TiltTable() | TranslationTable():
-            command = _motion(event, body)
+            command = _motion(event, context)
         case ReferenceTable():
             rad = math.radians(event.reference_deg)
-            command = events.ReferenceChange(_index(event.joint, body.joints, "joint"), rad)
+            command = events.ReferenceChange(_index(event.joint, context.joints, "joint"), rad)
         case SensorFaultTable():
-            command = _sensor_fault(event, body)
+            command = _sensor_fault(event, context)
         case LoadTable():
-            command = _load(event, body)
+            command = _load(event, context)
         case PlugTable():
-            command = _plugging(event, body)
+            command = _plugging(event, context)
         case ResolvedCommandTable():
-            command = _resolved_command(event.command, body)
+            command = _resolved_command(event.command, context)
         case _:
             assert_never(event)
     return command
 
 
-def _resolved_command(text: str, body: EventContext) -> Command:
+def _resolved_command(text: str, context: EventContext) -> Command:
     try:
         command = events.command_of(json.loads(text))
     except (ValueError, RecursionError) as error:
         raise ResolutionError(
             f"command: {error}; expected e.g. '[\"push\", 0, 20.0, 100]'"
         ) from error
-    if isinstance(command, Attach) and command.board not in body.sockets:
+    if isinstance(command, Attach) and command.board not in context.sockets:
         raise ResolutionError(f"command: board {command.board} is not a socket; use a [[socket]]")
     return command
 
 
-def _plugging(event: PlugTable, body: EventContext) -> events.Plugging | Attach:
-    board = _index(event.joint, body.joints, "joint")
+def _plugging(event: PlugTable, context: EventContext) -> events.Plugging | Attach:
+    board = _index(event.joint, context.joints, "joint")
     if event.module is None:
         return events.Plug(board) if event.do == "plug" else events.Unplug(board)
-    if board not in body.sockets or body.read_module is None:
+    if board not in context.sockets or context.read_module is None:
         raise ResolutionError(f"module: {event.joint} is not a socket; declare one with [[socket]]")
     try:
-        return Attach(board, body.read_module(event.module))
+        return Attach(board, context.read_module(event.module))
     except ModuleError as error:
         raise ResolutionError(f"module: {error}") from error
 
 
-def _point_m(event: WrenchTable | LoadTable, link: int, body: EventContext) -> float:
-    if event.point_m is None and link in body.sockets:
+def _point_m(event: WrenchTable | LoadTable, link: int, context: EventContext) -> float:
+    if event.point_m is None and link in context.sockets:
         raise ResolutionError(
             f"point_m: required for the socket {event.segment}, whose module varies"
         )
-    return body.links[link].com_m if event.point_m is None else event.point_m
+    return context.links[link].com_m if event.point_m is None else event.point_m
 
 
-def _wrench(event: WrenchTable, body: EventContext) -> events.Wrench:
-    link = _index(event.segment, body.segments, "segment")
-    at_m = _point_m(event, link, body)
-    acting = float(event.forward_n), float(event.up_n), float(event.moment_nm)
-    if not any(acting):
+def _wrench(event: WrenchTable, context: EventContext) -> events.Wrench:
+    link = _index(event.segment, context.segments, "segment")
+    at_m = _point_m(event, link, context)
+    components = float(event.forward_n), float(event.up_n), float(event.moment_nm)
+    if not any(components):
         raise ResolutionError("forward_n: a wrench needs a non-zero forward_n, up_n or moment_nm")
-    given = Amplitude(1.0, None, max(map(abs, acting)))
-    _, stimulus = sized(event.stimulus, given, unit="", folders=body.folders)
-    return events.Wrench(link, float(at_m), *acting, stimulus)
+    amplitude = Amplitude(1.0, None, max(map(abs, components)))
+    _, stimulus = sized(event.stimulus, amplitude, unit="", folders=context.folders)
+    return events.Wrench(link, float(at_m), *components, stimulus)
 
 
-def _load(event: LoadTable, body: EventContext) -> Load:
-    link = _index(event.segment, body.segments, "segment")
-    at_m = _point_m(event, link, body)
+def _load(event: LoadTable, context: EventContext) -> Load:
+    link = _index(event.segment, context.segments, "segment")
+    at_m = _point_m(event, link, context)
     mass_kg = event.mass_kg if event.do == "load" else -event.mass_kg
     return Load(link, float(mass_kg), float(at_m), float(event.inertia_kg_m2))
 
 
-def _motion(event: TiltTable | TranslationTable, body: EventContext) -> events.SupportCommand:
-    """What moves the support. The complaint of a size has the name that it has here."""
+def _motion(event: TiltTable | TranslationTable, context: EventContext) -> events.SupportCommand:
+    """Convert a tilt or translation. Errors name the amplitude keys with their unit suffix."""
     if isinstance(event, TiltTable):
-        unit, ends = "rad", ("_deg", "_deg_s")
-        given = Amplitude(_rad(event.peak_to_peak_deg), _rad(event.velocity_deg_s))
+        unit, suffixes = "rad", ("_deg", "_deg_s")
+        amplitude = Amplitude(_rad(event.peak_to_peak_deg), _rad(event.velocity_deg_s))
     else:
-        unit, ends = "m", ("_m", "_m_s")
-        given = Amplitude(event.peak_to_peak_m, event.velocity_m_s)
+        unit, suffixes = "m", ("_m", "_m_s")
+        amplitude = Amplitude(event.peak_to_peak_m, event.velocity_m_s)
     try:
-        size, stimulus = sized(event.stimulus, given, unit=unit, folders=body.folders)
+        size, stimulus = sized(event.stimulus, amplitude, unit=unit, folders=context.folders)
     except ResolutionError as error:
-        key, colon, why = str(error).partition(":")
-        named = {"peak_to_peak": f"{key}{ends[0]}", "velocity": f"{key}{ends[1]}"}.get(key, key)
-        raise ResolutionError(f"{named}{colon}{why}") from error
+        key, colon, reason = str(error).partition(":")
+        full_key = {"peak_to_peak": f"{key}{suffixes[0]}", "velocity": f"{key}{suffixes[1]}"}.get(
+            key, key
+        )
+        raise ResolutionError(f"{full_key}{colon}{reason}") from error
     if isinstance(event, TiltTable):
         return events.Tilt(size, stimulus)
     return events.Translation(size, stimulus)
@@ -453,47 +458,50 @@ def _rad(degrees: float | None) -> float | None:
 def _for_a_while(
     event: CutTable | LinkFaultEventTable,
     tick: int,
-    standing: Sequence[LinkFaults],
-    body: EventContext,
+    initial_faults: Sequence[LinkFaults],
+    context: EventContext,
 ) -> list[tuple[int, Command]]:
-    """Change links, and change them back to how the scenario has them for good."""
-    pairs = directed_pairs(event.link, body.joints, body.near, one_way=event.one_way)
-    new = {"cut": 1.0} if isinstance(event, CutTable) else changes(event, body)
-    found: list[tuple[int, Command]] = [(tick, events.LinkChange(pairs, new))]
+    """Return a link change and, if it has a duration, the commands that restore the links.
+
+    The restored values are those of the scenario's `[[link]]` tables.
+    """
+    pairs = directed_pairs(event.link, context.joints, context.near, one_way=event.one_way)
+    new_values = {"cut": 1.0} if isinstance(event, CutTable) else changes(event, context)
+    scheduled: list[tuple[int, Command]] = [(tick, events.LinkChange(pairs, new_values))]
     if event.duration_s is None:
-        return found
-    end = tick + whole(event.duration_s * 1e3, body.tick_ms, "duration_s")
-    before = {(link.sender, link.receiver): link.changes for link in standing}
-    back: dict[tuple[float, ...], list[tuple[int, int]]] = {}
-    for pair in pairs or all_pairs(body.near):
-        old = before.get(pair, {})
-        values = tuple(old.get(name, getattr(PERFECT, name)) for name in new)
-        back.setdefault(values, []).append(pair)
-    return found + [
-        (end, events.LinkChange(tuple(pairs), dict(zip(new, values, strict=True))))
-        for values, pairs in back.items()
+        return scheduled
+    end = tick + whole(event.duration_s * 1e3, context.tick_ms, "duration_s")
+    initial = {(link.sender, link.receiver): link.changes for link in initial_faults}
+    restored: dict[tuple[float, ...], list[tuple[int, int]]] = {}
+    for pair in pairs or all_pairs(context.near):
+        old = initial.get(pair, {})
+        values = tuple(old.get(name, getattr(PERFECT, name)) for name in new_values)
+        restored.setdefault(values, []).append(pair)
+    return scheduled + [
+        (end, events.LinkChange(tuple(pairs), dict(zip(new_values, values, strict=True))))
+        for values, pairs in restored.items()
     ]
 
 
-def _sensor_fault(event: SensorFaultTable, body: EventContext) -> events.SensorFault:
-    board = _index(event.joint, body.joints, "joint")
-    if event.sensor not in (*body.sensors[board], ALL):
+def _sensor_fault(event: SensorFaultTable, context: EventContext) -> events.SensorFault:
+    board = _index(event.joint, context.joints, "joint")
+    if event.sensor not in (*context.sensors[board], ALL):
         raise ResolutionError(
             f"sensor: {event.joint} has no {event.sensor}; choose from"
-            f" {', '.join(body.sensors[board])}"
+            f" {', '.join(context.sensors[board])}"
         )
-    amount = fault_amount(event.fault, event, tick_ms=body.tick_ms)
+    amount = fault_amount(event.fault, event, tick_ms=context.tick_ms)
     ticks = 0
     if event.duration_s is not None:
-        ticks = max(1, _duration_ticks(event.duration_s, body))
+        ticks = max(1, _duration_ticks(event.duration_s, context))
     return events.SensorFault(board, event.sensor, event.fault, amount, ticks)
 
 
-def _duration_ticks(duration_s: float, body: EventContext) -> int:
-    """Convert a duration that a command contains itself. Raises `ResolutionError`."""
-    ticks = whole(duration_s * 1e3, body.tick_ms, "duration_s")
+def _duration_ticks(duration_s: float, context: EventContext) -> int:
+    """Convert a duration that is stored in the command to ticks. Raises `ResolutionError`."""
+    ticks = whole(duration_s * 1e3, context.tick_ms, "duration_s")
     if ticks > events.LAST_TICKS_MAX:
-        limit_s = events.LAST_TICKS_MAX * body.tick_ms / 1e3
+        limit_s = events.LAST_TICKS_MAX * context.tick_ms / 1e3
         raise ResolutionError(
             f"duration_s: {duration_s:g} s is too long; use at most {limit_s:g} s"
         )

@@ -1,4 +1,4 @@
-"""Which faults of sensors have a size, under which key, and what it is unless it is said."""
+"""The parameter that each kind of sensor fault takes: its key and its default."""
 
 from typing import NamedTuple, assert_never
 
@@ -6,19 +6,19 @@ from protocol.robot.sensors import FaultKind
 
 
 class Amount(NamedTuple):
-    """The key that says how large a fault is, and what it is unless it is said."""
+    """The key and the default value of a fault's parameter."""
 
     key: str
     default: float
 
     @property
     def in_ms(self) -> bool:
-        """Whether it is a time, which counts in ticks."""
+        """Whether the parameter is a time, which is converted to ticks."""
         return self.key.endswith("_ms")
 
 
 def amount_of(fault: FaultKind) -> Amount | None:
-    """What a kind of fault takes; None: nothing."""
+    """Return the parameter of a kind of fault, or None if it has none."""
     match fault:
         case "slow":
             return Amount("period_ms", 20.0)

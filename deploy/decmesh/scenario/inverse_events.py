@@ -45,22 +45,22 @@ def normalised(command: Command, scenario: Scenario) -> Command:
 
 def event_tables(schedule: Sequence[Timed], scenario: Scenario) -> Iterator[tuple[Table, Command]]:
     """Yield a table for each command. A fault and its end become one, with `duration_s`."""
-    body, tick_s = _body(scenario), scenario.run.tick_s
+    context, tick_s = _body(scenario), scenario.run.tick_s
     ends, merged = _ends(schedule, scenario), set()
-    for place, (tick, command) in enumerate(schedule):
-        if place in merged:
+    for index, (tick, command) in enumerate(schedule):
+        if index in merged:
             continue
-        when: Table = {"at_s": duration(tick, tick_s)}
-        table = when | _usual(command, scenario)
-        if place in ends:
-            end = schedule[ends[place]]
+        time_key: Table = {"at_s": duration(tick, tick_s)}
+        table = time_key | _usual(command, scenario)
+        if index in ends:
+            end = schedule[ends[index]]
             timed = table | {"duration_s": duration(end[0] - tick, tick_s)}
-            if _resolves_to(timed, [(tick, command), end], scenario, body):
-                merged.add(ends[place])
+            if _resolves_to(timed, [(tick, command), end], scenario, context):
+                merged.add(ends[index])
                 yield timed, command
                 continue
-        if not _resolves_to(table, [(tick, command)], scenario, body):
-            table = when | {"do": "command", "command": json.dumps(events.values_of(command))}
+        if not _resolves_to(table, [(tick, command)], scenario, context):
+            table = time_key | {"do": "command", "command": json.dumps(events.values_of(command))}
         yield table, command
 
 
@@ -71,32 +71,34 @@ def _ends(schedule: Sequence[Timed], scenario: Scenario) -> dict[int, int]:
     """
     per_tick = Counter(tick for tick, _ in schedule)
     ends, latest = {}, dict[object, int]()
-    for place, (tick, command) in enumerate(schedule):
+    for index, (tick, command) in enumerate(schedule):
         change = normalised(command, scenario)
         if isinstance(change, LinkChange):
             subject = change.pairs, frozenset(change.changes)
             if subject in latest and per_tick[tick] == 1:
-                ends[latest[subject]] = place
-            latest[subject] = place
+                ends[latest[subject]] = index
+            latest[subject] = index
         elif isinstance(command, events.Plugging | Attach):
             start = latest.pop(command.board, None)
             if isinstance(command, events.Unplug):
-                latest[command.board] = place
+                latest[command.board] = index
             elif start is not None and per_tick[tick] == 1:
-                ends[start] = place
+                ends[start] = index
     return ends
 
 
-def _resolves_to(table: Table, wanted: list[Timed], scenario: Scenario, body: EventContext) -> bool:
+def _resolves_to(
+    table: Table, expected: list[Timed], scenario: Scenario, context: EventContext
+) -> bool:
     try:
-        found = commands(_EVENT.validate_python(table), scenario.link_faults, body)
+        actual = commands(_EVENT.validate_python(table), scenario.link_faults, context)
     except ValueError:
         return False
-    ours, theirs = (
+    actual_commands, expected_commands = (
         [(tick, normalised(command, scenario)) for tick, command in entries]
-        for entries in (found, wanted)
+        for entries in (actual, expected)
     )
-    return ours == theirs
+    return actual_commands == expected_commands
 
 
 def _body(scenario: Scenario) -> EventContext:
@@ -117,7 +119,7 @@ def _body(scenario: Scenario) -> EventContext:
 
 
 def _usual(command: Command, scenario: Scenario) -> Table:
-    """Return the keys that a user would write. They may be inexact or invalid."""
+    """Return the keys that a user would write for a command. They may be inexact or invalid."""
     if isinstance(command, LinkCommand):
         link = link_keys(set(command.pairs), scenario)
         if not isinstance(command, LinkChange):
@@ -141,9 +143,11 @@ def _on_segment(command: events.Disturbance | Load | Swap, tick_s: float) -> Tab
         case events.Push(_, force_n, ticks):
             return {"do": "push", "force_n": force_n, "duration_s": duration(ticks, tick_s)}
         case events.Wrench():
-            acting = {key: getattr(command, key) for key in ("forward_n", "up_n", "moment_nm")}
-            acting = {key: value for key, value in acting.items() if value}
-            return {"do": "wrench", "point_m": command.at_m} | acting | _stimulus(command.stimulus)
+            components = {key: getattr(command, key) for key in ("forward_n", "up_n", "moment_nm")}
+            components = {key: value for key, value in components.items() if value}
+            return (
+                {"do": "wrench", "point_m": command.at_m} | components | _stimulus(command.stimulus)
+            )
         case Load(_, mass_kg, at_m, inertia_kg_m2):
             load = {"mass_kg": abs(mass_kg), "point_m": at_m, "inertia_kg_m2": inertia_kg_m2}
             return {"do": "load" if mass_kg > 0.0 else "unload"} | load
@@ -161,8 +165,8 @@ def _on_board(
             return {"do": "reference", "reference_deg": in_degrees(reference_rad)}
         case events.SensorFault(_, sensor, fault, amount, ticks):
             table: Table = {"do": "sensor", "sensor": sensor, "fault": fault}
-            if taken := amount_of(fault):
-                table[taken.key] = duration(amount, tick_ms) if taken.in_ms else amount
+            if parameter := amount_of(fault):
+                table[parameter.key] = duration(amount, tick_ms) if parameter.in_ms else amount
             return table | ({"duration_s": duration(ticks, tick_ms / 1e3)} if ticks else {})
         case events.Plug() | events.Unplug():
             return {"do": events.tag_of(command)}

@@ -38,8 +38,8 @@ def preimage(target: float, convert: Callable[[float], float], guess: float) -> 
     """Return the shortest number near `guess` that converts to `target`, or else `guess`."""
     rounded = [float(f"{guess:.{digits}g}") for digits in range(1, DIGITS_MAX + 1)]
     below, above = nextafter(guess, -inf), nextafter(guess, inf)
-    near = below, above, nextafter(below, -inf), nextafter(above, inf)
-    return next((value for value in (*rounded, *near) if convert(value) == target), guess)
+    adjacent = below, above, nextafter(below, -inf), nextafter(above, inf)
+    return next((value for value in (*rounded, *adjacent) if convert(value) == target), guess)
 
 
 def in_degrees(rad: float) -> float:
@@ -57,17 +57,17 @@ def duration(ticks: float, tick: float) -> float:
     return float(f"{ticks * tick:.13g}")
 
 
-def table_of(model: type[BaseModel], sheet: object, tick_ms: float, /, **given: Any) -> Table:
-    """Fill the keys of `model` from `given`, or else from the like-named fields of `sheet`."""
+def table_of(model: type[BaseModel], spec: object, tick_ms: float, /, **overrides: Any) -> Table:
+    """Fill the keys of `model` from `overrides`, or else from the matching fields of `spec`."""
     table = {}
-    for key, field in model.model_fields.items() if sheet is not None else ():
-        value = given[key] if key in given else _value(key, sheet, tick_ms)
+    for key, field in model.model_fields.items() if spec is not None else ():
+        value = overrides[key] if key in overrides else _value(key, spec, tick_ms)
         if value not in (None, {}, field.default):
             table[key] = value
     return table
 
 
-def _value(key: str, sheet: object, tick_ms: float) -> Any:
+def _value(key: str, spec: object, tick_ms: float) -> Any:
     stem = key.removesuffix("_ms")
     sources: list[tuple[str, Callable[[Any], Any]]] = [
         (key, lambda value: value),
@@ -76,7 +76,7 @@ def _value(key: str, sheet: object, tick_ms: float) -> Any:
         (f"{stem}_ticks", lambda ticks: duration(ticks, tick_ms)),
     ]
     for name, convert in sources:
-        if (value := getattr(sheet, name, None)) is not None:
+        if (value := getattr(spec, name, None)) is not None:
             return convert(value)
     return None
 
@@ -164,13 +164,13 @@ def _election(scenario: Scenario) -> Table:
 
 
 def _bus(bus: BusSettings) -> Table:
-    usual = bus_settings(bus.kind, bit_rate=bus.bit_rate)
-    same = {
+    defaults = bus_settings(bus.kind, bit_rate=bus.bit_rate)
+    omitted = {
         key: None
         for key in ("data_bit_rate", "arbitration", "header_bytes", "gap_bits")
-        if getattr(bus, key) == getattr(usual, key)
+        if getattr(bus, key) == getattr(defaults, key)
     }
-    return table_of(BusTable, bus, 0.0, **same)
+    return table_of(BusTable, bus, 0.0, **omitted)
 
 
 def _board(scenario: Scenario, index: int) -> Table:
@@ -209,7 +209,9 @@ def _board(scenario: Scenario, index: int) -> Table:
 
 
 def _params(params: Table) -> Table:
-    return {key: list(one) if isinstance(one, tuple) else one for key, one in params.items()}
+    return {
+        key: list(value) if isinstance(value, tuple) else value for key, value in params.items()
+    }
 
 
 def _segment(name: str, link: Segment) -> Table:
@@ -232,13 +234,13 @@ def _sensors(sensors: SensorSpec) -> Table:
 
 def _servo(gains: ServoGains) -> Table:
     kp, ki = gains.kp_nm_rad, gains.ki_nm_rad_s
-    given: Table = {
+    overrides: Table = {
         "ki_per_s": preimage(ki, lambda ratio: ratio * kp, ki / kp) if kp else 0.0,
         "derivative": "error" if gains.derives_error else None,
         "delay_line": "empty" if gains.starts_empty else None,
     }
     if gains.heard == "gains":
-        given |= {"kp_nm_rad": None, "kd_nm_s_rad": None, "kd_s": gains.kd_nm_s_rad}
+        overrides |= {"kp_nm_rad": None, "kd_nm_s_rad": None, "kd_s": gains.kd_nm_s_rad}
     elif gains.heard == "nothing" and gains.gravity_weight and gains.load_stiffness_nm_rad is None:
-        given["load_stiffness_nm_rad"] = kp
-    return table_of(ServoTable, gains, 0.0, **given)
+        overrides["load_stiffness_nm_rad"] = kp
+    return table_of(ServoTable, gains, 0.0, **overrides)

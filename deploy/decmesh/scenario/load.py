@@ -1,8 +1,8 @@
-"""Scenarios: a TOML file in, every value checked and filled in, out.
+"""Loading of a scenario: read the TOML file, validate every value and fill in the defaults.
 
-What a user writes has units in its names; what plant and boards read is in SI and whole ticks.
-Every complaint names the file and the path of the key, and all of them come at once. What a file
-may say is in `decmesh.scenario.tables`.
+Keys in the file carry their units in their names. The resolved scenario, which plant and boards
+read, uses SI units and whole ticks. All errors are reported together, each with the file and the
+path of the key. `decmesh.scenario.tables` defines the valid keys.
 """
 
 import json
@@ -79,7 +79,7 @@ from protocol.robot.scenario_conflicts import ConflictError
 from protocol.robot.sole import plausible_sole
 
 COMPLAINTS_MAX = 100
-"""More of them, of a file that is none, help nobody."""
+"""Limit on the errors that are listed. A file that is not a scenario can have many more."""
 
 
 def load(
@@ -87,12 +87,12 @@ def load(
     overrides: list[str] | None = None,
     may_import: controllers.MayImport = lambda _source: True,
 ) -> Scenario:
-    """Read a scenario by name or path, apply `key=value` overrides, check and resolve it.
+    """Read a scenario by name or path, apply `key=value` overrides, validate and resolve it.
 
-    Files of controllers that it names are executed if `may_import` says so. Of a resolved one
-    (`.json`, as every run leaves it) nothing can be changed any more.
+    The files of its custom controllers are executed if `may_import` allows it. A resolved scenario
+    (the `.json` file that every run writes) accepts no overrides.
 
-    Raises `ScenarioError` with every complaint, one a line.
+    Raises `ScenarioError` with one line per error.
     """
     if scenario_loader.is_resolved(source):
         if overrides:
@@ -112,7 +112,7 @@ def resolved(
     overrides: Sequence[str] = (),
     may_import: controllers.MayImport = lambda _source: True,
 ) -> Scenario:
-    """Check what somebody has written, and fill it in; see `load`. Its tables are changed."""
+    """Validate and resolve a parsed scenario, as `load` does. Modifies `source.tree`."""
     try:
         return _checked(source, overrides, may_import)
     except ScenarioError as error:
@@ -123,29 +123,29 @@ def _checked(
     source: WrittenScenario, overrides: Sequence[str], may_import: controllers.MayImport
 ) -> Scenario:
     path, tree, folders = source
-    complaints = [line for override in overrides for line in change(tree, override)]
+    errors = [line for override in overrides for line in change(tree, override)]
     settle(tree, Path())
     settle_keys(tree, Path())
     settle_elf_paths(tree, Path())
     _check_size(path, tree, folders)
-    named = controllers.find(tree, folders, may_import)
-    scenario = None
+    custom = controllers.find(tree, folders, may_import)
+    table = None
     try:
-        scenario = ScenarioTable.model_validate(tree)
+        table = ScenarioTable.model_validate(tree)
     except ValidationError as error:
-        complaints += (f"{path}: {line}" for line in complaints_of(error, ScenarioTable))
-    complaints += (f"{path}: {line}" for line in (*misfits(tree, folders), *named.complaints))
-    if complaints:
-        more = len(complaints) - COMPLAINTS_MAX
-        last = [f"{path}: and {more} more errors"] if more > 0 else []
-        raise ScenarioError("\n".join([*complaints[:COMPLAINTS_MAX], *last]))
-    assert scenario is not None
+        errors += (f"{path}: {line}" for line in complaints_of(error, ScenarioTable))
+    errors += (f"{path}: {line}" for line in (*misfits(tree, folders), *custom.complaints))
+    if errors:
+        omitted = len(errors) - COMPLAINTS_MAX
+        note = [f"{path}: and {omitted} more errors"] if omitted > 0 else []
+        raise ScenarioError("\n".join([*errors[:COMPLAINTS_MAX], *note]))
+    assert table is not None
     try:
-        found = _resolve(path.stem, scenario, named.sources, folders)
+        scenario = _resolve(path.stem, table, custom.sources, folders)
     except ConflictError as error:
         raise ScenarioError(f"{path}: {error}") from error
     try:
-        json.dumps(to_builtins(found), ensure_ascii=False).encode()
+        json.dumps(to_builtins(scenario), ensure_ascii=False).encode()
     except UnicodeEncodeError as error:
         name = ascii(str(path.resolve()))
         line = (
@@ -154,17 +154,17 @@ def _checked(
         )
         raise ScenarioError(line) from error
     try:
-        check(found)
-        check_radio_range(found)
-        check_engine(found.run)
+        check(scenario)
+        check_radio_range(scenario)
+        check_engine(scenario.run)
     except ScenarioError as error:
         raise ScenarioError(f"{path}: {error}") from error
-    found = _in_steps(path, scenario, found)
+    scenario = _in_steps(path, table, scenario)
     try:
-        check_socket_events(found)
+        check_socket_events(scenario)
     except ScenarioError as error:
         raise ScenarioError(f"{path}: {error}") from error
-    return found
+    return scenario
 
 
 def _check_size(path: Path, tree: dict[str, Any], folders: Sequence[Path]) -> None:
@@ -189,14 +189,14 @@ def _stimulus_files(tree: dict[str, Any]) -> Iterator[str]:
 def _resolve(
     name: str, table: ScenarioTable, sources: dict[str, Source], folders: Sequence[Path]
 ) -> Scenario:
-    """Fill everything in, in SI units and ticks."""
+    """Build the resolved scenario, in SI units and ticks, from validated tables."""
     built_in = len(table.board)
     table = table.model_copy(update={"board": with_sockets(table.board, table.socket)})
-    body = body_of(
+    context = body_of(
         table.run, table.board, folders, reach=table.election.reach, sockets=len(table.socket)
     )
-    link_faults = merged_links(table.link, body)
-    events = [entry for event in table.event for entry in commands(event, link_faults, body)]
+    link_faults = merged_links(table.link, context)
+    events = [entry for event in table.event for entry in commands(event, link_faults, context)]
     realtime, periods = _realtime(table)
     boards = [
         _board(board, table, period, sources, None if parent == i - 1 else parent)
@@ -205,7 +205,7 @@ def _resolve(
         )
     ]
     boards[built_in:] = [
-        replace(one, socket=True, controller=None, params={}) for one in boards[built_in:]
+        replace(board, socket=True, controller=None, params={}) for board in boards[built_in:]
     ]
     if table.run.engine == "mujoco" and boards[0].foot is None:
         boards[0] = replace(boards[0], foot=plausible_sole(boards[:built_in]))
@@ -223,12 +223,14 @@ def _resolve(
             keys=table.rig.keys,
             transport=table.rig.transport,
             sources=_files(sources),
-            commands={one.joint: tuple(one.command) for one in table.board if one.command},
-            firmware={one.joint: one.mcu.elf for one in table.board if one.mcu and one.mcu.elf},
+            commands={board.joint: tuple(board.command) for board in table.board if board.command},
+            firmware={
+                board.joint: board.mcu.elf for board in table.board if board.mcu and board.mcu.elf
+            },
         ),
         election=_election(table, sources, realtime.ticks_per_round if realtime else 1),
         link_faults=tuple(link_faults),
-        events=tuple(ScenarioEvent(*entry) for entry in sorted(events, key=lambda one: one[0])),
+        events=tuple(ScenarioEvent(*entry) for entry in sorted(events, key=lambda entry: entry[0])),
         boards=tuple(boards),
         link_names=tuple(board.link.name for board in table.board),
         realtime=realtime,
@@ -237,16 +239,16 @@ def _resolve(
 
 
 def _in_steps(path: Path, table: ScenarioTable, resolved: Scenario) -> Scenario:
-    """Choose or check the steps of the integration. Raises `ScenarioError`."""
+    """Choose or validate the number of integration substeps. Raises `ScenarioError`."""
     try:
         if table.run.substeps == AUTO:
             return with_enough_steps(resolved)
         check_steps(resolved)
     except ScenarioError as error:
         key, colon, rest = str(error).partition(":")
-        _board, number, place, *_ = [*key.split("."), "", ""]
-        if place == "unattended" and table.board[int(number)].unattended is None:
-            key = key.removeprefix(f"board.{number}.")  # Of the whole robot.
+        _board, number, subtable, *_ = [*key.split("."), "", ""]
+        if subtable == "unattended" and table.board[int(number)].unattended is None:
+            key = key.removeprefix(f"board.{number}.")  # The top-level table applies.
         raise ScenarioError(f"{path}: {key}{colon}{rest}") from error
     return resolved
 
@@ -256,7 +258,7 @@ def _run(run: RunTable) -> RunSettings:
         seed=run.seed,
         ticks=_ticks(run.duration_s * 1e3, run),
         tick_s=run.tick_ms / 1e3,
-        substeps=run.substeps or 1,  # "auto" is settled when the body is known.
+        substeps=run.substeps or 1,  # "auto" is resolved once the body is known.
         fallen_below=run.fallen_below,
         pace=run.pace,
         arithmetic=run.arithmetic,
@@ -287,9 +289,9 @@ def _rounds(table: ScenarioTable, round_ticks: int) -> int:
     election = table.election
     if election.protocol != "quorum" or "rounds" in election.model_fields_set:
         return election.rounds
-    fitting = _ticks(election.period_s * 1e3, table.run) // round_ticks - 1
+    rounds_max = _ticks(election.period_s * 1e3, table.run) // round_ticks - 1
     hop_rounds = 1 if table.bus is None else table.bus.every_ticks
-    return default_rounds(structure_from(table.board).diameter * hop_rounds, fitting)
+    return default_rounds(structure_from(table.board).diameter * hop_rounds, rounds_max)
 
 
 def _air(election: ElectionTable) -> AirSettings | None:
@@ -302,7 +304,7 @@ def _air(election: ElectionTable) -> AirSettings | None:
 
 
 def _realtime(table: ScenarioTable) -> tuple[RealtimeSettings | None, Sequence[int | None]]:
-    """What holds for all boards, and the period of each in ticks; None in lockstep."""
+    """Return the realtime settings and each board's period in ticks; all None in lockstep."""
     if table.run.mode == "lockstep":
         return None, [None] * len(table.board)
     rates_hz = [board.rate_hz for board in table.board]
@@ -316,12 +318,12 @@ def _ticks(time_ms: float, run: RunTable) -> int:
 
 
 def _files(sources: dict[str, Source]) -> dict[str, str]:
-    """Where the file of each module from outside is on this machine."""
+    """Return the local path of each custom module, by module name."""
     return {reference.partition(":")[0]: source.path for reference, source in sources.items()}
 
 
 def _outside(reference: str | None, sources: dict[str, Source]) -> CustomClass | None:
-    """A class from outside, and what was in its file."""
+    """Return a custom class's reference with the hash of its file, or None."""
     if reference is None:
         return None
     return CustomClass(reference=reference, sha256=sources[reference].sha256)

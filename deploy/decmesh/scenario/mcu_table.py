@@ -56,7 +56,7 @@ def mcu_sheet(table: McuTable | None) -> McuSpec | None:
 
 
 def mcu_conflicts(board: "BoardTable") -> Iterator[str]:
-    """Yield a line if a board's firmware file is unreadable or too large."""
+    """Yield an error if a board's firmware file is unreadable or too large."""
     if board.mcu is None or board.mcu.elf is None:
         return
     key, path = f"board.{board.joint}.mcu.elf", Path(board.mcu.elf)

@@ -94,8 +94,8 @@ def _resolved(tree: dict[str, Any], tick_ms: float) -> str:
         raise ModuleError("; ".join(list(complaints_of(error, ModuleTable))[:5])) from error
     if not table.imu:
         raise ModuleError("imu: a module ends a branch, so it must carry an IMU; set imu = true")
-    for misfit in sensor_misfits("sensors", BoardHardware(imu=True, sensors=table.sensors)):
-        raise ModuleError(misfit)
+    for conflict in sensor_misfits("sensors", BoardHardware(imu=True, sensors=table.sensors)):
+        raise ModuleError(conflict)
     try:
         delay_ticks = whole(table.lumped_delay_ms, tick_ms, "lumped_delay_ms")
     except ResolutionError as error:

@@ -31,7 +31,7 @@ def checked_params(table: dict[str, Any]) -> Params:
 
 
 def are_valid(table: dict[str, Any]) -> bool:
-    """Whether `checked_params` accepts a table."""
+    """Return whether `checked_params` accepts a table."""
     try:
         checked_params(table)
     except ValueError:

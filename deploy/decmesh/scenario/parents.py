@@ -1,7 +1,7 @@
-"""Parents: on whose link each joint stands, by the names that a scenario file gives.
+"""Validation of the `parent` keys, which define the tree structure of the body.
 
-Rule: boards are listed from the ground up, so a parent comes before whatever stands on it. One
-      board stands on the ground; where nothing is said, the others stand on the one before.
+Boards are listed from the ground up, so a parent precedes its children. Exactly one board stands on
+the ground. By default, the parent of any other board is the previous one.
 """
 
 from collections.abc import Iterator, Sequence
@@ -11,18 +11,18 @@ from decmesh.scenario.tables import BoardTable
 from protocol.robot.structure import NEIGHBOURS_MAX, Structure, in_line
 
 GROUND_NAME = "ground"
-"""What the first board may say that it stands on."""
+"""The value of `parent` that the first board may use."""
 
 
 class Standing(NamedTuple):
-    """A joint, and the joint on whose link it stands, if the file says so."""
+    """A joint and its parent joint; None if the file does not specify one."""
 
     joint: str
     parent: str | None
 
 
 def standing_in(tree: dict[str, Any]) -> list[Standing]:
-    """What a file says of each board, also where the rest of it cannot be read."""
+    """Return the joint and parent of each board, even if its other keys are invalid."""
     boards = tree.get("board")
     entries = boards if isinstance(boards, list) else []
     tables = [entry if isinstance(entry, dict) else {} for entry in entries]
@@ -34,23 +34,23 @@ def standing_in(tree: dict[str, Any]) -> list[Standing]:
 
 
 def structure_from(boards: Sequence[BoardTable] | Sequence[Standing]) -> Structure:
-    """Who stands on whom; a line where that cannot be (`parent_misfits` says so)."""
-    named = [Standing(board.joint, board.parent) for board in boards]
-    return in_line(len(boards)) if any(parent_misfits(named)) else _structure(named)
+    """Return the body's structure, or a simple chain if `parent_misfits` reports an error."""
+    entries = [Standing(board.joint, board.parent) for board in boards]
+    return in_line(len(boards)) if any(parent_misfits(entries)) else _structure(entries)
 
 
 def parent_misfits(boards: Sequence[Standing]) -> Iterator[str]:
-    """What is wrong with parents, each as `path: reason`."""
+    """Yield the errors in the `parent` keys, as `path: reason`."""
     joints = [board.joint for board in boards]
-    wrong = False
+    has_error = False
     for i, (joint, parent) in enumerate(boards):
         if parent is None or parent in joints[:i] or (i == 0 and parent == GROUND_NAME):
             continue
-        wrong = True
+        has_error = True
         yield f"board.{i}.parent: {_reason(boards, joint, parent, joints)}"
         if parent in joints and _circle(boards, i):
-            return  # Each board of a circle would say the same.
-    if not wrong:
+            return  # Every board of a cycle would report the same error.
+    if not has_error:
         yield from _crowds(boards, joints)
 
 
@@ -61,35 +61,35 @@ def _reason(boards: Sequence[Standing], joint: str, parent: str, joints: Sequenc
             " as one leg with their combined mass"
         )
     if parent not in joints:
-        known = ", ".join(other for other in joints if other != joint)
-        return f"unknown joint {parent!r}; choose from {known}"
-    circle = _circle(boards, joints.index(joint))
-    if circle:
-        there_and_back = " on ".join([*circle, joint])
+        choices = ", ".join(other for other in joints if other != joint)
+        return f"unknown joint {parent!r}; choose from {choices}"
+    cycle = _circle(boards, joints.index(joint))
+    if cycle:
+        chain = " on ".join([*cycle, joint])
         return (
-            f"the parents form a cycle ({there_and_back}); each parent must be an earlier board,"
+            f"the parents form a cycle ({chain}); each parent must be an earlier board,"
             " and the first board has none"
         )
     return f"{parent} comes after {joint}; list the board of {parent} first"
 
 
 def _circle(boards: Sequence[Standing], start: int) -> list[str]:
-    """The joints that one comes by on the way down until it is back; none if it gets down."""
-    joints, way, at = [board.joint for board in boards], list[str](), start
-    while 0 <= at < len(boards) and joints[at] not in way:
-        way.append(joints[at])
-        parent = boards[at].parent
+    """Return the joints on a cycle of parents through `start`; empty if there is none."""
+    joints, visited, index = [board.joint for board in boards], list[str](), start
+    while 0 <= index < len(boards) and joints[index] not in visited:
+        visited.append(joints[index])
+        parent = boards[index].parent
         if parent is None:
-            at -= 1
+            index -= 1
         elif parent in joints:
-            at = joints.index(parent)
+            index = joints.index(parent)
         else:
             return []
-    return way if at == start else []
+    return visited if index == start else []
 
 
 def _crowds(boards: Sequence[Standing], joints: Sequence[str]) -> Iterator[str]:
-    """Links on which more stands than their board can have neighbours."""
+    """Yield an error for each board that has too many neighbours."""
     for i, others in enumerate(_structure(boards).near):
         if len(others) > NEIGHBOURS_MAX:
             yield (

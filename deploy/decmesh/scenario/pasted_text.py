@@ -14,7 +14,10 @@ INVISIBLE = "\u200b\u200c\u200d\u200e\u200f\u202a\u202c\u2060\u2066\u2068\u2069\
 _DOUBLE, _SINGLE = "\u201c\u201d\u201e\u201f\u2033\u00ab\u00bb\uff02", "\u2018\u2019\u201a\u2032"
 _SOFT_HYPHEN = "\u00ad"
 _FULL_WIDTH = {chr(code + 0xFEE0): chr(code) for code in range(0x21, 0x7F)}
-_LIGATURES = {one: unicodedata.normalize("NFKC", one) for one in "\ufb00\ufb01\ufb02\ufb03\ufb04"}
+_LIGATURES = {
+    ligature: unicodedata.normalize("NFKC", ligature)
+    for ligature in "\ufb00\ufb01\ufb02\ufb03\ufb04"
+}
 _REPLACEMENTS = {
     **dict.fromkeys(_SPACES, " "),
     **dict.fromkeys(INVISIBLE, ""),
@@ -73,8 +76,8 @@ def parse_pasted(text: str) -> dict[str, Any]:
     try:
         return tomllib.loads(plain_syntax(text))
     except tomllib.TOMLDecodeError as error:
-        found = _ERROR_LINE.search(str(error))
-        number = int(found[1]) if found else text.rstrip("\n").count("\n") + 1
+        match = _ERROR_LINE.search(str(error))
+        number = int(match[1]) if match else text.rstrip("\n").count("\n") + 1
         if suspect := _suspect(text, number):
             raise ValueError(f"{error}; line {number} contains {suspect}") from error
         raise
@@ -91,7 +94,7 @@ def _suspect(text: str, number: int) -> str:
             before, after = line[token.start() - 1 : token.start()], line[token.end() :][:1]
             if before.isdigit() and after.isdigit():
                 return f"{_named(character)} inside a number; delete it"
-    control = next((one for one in line if one != "\t" and (one < " " or one == "\x7f")), None)
+    control = next((char for char in line if char != "\t" and (char < " " or char == "\x7f")), None)
     return _described(control) if control else ""
 
 
@@ -108,15 +111,17 @@ def with_character_hints(message: str, text: str = "", *, ignored: str = "") -> 
     lines = []
     for line in message.split("\n"):
         quoted = "" if "U+" in line else line.replace(ignored, "")
-        found = next((one for one in (*_FIXES, _SOFT_HYPHEN) if _quotes(quoted, one)), None)
-        if found is None:
+        look_alike = next((char for char in (*_FIXES, _SOFT_HYPHEN) if _quotes(quoted, char)), None)
+        if look_alike is None:
             lines.append(line)
             continue
-        sources = (one for one in strings if found in one[0] and _quotes(quoted, one[0][1:-1]))
+        sources = (
+            token for token in strings if look_alike in token[0] and _quotes(quoted, token[0][1:-1])
+        )
         source = next(sources, None)
         number = source and text.count("\n", 0, source.start()) + 1
-        place = f"line {number}" if number else "the text"
-        lines.append(f"{line}; {place} contains {_described(found)}")
+        location = f"line {number}" if number else "the text"
+        lines.append(f"{line}; {location} contains {_described(look_alike)}")
     return "\n".join(lines)
 
 

@@ -1,7 +1,7 @@
-"""Boards that are other people's programs: how a scenario names them, and what it may ask for.
+"""The `command` key of an external board, and its placeholders.
 
-`{board}` and the like in an argument stand for what is known only when the program is started; they
-are filled in by `decmesh.launch.programs`.
+Placeholders such as `{board}` stand for values that are known only when the program starts.
+`decmesh.launch.programs` substitutes them.
 """
 
 import re
@@ -20,32 +20,33 @@ PLACES = {
     "python": "the Python interpreter that runs decmesh, with eclipse-zenoh installed",
     "here": "folder of the scenario file that names the command",
 }
-"""What can stand in braces, and what for."""
+"""The description of each placeholder, by name."""
 _PLACE = re.compile(r"\{([a-z]+)\}")
 
 
-def filled(words: Iterable[str], values: dict[str, str]) -> list[str]:
-    """Give a command with what its places stand for."""
-    return [_PLACE.sub(lambda place: values[place[1]], word) for word in words]
+def filled(argv: Iterable[str], values: dict[str, str]) -> list[str]:
+    """Return the command with its placeholders replaced by `values`."""
+    return [_PLACE.sub(lambda match: values[match[1]], argument) for argument in argv]
 
 
 def settle(tree: dict[str, Any], folder: Path) -> None:
-    """Fill in where a scenario file is, while that is known: another one may extend it."""
+    """Replace `{here}` in place, before the file is merged into one that extends it."""
     boards = tree.get("board")
     for board in boards if isinstance(boards, list) else []:
         command = board.get("command") if isinstance(board, dict) else None
         if isinstance(command, list):
             here = str(folder.resolve())
             board["command"] = [
-                word.replace(HERE, here) if isinstance(word, str) else word for word in command
+                argument.replace(HERE, here) if isinstance(argument, str) else argument
+                for argument in command
             ]
 
 
-def checked(words: list[str]) -> list[str]:
-    """Give a command back if all that stands in its braces is known. Raises ValueError."""
-    for word in words:
-        for name in _PLACE.findall(word):
+def checked(argv: list[str]) -> list[str]:
+    """Return the command unchanged. Raises ValueError if it has an unknown placeholder."""
+    for argument in argv:
+        for name in _PLACE.findall(argument):
             if name not in PLACES:
-                known = ", ".join(f"{{{place}}}" for place in PLACES)
-                raise ValueError(f"unknown placeholder {{{name}}}; choose from {known}")
-    return words
+                choices = ", ".join(f"{{{placeholder}}}" for placeholder in PLACES)
+                raise ValueError(f"unknown placeholder {{{name}}}; choose from {choices}")
+    return argv

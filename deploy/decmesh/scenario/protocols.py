@@ -1,4 +1,4 @@
-"""Builds election rules, built-in or custom, for graphs that have no scenario."""
+"""Construction of built-in or custom election rules for graphs that have no scenario."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -39,7 +39,7 @@ def rule_factory(
     except ValueError as error:
         raise ScenarioError(f"{name}: {error}") from error
     tree = {"election": {"protocol": name, "params": params}}
-    found = controllers.find(tree, folders, lambda _source: True)
-    if found.complaints:
-        raise ScenarioError("\n".join(line.partition(": ")[2] for line in found.complaints))
-    return RuleFactory(name, params, found.sources.get(name))
+    custom = controllers.find(tree, folders, lambda _source: True)
+    if custom.complaints:
+        raise ScenarioError("\n".join(line.partition(": ")[2] for line in custom.complaints))
+    return RuleFactory(name, params, custom.sources.get(name))

@@ -4,10 +4,10 @@ from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.frames import FRAME_BYTES_MAX
 
 _HEAD_BYTES, _NEIGHBOUR_BYTES = 102, 8
-"""Of an observation without a command, and of each roster entry with a five-byte tick."""
+"""Sizes of an observation without a command, and of a roster entry with a five-byte tick."""
 RADIO_NEIGHBOURS_MAX = (FRAME_BYTES_MAX - _HEAD_BYTES) // _NEIGHBOUR_BYTES
 _SHORT_TICKS_MAX = 2**16
-"""From here on the observation's own tick takes five bytes too, which displaces one entry."""
+"""Above this tick, the observation's own tick also takes five bytes and displaces one entry."""
 
 
 def check_radio_range(scenario: Scenario) -> None:

@@ -1,6 +1,6 @@
-"""Scenario files as they are written: found by name or path, read, and put over what they extend.
+"""Reading of scenario files: find one by name or path, parse it and merge it into its base.
 
-Rule: nothing is checked here but that it can be read. `load` does the rest.
+This module checks only that the files can be read. `load` validates their contents.
 """
 
 import re
@@ -24,18 +24,18 @@ FILE_BYTES_MAX = 4 << 20
 KEY_PARTS_MAX = 32
 _PART = r"""(?:[A-Za-z0-9_-]++|"[^"\n]*+"|'[^'\n]*+')[ \t]*+\.[ \t]*+"""
 _LONG_KEY = re.compile(f"(?<![A-Za-z0-9_-])(?:{_PART}){{{KEY_PARTS_MAX}}}")
-"""In one pass: nothing that it has matched is looked at again."""
+"""A dotted key with too many parts. Possessive quantifiers prevent backtracking."""
 
 
 class WrittenScenario(NamedTuple):
-    """A scenario as somebody has written it, whether it can be run or not."""
+    """A parsed scenario that has not been validated."""
 
     path: Path
-    """Its file, by which complaints call it."""
+    """The scenario's file, which error messages name."""
     tree: dict[str, Any]
-    """All tables, with those of the files that it extends."""
+    """All tables, merged with those of the files that it extends."""
     folders: list[Path]
-    """Where these files lie, and others that they name."""
+    """The folders of these files, in which the files that they name are looked up."""
 
 
 def available(*, emulated: bool = False) -> list[str]:
@@ -54,22 +54,22 @@ def written(source: str) -> WrittenScenario:
 
 
 def tree_of(source: str, overrides: Sequence[str] = ()) -> dict[str, Any]:
-    """All tables of a scenario, with some values changed. Raises `ScenarioError`."""
+    """Return the tables of a scenario with overrides applied. Raises `ScenarioError`."""
     tree = written(source).tree
-    complaints = [line for override in overrides for line in change(tree, override)]
-    if complaints:
-        raise ScenarioError(with_character_hints("\n".join(complaints)))
+    errors = [line for override in overrides for line in change(tree, override)]
+    if errors:
+        raise ScenarioError(with_character_hints("\n".join(errors)))
     return tree
 
 
 def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
-    """Read a file, and below it what it extends; `folders` gets those that they lie in."""
+    """Read a file and merge it into the files that it extends. Add their folders to `folders`."""
     folders.append(path.parent)
     try:
         tree = read_toml(path)
     except OSError as error:
         raise ScenarioError(f"{path}: cannot be read: {error}") from error
-    except ValueError as error:  # Also of a number with digits by the thousand.
+    except ValueError as error:  # Also raised for an integer with thousands of digits.
         raise ScenarioError(f"{path}: invalid TOML: {error}") from error
     try:
         supported_format(tree.get("format", CURRENT_FORMAT))
@@ -78,22 +78,22 @@ def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
     settle(tree, path.parent)
     settle_keys(tree, path.parent)
     settle_elf_paths(tree, path.parent)
-    below, election = tree.get("extends"), tree.get("election")
+    base_name, election = tree.get("extends"), tree.get("election")
     if isinstance(election, str):
         tree["election"] = {protocol_key(election): election}
-    if not isinstance(below, str):
+    if not isinstance(base_name, str):
         return tree
     if len(folders) > EXTENDS_MAX:
         raise ScenarioError(
             f"{path}: extends: the files form a cycle, or a chain of more than {EXTENDS_MAX} levels"
         )
     try:
-        found = find(below, beside=path.parent)
-        if found.samefile(path) and Path(below).is_file():
-            found = Path(below)  # A file of the same name in the working folder.
+        base_path = find(base_name, beside=path.parent)
+        if base_path.samefile(path) and Path(base_name).is_file():
+            base_path = Path(base_name)  # A file of the same name in the working folder.
     except ScenarioError as error:
         raise ScenarioError(f"{path}: extends: {error}") from error
-    return extended(_read(found, folders), tree)
+    return extended(_read(base_path, folders), tree)
 
 
 def read_toml(path: Path) -> dict[str, Any]:
@@ -127,14 +127,14 @@ def extended(base: dict[str, Any], extension: dict[str, Any]) -> dict[str, Any]:
     return tree
 
 
-def merged(below: dict[str, Any], above: dict[str, Any]) -> dict[str, Any]:
-    """Put one tree over another: tables are merged, anything else is replaced."""
-    both = dict(below)
-    for key, value in above.items():
-        old = both.get(key)
-        tables = isinstance(old, dict) and isinstance(value, dict)
-        both[key] = merged(old, value) if tables else value  # type: ignore[arg-type]
-    return both
+def merged(base: dict[str, Any], extension: dict[str, Any]) -> dict[str, Any]:
+    """Merge two trees: tables are merged recursively, and other values are replaced."""
+    result = dict(base)
+    for key, value in extension.items():
+        old = result.get(key)
+        both_tables = isinstance(old, dict) and isinstance(value, dict)
+        result[key] = merged(old, value) if both_tables else value  # type: ignore[arg-type]
+    return result
 
 
 def find(source: str, beside: Path = Path()) -> Path:

@@ -1,4 +1,4 @@
-"""Realtime mode in a scenario: what a file may say, what does not fit, and what it becomes."""
+"""The `[realtime]` table: its keys, its conflicts and its resolved form."""
 
 from collections.abc import Iterator, Sequence
 from typing import Annotated, Literal, NamedTuple
@@ -9,11 +9,11 @@ from decmesh.scenario.ticks import whole_ticks
 from protocol.robot.scenario import RealtimeSettings
 
 SETTLE_MS = 500.0
-"""How long boards have, besides their delay line, to learn the plant's clock before the release."""
+"""Time before the release, beyond the delay line, for the boards to learn the plant's clock."""
 PERIODS_PER_ROUND = 2
-"""Of the slowest board: one until it looks, one for the frame to travel."""
+"""In periods of the slowest board: one until it polls, and one for the frame to travel."""
 AHEAD_MS = 250.0
-"""By so much clocks may differ, on a host that is far too slow."""
+"""Largest tolerated difference between clocks, which allows for a heavily overloaded host."""
 AGE_PERIODS_MIN = 2
 
 Rate = Annotated[float, Field(gt=0, le=10_000, allow_inf_nan=False)]
@@ -33,7 +33,7 @@ class RealtimeTable(BaseModel):
 
 
 class Rounds(NamedTuple):
-    """What an election asks for: T_e, and R."""
+    """The election's period T_e and its number of rounds R."""
 
     period_ms: float
     rounds: int
@@ -47,20 +47,20 @@ def realtime_misfits(
     pace: float | None,
     rounds: Rounds | None,
 ) -> Iterator[str]:
-    """What does not go together in realtime, each as `path: reason`."""
+    """Yield the conflicts of realtime mode, as `path: reason`."""
     if pace is not None:
         yield "run.pace: realtime mode always follows the wall clock; remove the key"
     try:
         realtime = RealtimeTable.model_validate(table)
     except ValidationError:
-        return  # That has been complained about already.
+        return  # Validation errors are reported elsewhere.
     periods_ms = []
-    for i, own_hz in enumerate(rates_hz):
-        rate_hz = own_hz or realtime.rate_hz
+    for i, board_hz in enumerate(rates_hz):
+        rate_hz = board_hz or realtime.rate_hz
         if whole_ticks(1e3 / rate_hz, tick_ms):
             periods_ms.append(1e3 / rate_hz)
-        elif own_hz or i == 0:
-            path = f"board.{i}.rate_hz" if own_hz else "realtime.rate_hz"
+        elif board_hz or i == 0:
+            path = f"board.{i}.rate_hz" if board_hz else "realtime.rate_hz"
             period = f"{1e3 / rate_hz:.4g} ms at {rate_hz:g} Hz"
             yield f"{path}: a period of {period} is not a whole number of ticks of {tick_ms:g} ms"
     if not periods_ms:
@@ -85,7 +85,7 @@ def realtime_misfits(
 def resolve_realtime(
     realtime: RealtimeTable, rates_hz: Sequence[float | None], tick_ms: float
 ) -> tuple[RealtimeSettings, list[int]]:
-    """What boards have in common, and the plant ticks in a period of each."""
+    """Return the settings shared by all boards, and each board's period in plant ticks."""
     periods = [whole_ticks(1e3 / (rate or realtime.rate_hz), tick_ms) or 1 for rate in rates_hz]
     settings = RealtimeSettings(
         ticks_per_round=PERIODS_PER_ROUND * max(periods),

@@ -8,42 +8,46 @@ from decmesh.tabular.table_rows import TableError
 
 INTERVAL_S_MIN, INTERVAL_S_MAX = 1e-4, 1e5
 UNEVEN = 1e-3
-"""Any time may be off by this share of an interval."""
+"""Tolerance for any time stamp, as a fraction of the interval."""
 LONG_ROWS = 20
 COARSE, COARSE_IF_LONG = 0.15, 0.5
-"""Largest rounding step, in intervals. A few times such as 0, 0.2, 0.5 are meant as written."""
+"""Largest rounding step, in intervals. A short list such as 0, 0.2, 0.5 is taken as exact."""
 
 
-def interval_s(times: Sequence[float], unit_s: float, place: Callable[[int], str]) -> float:
-    """Return the interval of evenly spaced times; `place` locates a row. Raises `TableError`."""
+def interval_s(times: Sequence[float], unit_s: float, locate: Callable[[int], str]) -> float:
+    """Return the interval of evenly spaced times; `locate` names a row. Raises `TableError`."""
     steps = [later - earlier for earlier, later in pairwise(times)]
     for row, step in enumerate(steps, 1):
         if step <= 0.0:
             raise TableError(
-                f"{place(row)}: {times[row]:.15g} follows {times[row - 1]:.15g}; time must increase"
+                f"{locate(row)}: {times[row]:.15g} follows {times[row - 1]:.15g};"
+                " time must increase"
             )
     interval = (times[-1] - times[0]) / len(steps)
     offset = max(abs(time - times[0] - i * interval) for i, time in enumerate(times))
     if offset > UNEVEN * interval and not _is_rounding(times, steps, interval, offset):
-        usual = sorted(steps)[(len(steps) - 1) // 2]
-        row = max(range(len(steps)), key=lambda i: round(abs(steps[i] / usual - 1.0), 6))
+        median_step = sorted(steps)[(len(steps) - 1) // 2]
+        row = max(range(len(steps)), key=lambda i: round(abs(steps[i] / median_step - 1.0), 6))
         raise TableError(
-            f"{place(row + 1)}: time is not evenly spaced: a step of {steps[row]:.6g} among steps"
-            f" of {usual:.6g}; resample the data or save more digits"
+            f"{locate(row + 1)}: time is not evenly spaced: a step of {steps[row]:.6g} among steps"
+            f" of {median_step:.6g}; resample the data or save more digits"
         )
-    found_s = interval * unit_s
-    if not INTERVAL_S_MIN * (1.0 - 1e-9) <= found_s <= INTERVAL_S_MAX:
+    seconds = interval * unit_s
+    if not INTERVAL_S_MIN * (1.0 - 1e-9) <= seconds <= INTERVAL_S_MAX:
         raise TableError(
-            f"{place(1)}: samples are {found_s:g} s apart; resample to an interval of"
+            f"{locate(1)}: samples are {seconds:g} s apart; resample to an interval of"
             f" {INTERVAL_S_MIN:g} to {INTERVAL_S_MAX:g} s"
         )
-    return max(found_s, INTERVAL_S_MIN)
+    return max(seconds, INTERVAL_S_MIN)
 
 
 def _is_rounding(
     times: Sequence[float], steps: Sequence[float], interval: float, offset: float
 ) -> bool:
-    """Rounded steps differ by one unit of the last digit; a missing sample adds at least two."""
+    """Return whether rounding explains the uneven steps.
+
+    Rounded steps differ by one unit of the last digit; a missing sample adds at least two.
+    """
     digit = _last_digit(times)
     coarse = COARSE_IF_LONG if len(times) >= LONG_ROWS else COARSE
     error = max(offset, max(steps) - min(steps))

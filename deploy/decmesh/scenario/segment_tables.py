@@ -1,4 +1,4 @@
-"""Links of the body, as a scenario file has them: at first, and that of a board put in later."""
+"""Scenario tables for body segments: the initial ones, and replacements plugged in later."""
 
 from typing import Annotated, Self
 
@@ -33,22 +33,22 @@ class SegmentSpecTable(BaseModel):
 
 
 class BodyLinkTable(SegmentSpecTable):
-    """A link that the body has at first."""
+    """A segment of the initial body."""
 
     com_forward_m: Annotated[float, Field(ge=-1000, le=1000)] = 0.0
     """Forward offset of the centre of mass from the joint-to-joint axis of the upright segment."""
 
     def sheet(self, arithmetic: ArithmeticName) -> Segment:
-        """The link by itself."""
+        """Return the segment's dimensions and mass properties."""
         return replace(link_of(self, arithmetic), com_forward_m=self.com_forward_m)
 
 
 def link_of(table: SegmentSpecTable, arithmetic: ArithmeticName) -> Segment:
-    """Where no inertia is given, that of a slender rod."""
-    slender = table.mass_kg * ARITHMETICS[arithmetic].square(table.length_m) / 12.0
+    """Convert a segment table. The inertia defaults to that of a slender rod."""
+    rod_inertia = table.mass_kg * ARITHMETICS[arithmetic].square(table.length_m) / 12.0
     return Segment(
         mass_kg=table.mass_kg,
         length_m=table.length_m,
         com_m=table.com_m,
-        inertia_kg_m2=slender if table.inertia_kg_m2 is None else table.inertia_kg_m2,
+        inertia_kg_m2=rod_inertia if table.inertia_kg_m2 is None else table.inertia_kg_m2,
     )

@@ -1,4 +1,4 @@
-"""Faults of sensors as people write them: how large one is, in the unit that its kind has."""
+"""The parameters of sensor faults in a scenario, and their conversion."""
 
 from typing import Annotated
 
@@ -10,7 +10,7 @@ from protocol.robot.sensors import FaultKind, amount_trouble
 
 
 class FaultAmounts(BaseModel):
-    """How large a fault is; each kind of fault has one of these keys, or none."""
+    """The keys for a fault's parameter. Each kind of fault uses at most one of them."""
 
     period_ms: Annotated[float, Field(ge=0, le=100_000)] | None = None
     """For "slow": interval between new readings. Default: 20 ms."""
@@ -20,19 +20,19 @@ class FaultAmounts(BaseModel):
     """For "intermittent": probability per tick that the reading is missing. Default: 0.5."""
 
 
-def fault_amount(fault: FaultKind, given: FaultAmounts, *, tick_ms: float) -> float:
-    """How large a fault is, in the unit of its kind: ticks or as it is. Raises `ResolutionError`."""
-    taken = amount_of(fault)
+def fault_amount(fault: FaultKind, amounts: FaultAmounts, *, tick_ms: float) -> float:
+    """Return a fault's parameter, in ticks if it is a time. Raises `ResolutionError`."""
+    parameter = amount_of(fault)
     for key in FaultAmounts.model_fields:
-        if getattr(given, key) is not None and (taken is None or key != taken.key):
+        if getattr(amounts, key) is not None and (parameter is None or key != parameter.key):
             raise ResolutionError(f"{key}: does not apply to the fault {fault!r}; remove the key")
-    if taken is None:
+    if parameter is None:
         return 0.0
-    said = getattr(given, taken.key)
-    amount = taken.default if said is None else float(said)
-    if taken.in_ms:
-        amount = float(whole(amount, tick_ms, taken.key))
-    trouble = amount_trouble(fault, amount)
-    if trouble is not None:
-        raise ResolutionError(f"{taken.key}: {trouble}")
+    value = getattr(amounts, parameter.key)
+    amount = parameter.default if value is None else float(value)
+    if parameter.in_ms:
+        amount = float(whole(amount, tick_ms, parameter.key))
+    problem = amount_trouble(fault, amount)
+    if problem is not None:
+        raise ResolutionError(f"{parameter.key}: {problem}")
     return amount

@@ -1,14 +1,14 @@
-"""Settings: single values of a scenario, changed by their keys, as by `--set`.
+"""Overrides of single scenario values by dotted key, as given to `--set`.
 
-    run.duration_s=2                      a value of a table
-    board.hip.servo.kp_nm_rad=150         of a board, by its joint
-    board.*.servo.ki_per_s=0              of every board
-    event.push.force_n=40                 of the events that do this
-    link.loss=0.2                         of all links
-    link.knee-hip.delay_ms=5              of one link
+    run.duration_s=2                      a value in a table
+    board.hip.servo.kp_nm_rad=150         one board, selected by its joint
+    board.*.servo.ki_per_s=0              every board
+    event.push.force_n=40                 every event of this type
+    link.loss=0.2                         all links
+    link.knee-hip.delay_ms=5              one link
 
-Rule 1: entries of a list may be called by their numbers too, from 0: `board.2.imu=true`.
-Rule 2: what is set of a link is one more `[[link]]`, so it goes over what the file says.
+List entries can also be selected by their index, from 0: `board.2.imu=true`. A link setting appends
+a `[[link]]` table, so it takes priority over those in the file.
 """
 
 import difflib
@@ -22,7 +22,7 @@ from decmesh.scenario.pasted_text import INVISIBLE, plain_syntax
 
 EVERY = "*"
 NAMED_BY = {"board": "joint", "event": "do"}
-"""Lists whose entries have names, and the key with the name."""
+"""The lists whose entries can be selected by name, and the key that holds the name."""
 LINK, ALL_LINKS = "link", "all"
 FREE_TEXT_KEY = "description"
 NUMBER = r"[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?"
@@ -32,11 +32,11 @@ _LITERAL = re.compile(rf"{QUOTED}|(?<![^\s\[,=])({NUMBER}|(?i:true|false))(?![^\
 
 
 class NoPlaceError(LookupError):
-    """A key leads nowhere; the message is what there is instead."""
+    """A key's path does not exist. The message, if any, lists the alternatives."""
 
 
 def change(tree: dict[str, Any], setting: str) -> Iterator[str]:
-    """Do what `key=value` says to the tables of a scenario; complain if that cannot be."""
+    """Apply `key=value` to the tables of a scenario, or yield an error if that fails."""
     key, separator, text = (part.strip() for part in setting.partition("="))
     if not separator:
         yield f"--set {setting}: expected key=value, such as run.duration_s=2"
@@ -63,7 +63,7 @@ def _free_text(text: str) -> str:
 
 
 def _parsed(text: str) -> Any:
-    """Return None for invalid TOML."""
+    """Parse a TOML value. Return None if it is invalid."""
     try:
         return tomllib.loads(f"value = {_LITERAL.sub(_as_toml, text)}")["value"]
     except (ValueError, RecursionError):
@@ -86,13 +86,13 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
     first, *inner = key.split(".")
     try:
         if first == LINK and inner and not _is_number(inner[0]):
-            *named, what = inner
-            (name,) = named or [EVERY]
-            entry = {LINK: ALL_LINKS if name == EVERY else name, what: value}
+            *link_names, parameter = inner
+            (name,) = link_names or [EVERY]
+            entry = {LINK: ALL_LINKS if name == EVERY else name, parameter: value}
             tree.setdefault(LINK, []).append(entry)
         else:
-            for place, last in _places(tree, [first, *inner]):
-                place[last] = deepcopy(value) if isinstance(value, dict | list) else value
+            for container, last in _places(tree, [first, *inner]):
+                container[last] = deepcopy(value) if isinstance(value, dict | list) else value
             if first == "election" and len(inner) == 1:
                 drop_replaced_protocol(tree[first], inner)
     except NoPlaceError:
@@ -114,48 +114,51 @@ def drop_replaced_protocol(election: dict[str, Any], new_keys: Container[str]) -
 
 
 def value_at(tree: dict[str, Any], key: str) -> Any:
-    """A value as it is written. Raises KeyError if none is, or if the key is of several."""
+    """Return a value as written. Raises KeyError if the key matches none or several."""
     try:
-        ((place, last),) = _places(deepcopy(tree), key.split("."))  # It makes tables on its way.
-        return place[last]
+        ((container, last),) = _places(deepcopy(tree), key.split("."))  # The lookup creates tables.
+        return container[last]
     except (LookupError, ValueError, TypeError, AttributeError) as error:
         raise KeyError(key) from error
 
 
-def _places(place: Any, keys: Sequence[str], called: str = "") -> Iterator[tuple[Any, Any]]:
-    """Where a value stands, as a table or list and the key in it, below one that is called so."""
+def _places(node: Any, keys: Sequence[str], name: str = "") -> Iterator[tuple[Any, Any]]:
+    """Yield each container (a table or a list) that `keys` leads to, with the final key.
+
+    `name` is the key under which `node` itself is stored.
+    """
     key, *inner = keys
-    if not isinstance(place, list):
+    if not isinstance(node, list):
         if inner:
-            yield from _places(place.setdefault(key, {}), inner, called=key)
+            yield from _places(node.setdefault(key, {}), inner, name=key)
         else:
-            yield place, key
+            yield node, key
         return
-    for number in _entries(place, key, called):
+    for index in _entries(node, key, name):
         if inner:
-            yield from _places(place[number], inner)
+            yield from _places(node[index], inner)
         else:
-            yield place, number
+            yield node, index
 
 
-def _entries(entries: list[Any], key: str, called: str) -> Sequence[int]:
-    """Which entries of a list are meant."""
+def _entries(entries: list[Any], key: str, list_name: str) -> Sequence[int]:
+    """Return the indices of the list entries that `key` selects."""
     if key == EVERY:
         return range(len(entries))
-    if called not in NAMED_BY or _is_number(key):
+    if list_name not in NAMED_BY or _is_number(key):
         return [int(key)]
-    names = [entry.get(NAMED_BY[called]) for entry in entries]
+    names = [entry.get(NAMED_BY[list_name]) for entry in entries]
     if key not in names:
         raise NoPlaceError(f"; {hint(key, [str(name) for name in dict.fromkeys(names)])}")
-    return [number for number, name in enumerate(names) if name == key]
+    return [index for index, name in enumerate(names) if name == key]
 
 
 def _is_number(key: str) -> bool:
     return key.removeprefix("-").isdecimal()
 
 
-def hint(name: str, known: list[str]) -> str:
-    """What somebody may have meant by a name that there is not."""
-    close = difflib.get_close_matches(name, known, n=1)
-    close = close or difflib.get_close_matches(name.lower(), known, n=1)
-    return f"did you mean {close[0]!r}?" if close else f"choose from {', '.join(known)}"
+def hint(name: str, choices: list[str]) -> str:
+    """Return a suggestion for an unknown name: the closest match, or else all choices."""
+    close = difflib.get_close_matches(name, choices, n=1)
+    close = close or difflib.get_close_matches(name.lower(), choices, n=1)
+    return f"did you mean {close[0]!r}?" if close else f"choose from {', '.join(choices)}"

@@ -21,14 +21,14 @@ from decmesh.tabular.table_rows import TableError, column_key
 from protocol.robot.stimuli import VALUES_MAX
 
 TOTAL_ROWS_MAX = 10 * VALUES_MAX
-"""Over all events. A value takes up to 25 bytes, so these fit into `SCENARIO_BYTES_MAX`."""
+"""Limit over all events. A value takes up to 25 bytes, so they fit into `SCENARIO_BYTES_MAX`."""
 TIMES = {"time_s": 1.0, "time_ms": 1e-3}
 FACTORS = {
     "rad": {"_deg": radians(1.0), "_rad": 1.0},
     "m": {"_mm": 1e-3, "_cm": 1e-2, "_m": 1.0},
     "": {"": 1.0},
 }
-"""By SI unit: the suffixes of a column name, and their conversion factors."""
+"""The unit suffixes of a column name and their conversion factors, by SI unit."""
 
 
 class SampledColumn(NamedTuple):
@@ -40,7 +40,7 @@ class SampledColumn(NamedTuple):
     values: list[float]
     """In SI units."""
     factor: float
-    """By which the file's numbers were multiplied."""
+    """The factor by which the file's numbers were multiplied."""
 
 
 def read_column(name: str, column: str, *, unit: str, folders: Sequence[Path]) -> SampledColumn:
@@ -79,23 +79,23 @@ def _read(path: Path, name: str, column: str, unit: str) -> SampledColumn:
             " e.g. time_s,tilt_deg"
         )
     keys = list(map(column_key, table.names))
-    time = next(keys.index(key) for key in TIMES if key in keys)
-    place = _named(table, column, name) if column else _default(table, time, unit, name)
-    factor = _factor(table.names[place], unit)
+    time_index = next(keys.index(key) for key in TIMES if key in keys)
+    value_index = _named(table, column, name) if column else _default(table, time_index, unit, name)
+    factor = _factor(table.names[value_index], unit)
     if factor is None:
         raise ResolutionError(
-            f"stimulus.column: {name}: {table.names[place]!r} has no valid unit suffix; the name"
-            f" must end in {' or '.join(FACTORS[unit])}"
+            f"stimulus.column: {name}: {table.names[value_index]!r} has no valid unit suffix;"
+            f" the name must end in {' or '.join(FACTORS[unit])}"
         )
-    for used in (time, place):
+    for used in (time_index, value_index):
         if table.names.count(table.names[used]) > 1:
             raise TableError(f"several columns are named {table.names[used]!r}; rename them")
-    table = _without_units(table, time, place, unit)
+    table = _without_units(table, time_index, value_index, unit)
     if len(table.rows) <= 1:
         raise TableError(f"the table has {len(table.rows)} rows; expected 2 to {VALUES_MAX}")
-    times, values = table.numbers([time, place])
-    step_s = interval_s(times, TIMES[keys[time]], lambda row: table.place(row, time))
-    origin = f"{name}: column {table.names[place]}"
+    times, values = table.numbers([time_index, value_index])
+    step_s = interval_s(times, TIMES[keys[time_index]], lambda row: table.place(row, time_index))
+    origin = f"{name}: column {table.names[value_index]}"
     return SampledColumn(origin, step_s, [value * factor for value in values], factor)
 
 
@@ -103,39 +103,39 @@ def _found(name: str, folders: Sequence[Path]) -> Path:
     for folder in [*folders, Path.cwd()]:
         if (folder / name).is_file():
             return folder / name
-    where = ", ".join(map(str, dict.fromkeys(folders)))
-    raise ResolutionError(f"stimulus.file: {name} not found in {where} or the working directory")
+    searched = ", ".join(map(str, dict.fromkeys(folders)))
+    raise ResolutionError(f"stimulus.file: {name} not found in {searched} or the working directory")
 
 
 def _factor(column: str, unit: str) -> float | None:
     key = f"_{column_key(column)}"
-    return next((factor for end, factor in FACTORS[unit].items() if key.endswith(end)), None)
+    return next((factor for suffix, factor in FACTORS[unit].items() if key.endswith(suffix)), None)
 
 
 def _named(table: NumberTable, column: str, name: str) -> int:
     if column in table.names:
         return table.names.index(column)
-    alike = [i for i, other in enumerate(table.names) if column_key(other) == column_key(column)]
-    if len(alike) != 1:
+    matches = [i for i, other in enumerate(table.names) if column_key(other) == column_key(column)]
+    if len(matches) != 1:
         raise ResolutionError(
             f"stimulus.column: {name} has no column {column!r}; choose from"
             f" {', '.join(filter(None, table.names))}"
         )
-    return alike[0]
+    return matches[0]
 
 
-def _default(table: NumberTable, time: int, unit: str, name: str) -> int:
+def _default(table: NumberTable, time_index: int, unit: str, name: str) -> int:
     """Choose the second column if it suits and follows the time, or else the only suitable one."""
     others = [
         i for i, column in enumerate(table.names) if column_key(column) not in {"", *TIMES}
-    ] or [i for i in range(len(table.names)) if i != time]
+    ] or [i for i in range(len(table.names)) if i != time_index]
     suitable = [
         i
         for i in others
         if _factor(table.names[i], unit) is not None
         and (unit or (table.has_numbers(i) and not table.is_index(i)))
     ]
-    if len(suitable) > 1 and (time, suitable[0]) != (0, 1):
+    if len(suitable) > 1 and (time_index, suitable[0]) != (0, 1):
         names = ", ".join(table.names[i] for i in suitable)
         raise ResolutionError(
             f"stimulus.column: {name} has several value columns; choose from {names}"
@@ -143,17 +143,17 @@ def _default(table: NumberTable, time: int, unit: str, name: str) -> int:
     return (suitable or others)[0]
 
 
-def _without_units(table: NumberTable, time: int, place: int, unit: str) -> NumberTable:
+def _without_units(table: NumberTable, time_index: int, value_index: int, unit: str) -> NumberTable:
     """Drop a row of units below the header, if it agrees with the names."""
     for row in table.rows[:1]:
         agrees = [
             f"_{column_key(table.names[i])}".endswith(f"_{column_key(row.cell(i))}")
-            for i in (time, place)
+            for i in (time_index, value_index)
         ]
         if (
             agrees[0]
-            and not is_number(row.cell(place))
-            and (agrees[1] or not (unit and column_key(row.cell(place))))
+            and not is_number(row.cell(value_index))
+            and (agrees[1] or not (unit and column_key(row.cell(value_index))))
         ):
             return replace(table, rows=table.rows[1:])
     return table

@@ -12,7 +12,7 @@ NEGLIGIBLE = 0.01
 
 
 def stimulus_notes(scenario: Scenario) -> Iterator[str]:
-    """Yield a line for each offset support motion, and for each force file that is not 0 to 1."""
+    """Yield a note for each offset support motion, and each force file not scaled to 0 to 1."""
     for event in scenario.events:
         command, at = event.command, f"at {event.tick * scenario.run.tick_s:g} s"
         if isinstance(command, Wrench) and isinstance(command.stimulus, AbsolutePoints):
@@ -38,9 +38,9 @@ def _forces(wrench: Wrench, samples: AbsolutePoints) -> Iterator[str]:
     factor, unit = factors[key], "N m" if key == "moment_nm" else "N"
     low, high, last = min(samples.values), max(samples.values), samples.values[-1]
     if high - low not in (0.0, 1.0):
-        least, most = sorted((low * factor + 0.0, high * factor + 0.0))
+        lowest, highest = sorted((low * factor + 0.0, high * factor + 0.0))
         yield (
-            f"the file's values multiply {key} = {factor:g}, giving {least:.4g} to {most:.4g}"
+            f"the file's values multiply {key} = {factor:g}, giving {lowest:.4g} to {highest:.4g}"
             f" {unit}; set stimulus.normalise = true to scale them to a range of 1"
         )
     if abs(last) > NEGLIGIBLE * max(high, -low):

@@ -1,9 +1,10 @@
-"""Stimuli as people write them: a table for each kind, and the stimulus and size that it becomes.
+"""Scenario tables for stimuli, and their conversion to a waveform and an amplitude.
 
     stimulus = { kind = "prts", states = 80, cycles = 3 }
 
-How large one is stands beside its table, because that has a unit: `peak_to_peak_deg` and
-`velocity_deg_s` of a tilt, `peak_to_peak_m` and `velocity_m_s` of a translation.
+The amplitude is a key of the event, not of the stimulus, because its unit depends on the event:
+`peak_to_peak_deg` and `velocity_deg_s` for a tilt, `peak_to_peak_m` and `velocity_m_s` for a
+translation.
 """
 
 from collections.abc import Sequence
@@ -34,7 +35,7 @@ Seed = Annotated[int, Field(ge=0, lt=2**31)]
 
 
 class StimulusTable(BaseModel):
-    """How something moves in time."""
+    """A waveform over time."""
 
     model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
 
@@ -118,7 +119,7 @@ AnyStimulus = Annotated[
 
 
 class Amplitude(NamedTuple):
-    """How large a stimulus is to be, as far as it is said, in SI units."""
+    """The requested amplitude of a stimulus in SI units; None where it is not specified."""
 
     peak_to_peak: float | None
     velocity: float | None
@@ -127,46 +128,46 @@ class Amplitude(NamedTuple):
 
 
 class SizedStimulus(NamedTuple):
-    """What a command says of a stimulus."""
+    """A resolved waveform and the amplitude that multiplies it."""
 
     size: float
     stimulus: Stimulus
 
 
 def sized(
-    table: "AnyStimulus", given: Amplitude, *, unit: str, folders: Sequence[Path]
+    table: "AnyStimulus", amplitude: Amplitude, *, unit: str, folders: Sequence[Path]
 ) -> SizedStimulus:
-    """Resolve a stimulus. `unit` is that of a file's values: rad, m or none.
+    """Resolve a stimulus. `unit` is the SI unit of a file's values: "rad", "m" or "".
 
     Raises `ResolutionError`.
     """
     try:
-        return _sized(table, given, unit=unit, folders=folders)
+        return _sized(table, amplitude, unit=unit, folders=folders)
     except ResolutionError:
         raise
-    except ValueError as error:  # Of what does not go together in it.
+    except ValueError as error:  # The stimulus rejected conflicting parameters.
         raise ResolutionError(f"stimulus: {error}") from error
 
 
 def _sized(
-    table: "AnyStimulus", given: Amplitude, *, unit: str, folders: Sequence[Path]
+    table: "AnyStimulus", amplitude: Amplitude, *, unit: str, folders: Sequence[Path]
 ) -> SizedStimulus:
     match table:
         case PrtsTable():
             prts = Prts(table.states, table.state_s, table.cycles, table.rise_s, table.seed)
-            return SizedStimulus(_either(given, 1.0 / prts.speed_per_s), prts)
+            return SizedStimulus(_either(amplitude, 1.0 / prts.speed_per_s), prts)
         case RaisedCosineTable():
-            size = _extent(given)
-            out_s = _time_s(table.out_s, given, 2.0 * abs(size))
+            size = _extent(amplitude)
+            out_s = _time_s(table.out_s, amplitude, 2.0 * abs(size))
             return SizedStimulus(size, RaisedCosine(out_s, table.hold_s))
         case RampTable():
-            size = _extent(given)
-            ramp_s = _time_s(table.out_s, given, abs(size))
+            size = _extent(amplitude)
+            ramp_s = _time_s(table.out_s, amplitude, abs(size))
             return SizedStimulus(size, Ramp(ramp_s, table.rise_s, table.hold_s))
         case SinesTable():
-            return _sines(table, given)
+            return _sines(table, amplitude)
         case FileTable():
-            if given.velocity is not None:
+            if amplitude.velocity is not None:
                 raise ResolutionError(
                     "velocity: does not apply to a file stimulus; scale it with the peak-to-peak"
                     " amplitude"
@@ -177,20 +178,22 @@ def _sized(
                 )
             column = read_column(table.file, table.column, unit=unit, folders=folders)
             if unit:
-                return _motion(column, given, TILT_RAD_MAX if unit == "rad" else TRANSLATION_M_MAX)
-            return SizedStimulus(1.0, _force(column, given.force, normalise=table.normalise))
+                return _motion(
+                    column, amplitude, TILT_RAD_MAX if unit == "rad" else TRANSLATION_M_MAX
+                )
+            return SizedStimulus(1.0, _force(column, amplitude.force, normalise=table.normalise))
         case _:
             assert_never(table)
 
 
-def _motion(column: SampledColumn, given: Amplitude, size_max: float) -> SizedStimulus:
+def _motion(column: SampledColumn, amplitude: Amplitude, size_max: float) -> SizedStimulus:
     extent, values = _normalised(column)
-    if given.peak_to_peak is None and extent > size_max:
+    if amplitude.peak_to_peak is None and extent > size_max:
         raise ResolutionError(
             f"stimulus.file: {column.origin} spans {extent / column.factor:g}, above the limit of"
             f" {size_max / column.factor:.4g}; check its unit, or set the peak-to-peak amplitude"
         )
-    size = extent if given.peak_to_peak is None else _extent(given)
+    size = extent if amplitude.peak_to_peak is None else _extent(amplitude)
     return SizedStimulus(size, Points(column.interval_s, values))
 
 
@@ -216,12 +219,12 @@ def _normalised(column: SampledColumn) -> tuple[float, tuple[float, ...]]:
     return extent, tuple(value / extent for value in column.values)
 
 
-def _sines(table: SinesTable, given: Amplitude) -> SizedStimulus:
-    """Of one velocity, the amplitudes fall with frequency."""
+def _sines(table: SinesTable, amplitude: Amplitude) -> SizedStimulus:
+    """Resolve a sum of sines. With a common velocity, the amplitudes fall with frequency."""
     first, frequencies = table.frequencies_hz[0], tuple(table.frequencies_hz)
-    size = _either(given, 1.0 / (pi * first))
+    size = _either(amplitude, 1.0 / (pi * first))
     weights = tuple(table.weights)
-    if given.velocity is not None:
+    if amplitude.velocity is not None:
         factors = weights or (1.0,) * len(frequencies)
         if len(factors) == len(frequencies):
             pairs = zip(factors, frequencies, strict=True)
@@ -231,33 +234,33 @@ def _sines(table: SinesTable, given: Amplitude) -> SizedStimulus:
     )
 
 
-def _extent(given: Amplitude) -> float:
-    if not given.peak_to_peak:
+def _extent(amplitude: Amplitude) -> float:
+    if not amplitude.peak_to_peak:
         raise ResolutionError("peak_to_peak: a non-zero amplitude is required")
-    return given.peak_to_peak
+    return amplitude.peak_to_peak
 
 
-def _either(given: Amplitude, extent_per_speed: float) -> float:
-    """Peak to peak, or what follows from the velocity."""
-    if (given.peak_to_peak is None) == (given.velocity is None):
+def _either(amplitude: Amplitude, extent_per_speed: float) -> float:
+    """Return the peak-to-peak amplitude, either as specified or derived from the velocity."""
+    if (amplitude.peak_to_peak is None) == (amplitude.velocity is None):
         raise ResolutionError(
             "peak_to_peak: specify either this amplitude or a velocity, but not both"
         )
-    if given.velocity is not None:
-        return given.velocity * extent_per_speed
-    return _extent(given)
+    if amplitude.velocity is not None:
+        return amplitude.velocity * extent_per_speed
+    return _extent(amplitude)
 
 
-def _time_s(out_s: float | None, given: Amplitude, way: float) -> float:
-    if (out_s is None) == (given.velocity is None):
+def _time_s(out_s: float | None, amplitude: Amplitude, distance: float) -> float:
+    if (out_s is None) == (amplitude.velocity is None):
         raise ResolutionError(
             "stimulus.out_s: specify either this duration or a velocity, but not both"
         )
     if out_s is not None:
         return out_s
-    assert given.velocity is not None
-    if given.velocity <= 0.0:
+    assert amplitude.velocity is not None
+    if amplitude.velocity <= 0.0:
         raise ResolutionError(
             "velocity: must be above 0; use a negative amplitude to reverse the direction"
         )
-    return way / given.velocity
+    return distance / amplitude.velocity

@@ -1,8 +1,8 @@
-"""Scenario tables: what a scenario file may say.
+"""The tables and keys of a scenario file.
 
-Rule 1: a value by itself is checked by the table that it is in; values against each other by
-        `decmesh.scenario.conflicts`. Both always run, so that all mistakes are found at once.
-Rule 2: what a user writes has its unit in its name (`initial_deg`, `lumped_delay_ms`).
+Each table validates its own values, and `decmesh.scenario.conflicts` checks them against each
+other. Both checks always run, so that all errors are reported together. Keys carry their unit in
+their name (`initial_deg`, `lumped_delay_ms`).
 """
 
 from typing import Annotated, Literal, Self
@@ -43,15 +43,15 @@ Name = Annotated[str, StringConstraints(pattern=NAME_PATTERN)]
 Positive = Annotated[float, Field(gt=0, allow_inf_nan=False)]
 NotNegative = Annotated[float, Field(ge=0, allow_inf_nan=False)]
 Duration = Annotated[float, Field(gt=0, le=100_000, allow_inf_nan=False)]
-"""In seconds: a day and a bit, so that ticks of 0.1 ms can be counted in 32 bits."""
+"""Seconds. The limit of just over a day keeps a count of 0.1 ms ticks within 32 bits."""
 
 
 AUTO = 0
-"""In place of a number of substeps: as many as are needed."""
+"""The value of `substeps` that stands for "auto"."""
 
 
-def _auto_or_number(value: object, number: ValidatorFunctionWrapHandler) -> object:
-    return AUTO if value == "auto" else number(value)
+def _auto_or_number(value: object, validate_number: ValidatorFunctionWrapHandler) -> object:
+    return AUTO if value == "auto" else validate_number(value)
 
 
 Substeps = Annotated[
@@ -78,7 +78,7 @@ Command = Annotated[
 
 
 class StrictTable(BaseModel):
-    """A TOML table: unknown keys are mistakes, and text is not a number."""
+    """A TOML table that rejects unknown keys and does not convert strings to numbers."""
 
     model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
 
@@ -176,7 +176,7 @@ class ElectionTable(StrictTable):
 
     @property
     def reach(self) -> int:
-        """How many joints away a board is heard."""
+        """The distance, in joints, over which a board's transmissions are received."""
         return self.range if self.medium == "wireless" else 1
 
 
@@ -302,7 +302,7 @@ class ScenarioTable(StrictTable):
     realtime: RealtimeTable = RealtimeTable()
     bus: BusTable | None = None
     unattended: UnattendedTable = UnattendedTable()
-    """For boards that have no such table of their own."""
+    """The default for boards without an `unattended` table."""
     controller: ControllerOfBoards = None
     """Custom servo class for all boards, or a table of classes by joint."""
     params: ParamsTable = {}
@@ -319,8 +319,8 @@ def servo_gains(servo: ServoTable, file_format: int) -> ServoGains:
     kd_nm_s_rad, load_nm_rad = servo.kd_nm_s_rad, servo.load_stiffness_nm_rad
     if file_format == FIRST_FORMAT:
         load_nm_rad = kp_nm_rad
-    hears = load_nm_rad is None and servo.gravity_weight > 0.0
-    heard: Literal["nothing", "load", "gains"] = "load" if hears else "nothing"
+    needs_load = load_nm_rad is None and servo.gravity_weight > 0.0
+    from_neighbours: Literal["nothing", "load", "gains"] = "load" if needs_load else "nothing"
     return ServoGains(
         kp_nm_rad=kp_nm_rad,
         kd_nm_s_rad=servo.kd_s * kp_nm_rad if kd_nm_s_rad is None else kd_nm_s_rad,
@@ -331,5 +331,5 @@ def servo_gains(servo: ServoTable, file_format: int) -> ServoGains:
         derives_error=servo.derivative == "error",
         starts_empty=servo.delay_line == "empty",
         load_stiffness_nm_rad=None if load_nm_rad == kp_nm_rad else load_nm_rad,
-        heard="gains" if servo.kp_nm_rad is None else heard,
+        heard="gains" if servo.kp_nm_rad is None else from_neighbours,
     )

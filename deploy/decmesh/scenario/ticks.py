@@ -1,21 +1,21 @@
-"""Times that a user writes in decimals, as whole ticks."""
+"""Conversion of decimal times to whole ticks."""
 
 WHOLE_TOLERANCE = 1e-9
-"""A time counts as a whole number of ticks up to what writing it in decimals loses."""
+"""Relative tolerance for a whole number of ticks; it absorbs decimal rounding errors."""
 
 
 class ResolutionError(ValueError):
-    """A value that means nothing for this body: the key below its table, and why."""
+    """A value that is invalid for this robot. The message is `key: reason`, within its table."""
 
 
 def whole_ticks(duration_ms: float, tick_ms: float) -> int | None:
-    """How many ticks a time is; None if it is no whole number of them."""
+    """Return a duration in ticks, or None if it is not a whole number of them."""
     ticks = round(duration_ms / tick_ms)
     return ticks if abs(ticks * tick_ms - duration_ms) <= WHOLE_TOLERANCE * duration_ms else None
 
 
 def whole(duration_ms: float, tick_ms: float, key: str) -> int:
-    """How many ticks a time is. Raises `ResolutionError` if they are not whole."""
+    """Return a duration in ticks. Raises `ResolutionError` if it is not a whole number."""
     ticks = whole_ticks(duration_ms, tick_ms)
     if ticks is None:
         raise ResolutionError(

@@ -1,4 +1,4 @@
-"""Turns pydantic's validation errors into one line each, with the path of the key."""
+"""Formatting of pydantic's validation errors as one line each, with the path of the key."""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -17,7 +17,7 @@ WRITTEN = {
     HOST_PATTERN: "is not a valid address; use a name, 10.0.0.1 or [fd00::1], without a port",
     HOST_OF_EACH_PATTERN: "is not a valid address; expected e.g. 10.0.{n}.1 or {joint}.local",
 }
-"""What is wrong with a text that does not match a pattern."""
+"""The error text for a string that does not match a pattern, by pattern."""
 UNION_MEMBER = re.compile(r"bool|int|float|str|constrained-\w+|[\w-]+\[.*\]")
 """The labels that pydantic adds to a path for the members of a union of plain types."""
 
@@ -71,14 +71,14 @@ def _follow(
     return path, tables
 
 
-def _tables_in(kind: Any) -> list[type[BaseModel]]:
-    """Tables that a type is made of: itself, or those of a list or a choice."""
-    if isinstance(kind, type) and issubclass(kind, BaseModel):
-        return [kind]
-    return [table for inner in get_args(kind) for table in _tables_in(inner)]
+def _tables_in(annotation: Any) -> list[type[BaseModel]]:
+    """Return the tables in a type annotation, including those inside lists and unions."""
+    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
+        return [annotation]
+    return [table for inner in get_args(annotation) for table in _tables_in(inner)]
 
 
 def _is_called(table: type[BaseModel], name: str) -> bool:
-    """Whether a table's tag, its `do` or `kind`, can have this value."""
+    """Return whether a table's tag (its `do` or `kind`) can have this value."""
     tags = (table.model_fields.get(key) for key in ("do", "kind"))
     return any(name in get_args(tag.annotation) for tag in tags if tag is not None)

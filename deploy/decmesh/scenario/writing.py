@@ -1,4 +1,4 @@
-"""Scenario files written by a program: tables as TOML, and no more of them than differ."""
+"""Serialisation of scenario tables as TOML, optionally as the difference from a base file."""
 
 import json
 import os
@@ -15,44 +15,44 @@ EXTENDS = "extends"
 _BARE_KEY = re.compile(r"[A-Za-z0-9_-]+")
 
 
-def scenario_text(tables: Mapping[str, Any], below: Path | None, folder: Path) -> str:
-    """A scenario file for a folder, of these tables; if they began with another one, `below` it.
+def scenario_text(tables: Mapping[str, Any], base: Path | None, folder: Path) -> str:
+    """Return the text of a scenario file that is to be saved in `folder`.
 
-    Then it extends that one, and says only what differs. Raises `ScenarioError`, or ValueError for
-    what TOML does not have.
+    With a `base`, the file extends it and contains only the differences. Raises `ScenarioError`, or
+    ValueError for a value that TOML cannot represent.
     """
     version = {"format": tables.get("format", CURRENT_FORMAT)}
-    whole = version | _without_extends(tables)
-    if below is None:
-        return toml(whole)
-    old = _without_extends(tree_of(str(below)))
-    changed = version | differences(whole, old)
-    if extended(old, changed) != whole:  # What is gone cannot be said by a file above.
-        return toml(whole)
-    return toml({EXTENDS: _named(below, folder), **changed})
+    complete = version | _without_extends(tables)
+    if base is None:
+        return toml(complete)
+    base_tables = _without_extends(tree_of(str(base)))
+    changed = version | differences(complete, base_tables)
+    if extended(base_tables, changed) != complete:  # An extending file cannot remove a key.
+        return toml(complete)
+    return toml({EXTENDS: _named(base, folder), **changed})
 
 
-def differences(tables: Mapping[str, Any], below: Mapping[str, Any]) -> dict[str, Any]:
-    """What has to be put over `below` so that these tables come out."""
-    found = {}
+def differences(tables: Mapping[str, Any], base: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the tables that must be merged into `base` to give `tables`."""
+    changed = {}
     for key, value in tables.items():
-        old = below.get(key)
+        old = base.get(key)
         if isinstance(value, dict) and isinstance(old, dict):
             inner = differences(value, old)
             if inner:
-                found[key] = inner
-        elif key not in below or value != old:
-            found[key] = value
-    return found
+                changed[key] = inner
+        elif key not in base or value != old:
+            changed[key] = value
+    return changed
 
 
 def toml(tables: Mapping[str, Any]) -> str:
-    """Write tables down. Raises ValueError for what TOML does not have."""
+    """Format tables as TOML. Raises ValueError for a value that TOML cannot represent."""
     return "\n".join(_lines(tables, "")).strip("\n") + "\n"
 
 
 def inline(value: Any) -> str:
-    """Write one value down, in one line. Raises ValueError."""
+    """Format one value as inline TOML. Raises ValueError."""
     if isinstance(value, str) and '"' in value and "'" not in value and value.isprintable():
         return f"'{value}'"
     if isinstance(value, bool | str):
@@ -64,30 +64,32 @@ def inline(value: Any) -> str:
     if isinstance(value, list):
         return f"[{', '.join(map(inline, value))}]"
     if isinstance(value, dict):
-        return f"{{{', '.join(f'{_key(key)} = {inline(one)}' for key, one in value.items())}}}"
+        return f"{{{', '.join(f'{_key(key)} = {inline(item)}' for key, item in value.items())}}}"
     raise ValueError(
         f"{value!r} cannot be written as TOML; use a string, number, boolean, list or dict"
     )
 
 
 def _lines(tables: Mapping[str, Any], path: str) -> Iterator[str]:
-    """First the values of a table, then the tables in it."""
-    below = {key: value for key, value in tables.items() if _has_heading(value)}
+    """Yield the lines of a table: first its values, then its subtables."""
+    subtables = {key: value for key, value in tables.items() if _has_heading(value)}
     for key, value in tables.items():
-        if key not in below:
+        if key not in subtables:
             yield f"{_key(key)} = {inline(value)}"
-    for key, value in below.items():
+    for key, value in subtables.items():
         name = path + _key(key)
-        for one in [value] if isinstance(value, dict) else value:
+        for table in [value] if isinstance(value, dict) else value:
             yield ""
             yield f"[{name}]" if isinstance(value, dict) else f"[[{name}]]"
-            yield from _lines(one, f"{name}.")
+            yield from _lines(table, f"{name}.")
 
 
 def _has_heading(value: Any) -> bool:
-    """Whether a value is a table, or a list of tables."""
-    listed = isinstance(value, list) and value and all(isinstance(one, dict) for one in value)
-    return isinstance(value, dict) or bool(listed)
+    """Return whether a value is a table or a list of tables."""
+    is_table_list = (
+        isinstance(value, list) and value and all(isinstance(item, dict) for item in value)
+    )
+    return isinstance(value, dict) or bool(is_table_list)
 
 
 def _key(key: str) -> str:
@@ -99,8 +101,8 @@ def _without_extends(tables: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _named(path: Path, folder: Path) -> str:
-    """How a file in a folder names the scenario that it extends."""
+    """Return the `extends` value with which a file in `folder` refers to `path`."""
     if path.parent == SCENARIOS:
         return path.stem
-    there = os.path.relpath(path, folder)
-    return there if there.endswith(".toml") or "/" in there else f"./{there}"
+    relative = os.path.relpath(path, folder)
+    return relative if relative.endswith(".toml") or "/" in relative else f"./{relative}"

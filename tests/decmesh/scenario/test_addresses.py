@@ -1,4 +1,4 @@
-"""Addresses in scenario files: for all boards at once, for one of them, and what cannot be."""
+"""Board addresses in scenario files: host patterns, overrides and conflicts."""
 
 import pytest
 
@@ -6,10 +6,10 @@ from decmesh.scenario.load import load
 from protocol.robot.scenario import BoardAddress, ScenarioError
 
 
-def test_a_pattern_gives_every_board_a_host_and_a_board_may_have_another() -> None:
+def test_a_host_pattern_applies_unless_a_board_overrides_it() -> None:
     settings = ['rig.board_host="{joint}.robot{n}"', "board.0.host=::1", "rig.security=open"]
-    found = load("paper", settings).rig.addresses
-    assert found == {
+    addresses = load("paper", settings).rig.addresses
+    assert addresses == {
         "ankle": BoardAddress("::1"),
         "knee": BoardAddress("knee.robot2"),
         "hip": BoardAddress("hip.robot3"),
@@ -18,7 +18,7 @@ def test_a_pattern_gives_every_board_a_host_and_a_board_may_have_another() -> No
 
 
 @pytest.mark.parametrize(
-    ("settings", "complaint"),
+    ("settings", "message"),
     [
         (["board.1.port=17701"], "board.1.port: 127.0.0.1:17701"),
         (["board.2.port=17700"], "board.2.port: 127.0.0.1:17700"),
@@ -28,32 +28,32 @@ def test_a_pattern_gives_every_board_a_host_and_a_board_may_have_another() -> No
         (["board.0.host=10.0.0.1/24"], "'10.0.0.1/24'"),
     ],
 )
-def test_what_cannot_be_is_one_line(settings: list[str], complaint: str) -> None:
-    with pytest.raises(ScenarioError) as refused:
+def test_an_invalid_address_gives_a_one_line_error(settings: list[str], message: str) -> None:
+    with pytest.raises(ScenarioError) as caught:
         load("paper", settings)
-    (line,) = str(refused.value).splitlines()
-    assert complaint in line
+    (line,) = str(caught.value).splitlines()
+    assert message in line
 
 
 @pytest.mark.parametrize(
     ("path", "host"),
     [
         ("rig.host", "10.0.0.1"),
-        ("rig.listen", "0.0.0.0"),  # noqa: S104 - this is what is refused
+        ("rig.listen", "0.0.0.0"),  # noqa: S104 - this address must be rejected
         ("rig.board_host", "{joint}.local"),
         ("board.1.host", "fd00::1"),
         ("board.2.listen", "[::]"),
     ],
 )
-def test_who_may_take_part_has_to_be_said_where_other_machines_can(path: str, host: str) -> None:
+def test_an_exposed_address_requires_explicit_security(path: str, host: str) -> None:
     setting = f'{path}="{host}"'
-    with pytest.raises(ScenarioError) as refused:
+    with pytest.raises(ScenarioError) as caught:
         load("paper", [setting])
-    (line,) = str(refused.value).splitlines()
+    (line,) = str(caught.value).splitlines()
     assert all(fact in line for fact in (f"{path}: ", host, "rig.security"))
     assert load("paper", [setting, "rig.security=open"]).digest == load("paper").digest
 
 
 @pytest.mark.parametrize("host", ["127.0.0.2", "::1", "[::1]", "localhost"])
-def test_this_machine_is_no_other(host: str) -> None:
+def test_loopback_addresses_need_no_security_setting(host: str) -> None:
     assert load("paper", [f'rig.host="{host}"']).rig.host == host

@@ -1,4 +1,4 @@
-"""Hardware of boards in a scenario: what it becomes, and what is wrong with it."""
+"""The hardware tables of a board: their resolved values and their errors."""
 
 from math import pi, radians
 
@@ -25,7 +25,7 @@ def complaints(*settings: str) -> list[str]:
     return [line.partition("paper.toml: ")[2] for line in str(caught.value).splitlines()]
 
 
-def test_everything_is_ideal_unless_a_table_says_otherwise() -> None:
+def test_hardware_is_ideal_by_default() -> None:
     scenario = load("paper")
     plant = plant_config(scenario)
     assert set(plant.sensor_sheets) == {EXACT}
@@ -72,7 +72,7 @@ def test_resolved_values_are_in_si_and_whole_ticks(
 ) -> None:
     knee, hip = load("paper", [f"board.1.{setting}"]).boards[1:]
     assert getattr(getattr(knee, table), key) == value
-    assert getattr(hip, table) == getattr(board(HIP), table), "of that board alone"
+    assert getattr(hip, table) == getattr(board(HIP), table), "other boards are unaffected"
 
 
 @pytest.mark.parametrize(
@@ -84,25 +84,25 @@ def test_resolved_values_are_in_si_and_whole_ticks(
         ("imu_rate_bias_deg_s", "imu_rate_bias_rad_s"),
     ],
 )
-def test_an_imu_has_noise_and_bias_if_there_is_one(key: str, resolved: str) -> None:
+def test_imu_noise_and_bias_require_an_imu(key: str, resolved: str) -> None:
     sensors = board(HIP, f"board.2.sensors.{key}=0.5").sensors
     assert getattr(sensors, resolved) == radians(0.5)
-    (complaint,) = complaints(f"board.1.sensors.{key}=0.5")
-    assert complaint.startswith(f"board.1.sensors.{key}: ")
-    assert "imu = true" in complaint
+    (error,) = complaints(f"board.1.sensors.{key}=0.5")
+    assert error.startswith(f"board.1.sensors.{key}: ")
+    assert "imu = true" in error
 
 
-def test_the_foot_is_the_ankles() -> None:
+def test_only_the_lowest_board_can_have_a_foot() -> None:
     sole = ("foot.ahead_m=0.2", "foot.behind_m=0.06")
-    found = load("paper", [f"board.0.{key}" for key in sole])
-    assert found.boards[0].foot == FootSpec(ahead_m=0.2, behind_m=0.06)
-    assert plant_config(found).foot == found.boards[0].foot
-    (complaint,) = complaints(*(f"board.1.{key}" for key in sole))
-    assert complaint.startswith("board.1.foot: ")
+    scenario = load("paper", [f"board.0.{key}" for key in sole])
+    assert scenario.boards[0].foot == FootSpec(ahead_m=0.2, behind_m=0.06)
+    assert plant_config(scenario).foot == scenario.boards[0].foot
+    (error,) = complaints(*(f"board.1.{key}" for key in sole))
+    assert error.startswith("board.1.foot: ")
 
 
 @pytest.mark.parametrize(
-    ("setting", "complaint"),
+    ("setting", "message"),
     [
         ("clock.skew_ppm=1e6", "clock.skew_ppm: input should be less than or equal to 10000"),
         ("clock.jitter_ms=1.0", "clock.jitter_ms: 1 ms"),
@@ -131,20 +131,20 @@ def test_the_foot_is_the_ankles() -> None:
         ("stops.low_deg=170", "stops.low_deg: ankle"),
     ],
 )
-def test_a_mistake_names_its_key_and_its_reason(setting: str, complaint: str) -> None:
-    (found,) = complaints(f"board.0.{setting}")
-    assert found.startswith(f"board.0.{complaint}")
+def test_an_error_names_its_key_and_its_reason(setting: str, message: str) -> None:
+    (error,) = complaints(f"board.0.{setting}")
+    assert error.startswith(f"board.0.{message}")
 
 
-def test_all_mistakes_between_values_come_at_once() -> None:
-    found = complaints(
+def test_all_conflicts_are_reported_together() -> None:
+    errors = complaints(
         "board.0.clock.jitter_ms=2",
         "board.1.sensors.imu_bias_deg=1",
         "board.1.sensors.joint_rate=encoder",
         "board.1.sensors.joint_rate_noise_deg_s_per_sqrt_hz=1",
         "board.2.actuator.lag_ms=-1",
     )
-    assert sorted(line.split(": ")[0] for line in found) == [
+    assert sorted(line.split(": ")[0] for line in errors) == [
         "board.0.clock.jitter_ms",
         "board.1.sensors.imu_bias_deg",
         "board.1.sensors.joint_rate_noise_deg_s_per_sqrt_hz",
@@ -153,8 +153,8 @@ def test_all_mistakes_between_values_come_at_once() -> None:
 
 
 def event(**values: object) -> str:
-    told = {"at_s": 1.0, "do": "sensor", "joint": "knee", "fault": "stuck"} | values
-    return f"event=[{{{', '.join(f'{key}={value!r}' for key, value in told.items())}}}]"
+    keys = {"at_s": 1.0, "do": "sensor", "joint": "knee", "fault": "stuck"} | values
+    return f"event=[{{{', '.join(f'{key}={value!r}' for key, value in keys.items())}}}]"
 
 
 @pytest.mark.parametrize(
@@ -174,12 +174,14 @@ def event(**values: object) -> str:
         ),
     ],
 )
-def test_a_sensor_fails_on_schedule(values: dict[str, object], command: SensorFault) -> None:
+def test_a_sensor_event_resolves_to_a_fault_command(
+    values: dict[str, object], command: SensorFault
+) -> None:
     assert load("paper", [event(**values)]).events == (ScenarioEvent(1000, command),)
 
 
 @pytest.mark.parametrize(
-    ("values", "complaint"),
+    ("values", "message"),
     [
         ({"joint": "elbow"}, "event.0.joint: unknown joint 'elbow'"),
         ({"sensor": "imu"}, "event.0.sensor: knee has no imu"),
@@ -202,12 +204,12 @@ def test_a_sensor_fails_on_schedule(values: dict[str, object], command: SensorFa
         ({"duration_s": 0.0005}, "event.0.duration_s: "),
     ],
 )
-def test_a_sensor_that_cannot_fail_so_is_refused(values: dict[str, object], complaint: str) -> None:
-    (found,) = complaints(event(**values))
-    assert found.startswith(complaint)
+def test_an_invalid_sensor_event_is_rejected(values: dict[str, object], message: str) -> None:
+    (error,) = complaints(event(**values))
+    assert error.startswith(message)
 
 
-def test_a_gyroscope_is_there_where_the_rate_is_not_the_encoders() -> None:
+def test_a_board_with_an_encoder_rate_has_no_gyroscope() -> None:
     assert load("paper", [event(sensor="gyroscope")]).events
-    (found,) = complaints(event(sensor="gyroscope"), "board.1.sensors.joint_rate=encoder")
-    assert found.startswith("event.0.sensor: knee has no gyroscope")
+    (error,) = complaints(event(sensor="gyroscope"), "board.1.sensors.joint_rate=encoder")
+    assert error.startswith("event.0.sensor: knee has no gyroscope")

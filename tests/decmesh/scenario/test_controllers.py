@@ -1,4 +1,4 @@
-"""Controllers from outside, as a scenario names them: found, tried, hashed, and run."""
+"""Custom controllers named in a scenario: lookup, validation, hashing and execution."""
 
 import json
 from pathlib import Path
@@ -24,7 +24,7 @@ SHORT = "run.duration_s=0.3"
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
-    """A folder with a scenario, a servo and an election."""
+    """Return a folder with a scenario, a custom servo and a custom election rule."""
     (tmp_path / "mine.toml").write_text('extends = "paper"\n', encoding="utf-8")
     (tmp_path / "my_servo.py").write_text(WORKS, encoding="utf-8")
     (tmp_path / "my_election.py").write_text(VOTES, encoding="utf-8")
@@ -47,23 +47,23 @@ def complaints(folder: Path, *settings: str) -> list[str]:
 
 
 def classes(folder: Path, *settings: str, lines: str = "") -> tuple[list[str | None], str | None]:
-    """Of each board, and of the election."""
+    """Return the class references of the boards' servos and of the election rule."""
     text = f'extends = "paper"\n{lines}\n'
     (folder / "mine.toml").write_text(text, encoding="utf-8")
     scenario = load(str(folder / "mine.toml"), list(settings))
     *servos, rule = [
-        None if named is None else named.reference
-        for named in (*(board.controller for board in scenario.boards), scenario.election.rule)
+        None if custom is None else custom.reference
+        for custom in (*(board.controller for board in scenario.boards), scenario.election.rule)
     ]
     return servos, rule
 
 
-# --- What a scenario may say ---------------------------------------------------------------------
+# --- Naming a class ------------------------------------------------------------------------------
 
 MINE, THEIRS = "my_servo:Mine", "my_election:Mine"
 
 
-def test_nothing_said_is_ours() -> None:
+def test_the_built_in_classes_are_the_default() -> None:
     scenario = load("paper")
     assert [board.controller for board in scenario.boards] == [None] * 3
     assert scenario.election.rule is None
@@ -79,17 +79,17 @@ def test_nothing_said_is_ours() -> None:
         (f'controller = {{ankle = "{MINE}", knee = "{MINE}"}}', [MINE, MINE, None]),
     ],
 )
-def test_a_servo_is_for_all_boards_or_for_some(
+def test_a_servo_applies_to_all_boards_or_to_named_joints(
     folder: Path, lines: str, servos: list[str | None]
 ) -> None:
     assert classes(folder, lines=lines) == (servos, None)
 
 
 @pytest.mark.slow
-def test_a_boards_own_word_comes_first(folder: Path) -> None:
+def test_a_board_controller_overrides_the_shared_one(folder: Path) -> None:
     (folder / "other.py").write_text(WORKS, encoding="utf-8")
-    found = classes(folder, "board.1.controller=other:Mine", lines=f'controller = "{MINE}"')
-    assert found == ([MINE, "other:Mine", MINE], None)
+    references = classes(folder, "board.1.controller=other:Mine", lines=f'controller = "{MINE}"')
+    assert references == ([MINE, "other:Mine", MINE], None)
 
 
 @pytest.mark.slow
@@ -102,10 +102,10 @@ def test_a_boards_own_word_comes_first(folder: Path) -> None:
         ("", (f"election.rule={THEIRS}",)),
     ],
 )
-def test_an_election_has_one_spelling_and_a_short_one(
+def test_an_election_rule_can_be_set_by_key_or_shorthand(
     folder: Path, lines: str, settings: tuple[str, ...]
 ) -> None:
-    """The short one leaves the rest of the table as it is, also of a file that is extended."""
+    """The shorthand keeps the table's other keys, including those of a base file."""
     (folder / "slow.toml").write_text('extends = "paper"\n[election]\nperiod_s = 0.2\n')
     (folder / "mine.toml").write_text(f'extends = "{folder}/slow.toml"\n{lines}\n')
     election = load(str(folder / "mine.toml"), list(settings)).election
@@ -115,7 +115,7 @@ def test_an_election_has_one_spelling_and_a_short_one(
 
 
 def test_a_file_is_found_beside_the_scenario_that_names_it(folder: Path) -> None:
-    """Also when another one, in another folder, builds on that."""
+    """This also holds if a scenario in another folder extends it."""
     (folder / "mine.toml").write_text(f'controller = "{MINE}"\nextends = "paper"\n')
     elsewhere = folder / "elsewhere"
     elsewhere.mkdir()
@@ -125,19 +125,19 @@ def test_a_file_is_found_beside_the_scenario_that_names_it(folder: Path) -> None
 
 
 @pytest.mark.slow
-def test_a_file_is_found_in_the_working_folder_and_where_python_looks(
+def test_a_file_is_found_in_the_working_folder_or_on_the_python_path(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(folder)
     assert load("paper", [f"controller={MINE}"]).rig.sources == {
         "my_servo": str(folder / "my_servo.py")
     }
-    ours = load("paper", ["controller=module_agent.firmware.servo:Servo"]).rig.sources
-    assert ours["module_agent.firmware.servo"].endswith("module_agent/firmware/servo.py")
+    sources = load("paper", ["controller=module_agent.firmware.servo:Servo"]).rig.sources
+    assert sources["module_agent.firmware.servo"].endswith("module_agent/firmware/servo.py")
 
 
 @pytest.mark.slow
-def test_a_module_may_lie_in_a_package(folder: Path) -> None:
+def test_a_module_may_be_in_a_package(folder: Path) -> None:
     package = folder / "laws"
     package.mkdir()
     (package / "__init__.py").touch()
@@ -148,12 +148,12 @@ def test_a_module_may_lie_in_a_package(folder: Path) -> None:
     assert (torques[:, 2] == 5.0).all()
 
 
-# --- What is wrong -------------------------------------------------------------------------------
+# --- Errors --------------------------------------------------------------------------------------
 
 
 @pytest.mark.slow
-def test_every_mistake_is_told_at_once_with_its_key(folder: Path) -> None:
-    found = complaints(
+def test_all_errors_are_reported_together_with_their_keys(folder: Path) -> None:
+    errors = complaints(
         folder,
         "controller=nowhere:Mine",
         "board.0.controller=my_servo:Thine",
@@ -162,7 +162,7 @@ def test_every_mistake_is_told_at_once_with_its_key(folder: Path) -> None:
         "election.rule=my_servo:Mine",
         "run.duration_s=-1",
     )
-    assert [line.partition(": ")[0] for line in sorted(found)] == [
+    assert [line.partition(": ")[0] for line in sorted(errors)] == [
         "board.0.controller",
         "board.1.controller",
         "board.2.controller",
@@ -170,17 +170,17 @@ def test_every_mistake_is_told_at_once_with_its_key(folder: Path) -> None:
         "election.rule",
         "run.duration_s",
     ]
-    told = "\n".join(found)
-    assert f"nowhere.py not found in {folder}" in told
-    assert "my_servo.py has no class Thine" in told
-    assert "my_election:Mine: has no method torque_nm(seen)" in told
-    assert "'nonsense'" in told
-    assert "my_servo:Mine: has no method vote(now)" in told
+    text = "\n".join(errors)
+    assert f"nowhere.py not found in {folder}" in text
+    assert "my_servo.py has no class Thine" in text
+    assert "my_election:Mine: has no method torque_nm(seen)" in text
+    assert "'nonsense'" in text
+    assert "my_servo:Mine: has no method vote(now)" in text
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("text", "complaint"),
+    ("text", "message"),
     [
         ("class Mine: pass", "has no method torque_nm(seen)"),
         ("Mine = 3", "has no class Mine"),
@@ -194,15 +194,17 @@ def test_every_mistake_is_told_at_once_with_its_key(folder: Path) -> None:
         ("raise SystemExit(7)", "SystemExit: 7"),
     ],
 )
-def test_a_class_that_does_not_fit_is_told_why(folder: Path, text: str, complaint: str) -> None:
+def test_an_unusable_class_is_rejected_with_the_reason(
+    folder: Path, text: str, message: str
+) -> None:
     (folder / "my_servo.py").write_text(text, encoding="utf-8")
-    (found,) = complaints(folder, f"board.0.controller={MINE}")
-    assert found.startswith("board.0.controller: ")
-    assert complaint in found
+    (error,) = complaints(folder, f"board.0.controller={MINE}")
+    assert error.startswith("board.0.controller: ")
+    assert message in error
 
 
-def test_what_fits_in_another_way_is_taken(folder: Path) -> None:
-    """Defaults, `*args`, inheritance: whatever can be called."""
+def test_any_compatible_signature_is_accepted(folder: Path) -> None:
+    """Default arguments, `*args` and inherited methods are all accepted."""
     text = "class Law:\n    def __init__(self, *things): pass\n"
     text += "    def torque_nm(self, seen, gain=2.0): return 0.0\nclass Mine(Law): pass\n"
     (folder / "my_servo.py").write_text(text, encoding="utf-8")
@@ -212,30 +214,30 @@ def test_what_fits_in_another_way_is_taken(folder: Path) -> None:
     }
 
 
-def test_a_joint_that_the_body_has_not_is_a_mistake(folder: Path) -> None:
+def test_an_unknown_joint_or_a_wrong_type_is_rejected(folder: Path) -> None:
     assert complaints(folder, f"controller.elbow={MINE}") == [
         "controller.elbow: unknown joint; choose from ankle, knee, hip"
     ]
-    (wrong,) = complaints(folder, "controller=3")
-    assert wrong.startswith("controller: must be a class, such as my_module:MyServo, or a table")
+    (error,) = complaints(folder, "controller=3")
+    assert error.startswith("controller: must be a class, such as my_module:MyServo, or a table")
 
 
-def test_what_a_file_prints_is_not_mixed_with_what_we_print(
+def test_output_of_an_imported_file_goes_to_standard_error(
     folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A program reads our standard output."""
+    """Standard output is reserved for results that other programs parse."""
     (folder / "my_servo.py").write_text(f"print('loaded')\n{WORKS}", encoding="utf-8")
     load(str(folder / "mine.toml"), [f"controller={MINE}"])
-    said = capsys.readouterr()
-    assert (said.out, said.err) == ("", "loaded\n")
+    captured = capsys.readouterr()
+    assert (captured.out, captured.err) == ("", "loaded\n")
 
 
-# --- Its hash ------------------------------------------------------------------------------------
+# --- Digest --------------------------------------------------------------------------------------
 
 
 @pytest.mark.slow
-def test_the_digest_covers_the_file_but_not_where_it_lies(folder: Path) -> None:
-    """So processes started with different files refuse each other, on whatever machine."""
+def test_the_digest_covers_the_content_of_a_file_but_not_its_path(folder: Path) -> None:
+    """Processes with different files then reject each other, on any machine."""
     settings = [f"controller={MINE}"]
     digest = load(str(folder / "mine.toml"), settings).digest
     assert digest == load(str(folder / "mine.toml"), settings).digest
@@ -249,7 +251,7 @@ def test_the_digest_covers_the_file_but_not_where_it_lies(folder: Path) -> None:
     assert digest != load(str(elsewhere / "mine.toml"), settings).digest
 
 
-def test_a_twin_of_a_recorded_scenario_wants_the_file_that_was_meant(folder: Path) -> None:
+def test_an_in_process_run_rejects_a_changed_controller_file(folder: Path) -> None:
     scenario = load(str(folder / "mine.toml"), [f"controller={MINE}"])
     ankle, *others = scenario.boards
     assert ankle.controller is not None
@@ -258,51 +260,56 @@ def test_a_twin_of_a_recorded_scenario_wants_the_file_that_was_meant(folder: Pat
         run_twin(replace(scenario, boards=(other, *others)))
 
 
-# --- A run ---------------------------------------------------------------------------------------
+# --- Runs ----------------------------------------------------------------------------------------
 
 
 @pytest.mark.slow
-def test_our_own_classes_from_outside_give_the_same_motion(folder: Path) -> None:
-    ours = mine(folder)
-    named = mine(
+def test_built_in_classes_loaded_as_custom_give_the_same_motion(folder: Path) -> None:
+    built_in = mine(folder)
+    custom = mine(
         folder,
         "controller=module_agent.firmware.servo:Servo",
         "election=module_agent.firmware.consensus:MaxConsensus",
     )
-    assert named.state_sha256 == ours.state_sha256
-    assert named.scenario != ours.scenario
+    assert custom.state_sha256 == built_in.state_sha256
+    assert custom.scenario != built_in.scenario
 
 
 @pytest.mark.slow
-def test_a_failure_is_an_event_of_its_tick_and_in_the_summary(folder: Path) -> None:
+def test_a_controller_fault_appears_in_the_events_and_the_summary(folder: Path) -> None:
     text = SERVO.format(body="return 1.0 / (seen.tick - 123)")
     (folder / "my_servo.py").write_text(text, encoding="utf-8")
     run = mine(folder, lines=f'controller = {{knee = "{MINE}"}}')
-    what = "ZeroDivisionError: float division by zero"
-    where = "my_servo.py:7 in torque_nm: return 1.0 / (seen.tick - 123)"
+    error = "ZeroDivisionError: float division by zero"
+    location = "my_servo.py:7 in torque_nm: return 1.0 / (seen.tick - 123)"
     events = [(tick, event) for tick, event in run.events if isinstance(event, BoardFault)]
-    assert events == [(123, BoardFault(1, FaultCode.CONTROLLER_RAISED, f"{what}\n{where}"))]
-    told = summary(run, mode="twin")
-    assert told["ending"] == "complete"
-    assert told["faults"] == [{"joint": "knee", "tick": 123, "code": 1, "text": f"{what}\n{where}"}]
-    assert not run.torques_nm[123:, 1].any(), "nobody drives the knee any more"
-    assert run.torques_nm[123:, [0, 2]].any(axis=0).all(), "the others go on"
+    assert events == [(123, BoardFault(1, FaultCode.CONTROLLER_RAISED, f"{error}\n{location}"))]
+    result = summary(run, mode="twin")
+    assert result["ending"] == "complete"
+    assert result["faults"] == [
+        {"joint": "knee", "tick": 123, "code": 1, "text": f"{error}\n{location}"}
+    ]
+    assert not run.torques_nm[123:, 1].any(), "the knee is no longer driven"
+    assert run.torques_nm[123:, [0, 2]].any(axis=0).all(), "the other boards keep driving"
     assert run.state_sha256 == mine(folder, lines=f'controller = {{knee = "{MINE}"}}').state_sha256
 
 
 @pytest.mark.slow
-def test_a_check_says_what_it_imports_and_may_be_told_not_to(folder: Path) -> None:
+def test_check_reports_its_imports_and_no_import_skips_them(folder: Path) -> None:
     (folder / "my_servo.py").write_text(f"{WORKS}\nraise SystemExit('executed')\n")
     file = folder / "mine.toml"
     file.write_text(f'extends = "paper"\ncontroller = "{MINE}"\n', encoding="utf-8")
     line = f"importing {folder / 'my_servo.py'}, which executes it; use --no-import to skip this\n"
     with pytest.raises(ScenarioError, match="SystemExit: executed"):
         typed("check", file)
-    done = typed("check", file, "--no-import")
-    assert (done.exit_code, done.stderr) == (ExitCode.OK, "")
+    result = typed("check", file, "--no-import")
+    assert (result.exit_code, result.stderr) == (ExitCode.OK, "")
     (folder / "my_servo.py").write_text(WORKS)
-    done = typed("check", file)
-    assert (done.exit_code, done.stderr.replace("\n", "")) == (ExitCode.OK, line.replace("\n", ""))
+    result = typed("check", file)
+    assert (result.exit_code, result.stderr.replace("\n", "")) == (
+        ExitCode.OK,
+        line.replace("\n", ""),
+    )
     assert json.loads(typed("check", file, "--json").stdout)["imported"] == [
         str(folder / "my_servo.py")
     ]

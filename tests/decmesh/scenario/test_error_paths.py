@@ -1,4 +1,4 @@
-"""An error names a key as the file has it, without pydantic's labels for union members."""
+"""An error gives a key's path in the file, without pydantic's labels for union members."""
 
 import pytest
 

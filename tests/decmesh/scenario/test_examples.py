@@ -1,4 +1,4 @@
-"""The two controllers that come along do what their pages say."""
+"""The two example controllers behave as documented."""
 
 from math import degrees
 
@@ -16,76 +16,76 @@ from tests.module_agent.robot import config
 pytestmark = pytest.mark.slow
 
 
-def winners(moved: Trajectory) -> list[int]:
-    """Which board is enabled at the end of each epoch."""
-    period = moved.scenario.election.period_ticks
-    enabled = moved.enabled[period - 1 :: period]
+def winners(trajectory: Trajectory) -> list[int]:
+    """Return the enabled board at the end of each epoch."""
+    period = trajectory.scenario.election.period_ticks
+    enabled = trajectory.enabled[period - 1 :: period]
     assert (enabled.sum(axis=1) == 1).all()
     return [int(row.argmax()) for row in enabled]
 
 
-def switches(moved: Trajectory) -> list[int]:
-    """Epochs that ended with another board than the one before."""
-    won = winners(moved)
-    return [epoch for epoch in range(1, len(won)) if won[epoch] != won[epoch - 1]]
+def switches(trajectory: Trajectory) -> list[int]:
+    """Return the epochs whose winner differs from the previous one."""
+    leaders = winners(trajectory)
+    return [epoch for epoch in range(1, len(leaders)) if leaders[epoch] != leaders[epoch - 1]]
 
 
 def test_hysteresis_switches_only_to_a_board_that_is_worse_by_the_margin() -> None:
-    """Never sooner, and then at once; what each board claims is on the wire at round 0."""
-    moved = run("hysteresis")
-    period = moved.scenario.election.period_ticks
-    won = winners(moved)
-    for epoch in range(1, len(won)):
-        claims = moved.urgency[epoch * period]
-        mover = won[epoch - 1]
-        own = claims.copy()
-        own[mover] -= MARGIN
-        worse = [board for board in range(3) if own[board] > own[mover] + MARGIN]
-        assert (won[epoch] != mover) == bool(worse), epoch
-    assert 0 < len(switches(moved)) < len(switches(run("paper")))
+    """It switches if and only if the margin is exceeded, by the urgencies sent in round 0."""
+    trajectory = run("hysteresis")
+    period = trajectory.scenario.election.period_ticks
+    leaders = winners(trajectory)
+    for epoch in range(1, len(leaders)):
+        claims = trajectory.urgency[epoch * period]
+        mover = leaders[epoch - 1]
+        urgencies = claims.copy()
+        urgencies[mover] -= MARGIN
+        worse = [board for board in range(3) if urgencies[board] > urgencies[mover] + MARGIN]
+        assert (leaders[epoch] != mover) == bool(worse), epoch
+    assert 0 < len(switches(trajectory)) < len(switches(run("paper")))
 
 
-def test_with_hysteresis_there_is_one_winner_as_before() -> None:
-    moved = run("hysteresis")
-    assert moved.ending == "complete"
-    agreed = elections(moved)
-    assert agreed is not None
-    assert (agreed.enabled_1, agreed.enabled_0, agreed.enabled_2_or_more) == (100, 0, 0)
-    assert agreed.rounds_to_agreement["never"] == 0
+def test_hysteresis_elects_exactly_one_board() -> None:
+    trajectory = run("hysteresis")
+    assert trajectory.ending == "complete"
+    counts = elections(trajectory)
+    assert counts is not None
+    assert (counts.enabled_1, counts.enabled_0, counts.enabled_2_or_more) == (100, 0, 0)
+    assert counts.rounds_to_agreement["never"] == 0
 
 
 @pytest.mark.parametrize("mover", [0, 1, 2])
 @pytest.mark.parametrize("rival", [0, 1, 2])
-def test_who_moves_is_overtaken_from_the_margin_on(mover: int, rival: int) -> None:
-    """Not by a board that is worse by a little less, and by one that is worse by a little more."""
-    for more, wins in ((0.99 * MARGIN, mover), (1.01 * MARGIN, rival)):
-        urgencies = [0.1 + more * (board == rival) for board in range(3)]
+def test_the_enabled_board_is_replaced_only_above_the_margin(mover: int, rival: int) -> None:
+    """The enabled board keeps its place just below the margin and loses it just above."""
+    for excess, winner in ((0.99 * MARGIN, mover), (1.01 * MARGIN, rival)):
+        urgencies = [0.1 + excess * (board == rival) for board in range(3)]
         boards = [
             Election(ElectionConfig(10, 2, keeps_last=False), Hysteresis(config(i)), board=i)
             for i in range(3)
         ]
-        for board, one in enumerate(boards):
-            one.enabled = board == mover
-        said: list[Gossip] = []
+        for board, election in enumerate(boards):
+            election.enabled = board == mover
+        sent: list[Gossip] = []
         for tick in range(3):
-            for board, one in enumerate(boards):
-                heard = (
-                    [ReceivedGossip(0, said[near]) for near in in_line(3).near[board]]
-                    if said
+            for board, election in enumerate(boards):
+                received = (
+                    [ReceivedGossip(0, sent[neighbour]) for neighbour in in_line(3).near[board]]
+                    if sent
                     else []
                 )
-                one.tick(tick, urgencies[board], heard, [])
-            said = [one.gossip for one in boards]
-        assert [one.enabled for one in boards] == [board == wins for board in range(3)]
+                election.tick(tick, urgencies[board], received, [])
+            sent = [election.gossip for election in boards]
+        assert [election.enabled for election in boards] == [board == winner for board in range(3)]
 
 
-def test_computed_torque_brings_the_trunk_up_without_going_past() -> None:
-    """The hip's two poles are real and alike: 40 / s^2 and 12 / s are close to critical damping."""
-    moved = run("computed-torque")
-    assert moved.ending == "complete"
-    trunk = all_indices(moved)["TS"]
+def test_computed_torque_raises_the_trunk_without_overshoot() -> None:
+    """The hip's gains, 40 / s^2 and 12 / s, are close to critical damping."""
+    trajectory = run("computed-torque")
+    assert trajectory.ending == "complete"
+    trunk = all_indices(trajectory)["TS"]
     assert trunk.overshoot_deg is not None
     assert trunk.overshoot_deg < 0.1
     assert trunk.rise_90_s is not None
     assert trunk.rise_90_s < 1.0
-    assert max(abs(degrees(rad)) for rad in moved.orientations_rad[-1]) < 0.1
+    assert max(abs(degrees(rad)) for rad in trajectory.orientations_rad[-1]) < 0.1

@@ -1,4 +1,4 @@
-"""A scenario file is checked whole: every mistake at once, each with its file and its key."""
+"""Scenario loading: all errors are reported together, each with its file and its key."""
 
 import codecs
 import json
@@ -17,7 +17,7 @@ PAPER = (SCENARIOS / "paper.toml").read_text(encoding="utf-8")
 
 
 def robot(links: int, head: str = "", **changes: str) -> str:
-    """A chain of links in TOML; `changes` are lines of the lowest board."""
+    """Return the TOML of a chain of segments; `changes` override keys of the lowest board."""
     boards = []
     for i in range(links):
         values = {"joint": f'"j{i}"', "controls": '"joint-angle"', "lumped_delay_ms": "5"}
@@ -44,7 +44,7 @@ def complaints(source: str, *overrides: str) -> list[str]:
 
 
 @pytest.mark.parametrize(
-    ("setting", "complaint"),
+    ("setting", "message"),
     [
         ("run.duration_s=-1", "run.duration_s: input should be greater than 0"),
         ("run.duration_s=1e300", "run.duration_s: input should be less than or equal to 100000"),
@@ -88,55 +88,53 @@ def complaints(source: str, *overrides: str) -> list[str]:
         ("run=3", "run: input should be a valid dictionary or instance of Run"),
     ],
 )
-def test_a_mistake_is_named_with_its_file_and_key(setting: str, complaint: str) -> None:
-    found = complaints("paper", setting)
-    prefix = f"{SCENARIOS / 'paper.toml'}: {complaint}"
-    assert any(line.startswith(prefix) for line in found), found
+def test_an_error_names_its_file_and_key(setting: str, message: str) -> None:
+    errors = complaints("paper", setting)
+    prefix = f"{SCENARIOS / 'paper.toml'}: {message}"
+    assert any(line.startswith(prefix) for line in errors), errors
 
 
 @pytest.mark.parametrize(
-    ("setting", "complaint"),
+    ("setting", "message"),
     [
         ("election.noise=0.1", "election.noise: 0.1"),
         ("election.incomplete=keep-last", "election.incomplete: 'keep-last'"),
         ("election.rule=mine:Mine", "election.rule: a custom rule"),
     ],
 )
-def test_what_the_air_cannot_carry_is_refused_with_what_would_do(
-    setting: str, complaint: str
-) -> None:
-    assert any(complaint in line for line in complaints("wireless", setting))
+def test_settings_that_conflict_with_wireless_are_rejected(setting: str, message: str) -> None:
+    assert any(message in line for line in complaints("wireless", setting))
 
 
-def test_range_is_part_of_the_wiring() -> None:
-    """Boards in range have links, which can be cut; a cable leads to the next joint alone."""
-    whole = load("wireless")
-    assert whole.near == ((1, 2), (0, 2), (0, 1))
-    assert whole.structure.near == ((1,), (0, 2), (1,))
-    assert load("wireless", ["election.range=1"]).near == whole.structure.near
+def test_the_radio_range_determines_the_links() -> None:
+    """All boards in radio range have links, whereas cables connect only adjacent joints."""
+    scenario = load("wireless")
+    assert scenario.near == ((1, 2), (0, 2), (0, 1))
+    assert scenario.structure.near == ((1,), (0, 2), (1,))
+    assert load("wireless", ["election.range=1"]).near == scenario.structure.near
 
 
 @pytest.mark.parametrize("key", ["joint", "controls", "link"])
-def test_what_must_be_said_is_asked_for(key: str, tmp_path: Path) -> None:
+def test_a_missing_required_key_is_reported(key: str, tmp_path: Path) -> None:
     text = PAPER.replace("[board.link]", "[board.links]") if key == "link" else PAPER
     lines = [line for line in text.splitlines() if not line.startswith(f"{key} =")]
     path = written(tmp_path, "\n".join(lines))
     assert {f"{path}: board.{i}.{key}: field required" for i in range(3)} <= set(complaints(path))
 
 
-def test_all_mistakes_come_at_once(tmp_path: Path) -> None:
-    """Of single values, between values, and of settings; whatever kinds there are beside it."""
+def test_all_errors_are_reported_together(tmp_path: Path) -> None:
+    """This covers invalid values, conflicts between values and invalid overrides."""
     head = "[run]\nduration_ms = 3\n[elektion]\n[election]\nperiod_s = 0.0015\nrounds = 4\n"
     path = written(tmp_path, robot(5, head, joint='"j3"', lumped_delay_ms="2", imus="true"))
-    found = complaints(
+    errors = complaints(
         path, "nonsense", "board.9.imu=true", "board.2.link.mass_kg=-1", "board.4.imu=false"
     )
-    assert found[:2] == [
+    assert errors[:2] == [
         "--set nonsense: expected key=value, such as run.duration_s=2",
         "--set board.9.imu=true: unknown key 'board.9.imu'",
     ]
-    assert all(line.startswith(f"{path}: ") for line in found[2:])
-    assert sorted(line.split(": ")[1] for line in found[2:]) == [
+    assert all(line.startswith(f"{path}: ") for line in errors[2:])
+    assert sorted(line.split(": ")[1] for line in errors[2:]) == [
         "board.0.imus",
         "board.0.lumped_delay_ms",
         "board.2.link.mass_kg",
@@ -148,18 +146,18 @@ def test_all_mistakes_come_at_once(tmp_path: Path) -> None:
     ]
 
 
-def test_three_mistakes_of_a_kind_are_three_complaints(tmp_path: Path) -> None:
-    """Of names that are reserved, and of names that are another's already, also behind no name."""
+def test_repeated_errors_are_reported_individually(tmp_path: Path) -> None:
+    """Reserved and duplicate names are all reported, also after an invalid name."""
     joints = ["plant", "a", 7, "plant", "a", "b", "b", "plant"]
     text = robot(len(joints))
     for i, joint in enumerate(joints):
         text = text.replace(f'"j{i}"', json.dumps(joint))
-    found = complaints(written(tmp_path, text))
-    paths = [line.split(": ")[1] for line in found if ".joint: " in line]
+    errors = complaints(written(tmp_path, text))
+    paths = [line.split(": ")[1] for line in errors if ".joint: " in line]
     assert sorted(paths) == [f"board.{i}.joint" for i in (0, 2, 3, 4, 6, 7)]
 
 
-def test_a_board_that_cannot_be_read_hides_no_mistake_of_the_others(tmp_path: Path) -> None:
+def test_an_invalid_board_does_not_hide_the_errors_of_others(tmp_path: Path) -> None:
     lowest, knee, rest = robot(3).split("mass_kg = 4", 2)
     text = f"{lowest}mass_kg = 4{knee}mass_kg = -4{rest}"
     text = text.replace("lumped_delay_ms = 5", "lumped_delay_ms = 1.5")
@@ -172,7 +170,7 @@ def test_a_board_that_cannot_be_read_hides_no_mistake_of_the_others(tmp_path: Pa
 def test_a_light_body_has_fallen_when_it_leans_by_more_than_60_degrees(
     tmp_path: Path, initial_deg: float, *, fallen: bool
 ) -> None:
-    """There its centre of mass is at half of its upright height, whatever its mass is."""
+    """At 60° its centre of mass is at half of its upright height, regardless of its mass."""
     path = written(tmp_path, robot(1, initial_deg=str(initial_deg)))
     if fallen:
         assert [line.split(": ")[1] for line in complaints(path)] == ["board.0.initial_deg"]
@@ -180,36 +178,36 @@ def test_a_light_body_has_fallen_when_it_leans_by_more_than_60_degrees(
         load(path, [])
 
 
-def test_links_and_events_of_nobody_are_all_complained_about(tmp_path: Path) -> None:
-    """Also those behind an entry that cannot be read at all."""
+def test_every_unknown_joint_in_links_and_events_is_reported(tmp_path: Path) -> None:
+    """This includes the entries after one that fails validation."""
     links = ["j0-j1", "j0-zz", 7, "j1-yy", "j0-j2"]
     joints = ["j1", "zz", 7, "yy", "xx"]
     text = robot(3)
     text += "".join(f"[[link]]\nlink = {json.dumps(link)}\nloss = 0.5\n" for link in links)
-    about = '[[event]]\nat_s = 0.1\ndo = "unplug"\n'
-    text += "".join(f"{about}joint = {json.dumps(joint)}\n" for joint in joints)
-    found = complaints(written(tmp_path, text))
-    paths = {".".join(line.split(": ")[1].split(".")[:2]) for line in found}
+    header = '[[event]]\nat_s = 0.1\ndo = "unplug"\n'
+    text += "".join(f"{header}joint = {json.dumps(joint)}\n" for joint in joints)
+    errors = complaints(written(tmp_path, text))
+    paths = {".".join(line.split(": ")[1].split(".")[:2]) for line in errors}
     assert sorted(paths) == [f"{kind}.{i}" for kind in ("event", "link") for i in (1, 2, 3, 4)]
 
 
 @pytest.mark.parametrize(
-    ("source", "complaint"),
+    ("source", "message"),
     [
         ("papr", "papr: no such scenario; did you mean 'paper'?"),
         ("zzz", "zzz: no such scenario; choose from "),
         ("elsewhere/mine.toml", "elsewhere/mine.toml: no such file"),
     ],
 )
-def test_a_scenario_that_is_not_there_gets_a_suggestion(source: str, complaint: str) -> None:
-    (found,) = complaints(source)
-    assert found.startswith(complaint)
+def test_a_missing_scenario_gets_a_suggestion(source: str, message: str) -> None:
+    (error,) = complaints(source)
+    assert error.startswith(message)
 
 
-def test_a_file_names_another_from_its_own_folder_on(
+def test_extends_is_relative_to_the_extending_file(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """From wherever it is read, and whoever names it: each file has its own folder."""
+    """Each file's paths are relative to its own folder, regardless of the working folder."""
     inner, elsewhere = tmp_path / "robots" / "inner", tmp_path / "elsewhere"
     for folder in (inner, elsewhere):
         folder.mkdir(parents=True)
@@ -224,69 +222,69 @@ def test_a_file_names_another_from_its_own_folder_on(
 
 
 @pytest.mark.parametrize(
-    ("named", "complaint"),
+    ("base", "message"),
     [
         ("absent.toml", "{folder}/absent.toml: no such file"),
         ("./", "{folder}: is a folder; expected a TOML file"),
         ("papr", "papr: no such scenario; did you mean 'paper'?"),
     ],
 )
-def test_what_is_extended_and_is_not_there_is_told_with_the_file_that_names_it(
-    named: str, complaint: str, tmp_path: Path
+def test_a_missing_base_is_reported_with_the_extending_file(
+    base: str, message: str, tmp_path: Path
 ) -> None:
     path = tmp_path / "mine.toml"
-    path.write_text(f'extends = "{named}"\n')
-    (found,) = complaints(str(path))
-    assert found == f"{path}: extends: {complaint.format(folder=tmp_path)}"
+    path.write_text(f'extends = "{base}"\n')
+    (error,) = complaints(str(path))
+    assert error == f"{path}: extends: {message.format(folder=tmp_path)}"
 
 
 @pytest.mark.parametrize(
-    ("content", "complaint"),
+    ("content", "message"),
     [
         (b"[run\n", "invalid TOML: "),
         (b"[run]\nseed = 1\nseed = 2\n", "invalid TOML: "),
         (b"description = '\xff'\n", "cannot be read: "),
     ],
 )
-def test_a_file_that_is_no_toml_is_one_line(content: bytes, complaint: str, tmp_path: Path) -> None:
+def test_invalid_toml_gives_a_one_line_error(content: bytes, message: str, tmp_path: Path) -> None:
     path = tmp_path / "mine.toml"
     path.write_bytes(content)
-    (found,) = complaints(str(path))
-    assert found.startswith(f"{path}: {complaint}")
+    (error,) = complaints(str(path))
+    assert error.startswith(f"{path}: {message}")
 
 
-def test_a_byte_order_mark_is_no_part_of_a_scenario(tmp_path: Path) -> None:
-    """Editors of one system put it in front of everything."""
+def test_a_byte_order_mark_is_ignored(tmp_path: Path) -> None:
+    """Some Windows editors write one at the start of every file."""
     marked = tmp_path / "paper.toml"
     marked.write_bytes(codecs.BOM_UTF8 + (SCENARIOS / "paper.toml").read_bytes())
     assert load(str(marked)) == load("paper")
 
 
-def test_a_folder_is_said_to_be_one(tmp_path: Path) -> None:
+def test_a_folder_is_rejected_as_a_scenario(tmp_path: Path) -> None:
     folder = tmp_path / "robot.toml"
     folder.mkdir()
     with pytest.raises(ScenarioError, match=r"robot\.toml: is a folder"):
         load(str(folder))
 
 
-def test_a_name_that_is_not_utf8_is_refused_before_it_is_part_of_a_recording(
+def test_a_file_name_that_is_not_utf8_is_rejected(
     tmp_path: Path,
 ) -> None:
-    strange = Path(os.fsdecode(os.fsencode(tmp_path) + b"/\xff.toml"))
+    path = Path(os.fsdecode(os.fsencode(tmp_path) + b"/\xff.toml"))
     try:
-        strange.write_bytes((SCENARIOS / "paper.toml").read_bytes())
+        path.write_bytes((SCENARIOS / "paper.toml").read_bytes())
     except OSError:
         pytest.skip("this file system has no such names")
-    with pytest.raises(ScenarioError, match="UTF-8") as refused:
-        load(str(strange))
-    assert str(refused.value).isascii()
+    with pytest.raises(ScenarioError, match="UTF-8") as caught:
+        load(str(path))
+    assert str(caught.value).isascii()
 
 
 @pytest.mark.slow
 def test_s3_a_robot_needs_ports_for_all_of_its_boards(tmp_path: Path) -> None:
     path = written(tmp_path, robot(600, "[election]\nenabled = false\n", lumped_delay_ms="600"))
-    found = complaints(path, "rig.base_port=65000")
-    assert f"{path}: rig.base_port: j535 would get port 65536" in found[0]
+    errors = complaints(path, "rig.base_port=65000")
+    assert f"{path}: rig.base_port: j535 would get port 65536" in errors[0]
     assert "base_port" not in complaints(path, "rig.base_port=64935")[0]
 
 
@@ -307,14 +305,14 @@ def test_s3_a_robot_needs_ports_for_all_of_its_boards(tmp_path: Path) -> None:
 def test_one_value_is_changed_by_its_path(
     setting: str, path: tuple[str | int, ...], value: object
 ) -> None:
-    place: Any = json.loads(canonical(load("paper", [setting])))
+    node: Any = json.loads(canonical(load("paper", [setting])))
     for key in path:
-        place = place[key]
-    assert place == value
+        node = node[key]
+    assert node == value
 
 
 @pytest.mark.parametrize("setting", ["board.3.imu=true", "run.seed.low=1", "description.long=x"])
-def test_a_path_that_leads_nowhere_is_one_line(setting: str) -> None:
+def test_an_unknown_key_path_gives_a_one_line_error(setting: str) -> None:
     path = setting.partition("=")[0]
     assert complaints("paper", setting) == [f"--set {setting}: unknown key {path!r}"]
 
@@ -331,28 +329,28 @@ def test_resolved_values_are_in_si_and_whole_ticks() -> None:
     assert knee.lumped_delay_ticks == 20
     assert knee.initial_rad == radians(-8.0)
     assert knee.reference_rad == radians(5.0)
-    # What a user gives per unit of K_p, the servo takes in torque.
+    # The scenario gives K_i as a ratio to K_p; the servo gets the absolute gain.
     assert knee.servo.ki_nm_rad_s == 0.2 * 220.72
     assert scenario.link_names == ("shank", "thigh", "trunk")
 
 
-def test_other_readings_of_the_servo_are_other_scenarios_and_the_default_says_nothing() -> None:
-    usual = load("paper")
-    said = ["board.1.servo.derivative=controlled-variable", "board.1.servo.delay_line=full"]
-    assert load("paper", said).digest == usual.digest
+def test_only_non_default_servo_options_change_the_digest() -> None:
+    default = load("paper")
+    explicit = ["board.1.servo.derivative=controlled-variable", "board.1.servo.delay_line=full"]
+    assert load("paper", explicit).digest == default.digest
     for setting in ("derivative=error", "delay_line=empty"):
-        assert load("paper", [f"board.1.servo.{setting}"]).digest != usual.digest
+        assert load("paper", [f"board.1.servo.{setting}"]).digest != default.digest
     knee = load("paper", ["board.1.servo.derivative=error"]).boards[1].servo
     assert (knee.derives_error, knee.starts_empty) == (True, False)
 
 
-def test_a_link_is_a_slender_rod_unless_it_says_otherwise() -> None:
-    """m l^2 / 12, also with its centre of mass elsewhere than in the middle."""
+def test_a_segment_is_a_slender_rod_by_default() -> None:
+    """The inertia is m l^2 / 12, even if the centre of mass is not in the middle."""
     links = [board.link for board in load("paper", ["board.0.link.com_m=0.1"]).boards]
     expected = [10 * 0.25 / 12, 10 * 0.25 / 12, 30 * 0.25 / 12]
     assert [link.inertia_kg_m2 for link in links] == expected
-    given = load("paper", ["board.0.link.inertia_kg_m2=0.5"]).boards[0].link
-    assert given.inertia_kg_m2 == 0.5
+    explicit = load("paper", ["board.0.link.inertia_kg_m2=0.5"]).boards[0].link
+    assert explicit.inertia_kg_m2 == 0.5
 
 
 def test_the_papers_table_1_is_kept_as_printed() -> None:
@@ -367,8 +365,8 @@ def test_the_papers_table_1_is_kept_as_printed() -> None:
     assert [board.lumped_delay_ticks for board in boards] == [10, 10, 10]
 
 
-def test_s23_the_digest_is_of_what_the_scenario_means(tmp_path: Path) -> None:
-    """Where it came from, how it was written, and where the robot lives say nothing of it."""
+def test_s23_the_digest_depends_only_on_the_resolved_content(tmp_path: Path) -> None:
+    """The file's path, its formatting and the network addresses do not affect the digest."""
     digest = load("paper").digest
     copied = tmp_path / "paper.toml"
     copied.write_text("# mine\n" + PAPER.replace("= 10.0", "= 10.00"), encoding="utf-8")
@@ -380,18 +378,18 @@ def test_s23_the_digest_is_of_what_the_scenario_means(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("links", [1, 5])
-def test_a_body_may_have_any_number_of_links(links: int, tmp_path: Path) -> None:
-    found = load(written(tmp_path, robot(links, f"[election]\nrounds = {max(links - 1, 1)}\n")))
-    assert found.joints == [f"j{i}" for i in range(links)]
-    assert found.name == "mine"
-    assert [board.imu for board in found.boards] == [False] * (links - 1) + [True]
+def test_a_body_may_have_any_number_of_segments(links: int, tmp_path: Path) -> None:
+    scenario = load(written(tmp_path, robot(links, f"[election]\nrounds = {max(links - 1, 1)}\n")))
+    assert scenario.joints == [f"j{i}" for i in range(links)]
+    assert scenario.name == "mine"
+    assert [board.imu for board in scenario.boards] == [False] * (links - 1) + [True]
 
 
 @pytest.mark.parametrize("name", available(emulated=True))
-def test_every_scenario_that_comes_along_is_fine_and_says_what_it_shows(name: str) -> None:
-    found = load(name)
-    assert len(found.description) > 20
-    assert decode(canonical(found)) == found
+def test_every_built_in_scenario_is_valid_and_has_a_description(name: str) -> None:
+    scenario = load(name)
+    assert len(scenario.description) > 20
+    assert decode(canonical(scenario)) == scenario
 
 
 @pytest.mark.parametrize(
@@ -407,7 +405,7 @@ def test_every_scenario_that_comes_along_is_fine_and_says_what_it_shows(name: st
         ),
     ],
 )
-def test_gains_that_are_left_out_follow_from_the_body(
+def test_omitted_gains_are_derived_from_the_body(
     servo: str, gains: tuple[float, float, float, str], tmp_path: Path
 ) -> None:
     link = "link = { name = 'l', mass_kg = 30.0, length_m = 0.5, com_m = 0.25 }"
@@ -415,16 +413,16 @@ def test_gains_that_are_left_out_follow_from_the_body(
     board = load(
         written(tmp_path, f"[election]\nrounds = 1\n{head}[board.servo]\n{servo}\n")
     ).boards[0]
-    found = board.servo
-    assert (found.kp_nm_rad, found.kd_nm_s_rad, found.ki_nm_rad_s, found.heard) == gains
+    actual = board.servo
+    assert (actual.kp_nm_rad, actual.kd_nm_s_rad, actual.ki_nm_rad_s, actual.heard) == gains
 
 
-@pytest.mark.parametrize("told", ["kd_nm_s_rad = 3", "load_stiffness_nm_rad = 50"])
-def test_gains_that_do_not_go_together_are_refused(told: str, tmp_path: Path) -> None:
-    text = robot(1, "").replace("kp_nm_rad = 60\nkd_nm_s_rad = 1", told)
-    key = told.partition(" ")[0]
-    (complaint,) = complaints(written(tmp_path, text))
-    assert f"{key} requires kp_nm_rad" in complaint
+@pytest.mark.parametrize("line", ["kd_nm_s_rad = 3", "load_stiffness_nm_rad = 50"])
+def test_absolute_gains_require_kp(line: str, tmp_path: Path) -> None:
+    text = robot(1, "").replace("kp_nm_rad = 60\nkd_nm_s_rad = 1", line)
+    key = line.partition(" ")[0]
+    (error,) = complaints(written(tmp_path, text))
+    assert f"{key} requires kp_nm_rad" in error
 
 
 def test_a_value_that_is_not_a_number_is_quoted():

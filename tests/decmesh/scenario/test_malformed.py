@@ -1,4 +1,4 @@
-"""Scenario files that nobody means well: one line each, soon, and nothing of theirs on a screen."""
+"""Malformed scenario files fail quickly, with bounded output and no control characters."""
 
 import time
 from collections.abc import Callable
@@ -43,7 +43,7 @@ def boards(count: int) -> str:
         ("[rig]\nname = '../../x'", "rig.name: "),
     ],
 )
-def test_what_is_none_is_refused_at_once(tmp_path: Path, text: str, line: str) -> None:
+def test_a_malformed_file_is_rejected_quickly(tmp_path: Path, text: str, line: str) -> None:
     path = tmp_path / "evil.toml"
     extends = "" if "[[board]]" in text else 'extends = "paper"\n'
     path.write_text(extends + text, encoding="utf-8")
@@ -53,12 +53,12 @@ def test_what_is_none_is_refused_at_once(tmp_path: Path, text: str, line: str) -
     assert time.process_time() - started_s < 5.0
 
 
-def test_as_many_mistakes_are_told_as_somebody_reads(tmp_path: Path) -> None:
+def test_the_number_of_reported_errors_is_limited(tmp_path: Path) -> None:
     path = tmp_path / "evil.toml"
     path.write_text(boards(200).replace("1.0", "-1.0"), encoding="utf-8")
-    with pytest.raises(ScenarioError) as refused:
+    with pytest.raises(ScenarioError) as caught:
         load(str(path))
-    *_, last = lines = str(refused.value).splitlines()
+    *_, last = lines = str(caught.value).splitlines()
     assert len(lines) == COMPLAINTS_MAX + 1
     assert "more errors" in last
 
@@ -74,9 +74,9 @@ def in_key(path: Path) -> list[str]:
 
 
 def in_name(path: Path) -> list[str]:
-    strange = path.with_name(f"{TITLE}.toml")
-    strange.write_text('extends = "paper"\nx = 1\n', encoding="utf-8")
-    return [str(strange)]
+    hostile_path = path.with_name(f"{TITLE}.toml")
+    hostile_path.write_text('extends = "paper"\nx = 1\n', encoding="utf-8")
+    return [str(hostile_path)]
 
 
 def in_setting(_path: Path) -> list[str]:
@@ -84,14 +84,14 @@ def in_setting(_path: Path) -> list[str]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("where", [in_file, in_key, in_name, in_setting])
+@pytest.mark.parametrize("make_arguments", [in_file, in_key, in_name, in_setting])
 def test_no_control_character_reaches_the_terminal(
-    tmp_path: Path, where: Callable[[Path], list[str]]
+    tmp_path: Path, make_arguments: Callable[[Path], list[str]]
 ) -> None:
-    words = where(tmp_path / "evil.toml")
-    for more in ([], ["--json"]):
-        done = decmesh("check", *words, *more)
-        assert done.returncode == ExitCode.BAD_INPUT
-        told = done.stdout + done.stderr
-        assert told.replace("\n", "").isprintable(), ascii(told)
-        assert "owned" in told or "red" in told
+    argv = make_arguments(tmp_path / "evil.toml")
+    for options in ([], ["--json"]):
+        process = decmesh("check", *argv, *options)
+        assert process.returncode == ExitCode.BAD_INPUT
+        output = process.stdout + process.stderr
+        assert output.replace("\n", "").isprintable(), ascii(output)
+        assert "owned" in output or "red" in output

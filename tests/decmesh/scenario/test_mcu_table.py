@@ -21,8 +21,8 @@ def test_cortex_m_is_the_paper_robot(monkeypatch):
 
 def test_only_an_emulated_board_switches_to_portable_arithmetic():
     scenario = load("paper", [KNEE])
-    found = [board_config(scenario, joint).arithmetic for joint in scenario.joints]
-    assert found == ["libm", "portable", "libm"]
+    arithmetics = [board_config(scenario, joint).arithmetic for joint in scenario.joints]
+    assert arithmetics == ["libm", "portable", "libm"]
 
 
 def test_the_digest_covers_the_content_of_an_elf_but_not_its_path(tmp_path):

@@ -1,4 +1,4 @@
-"""Who stands on whom in a scenario file, and what is said of what cannot stand."""
+"""The `parent` keys of a scenario: the resulting structure, and its errors."""
 
 from pathlib import Path
 
@@ -18,8 +18,8 @@ def complaints(*overrides: str, source: str = "two-arms") -> list[str]:
     return str(caught.value).splitlines()
 
 
-def test_a_board_stands_on_the_one_before_unless_it_says_otherwise() -> None:
-    """So a chain says nothing, and means the same as ever when it says it all."""
+def test_the_default_parent_is_the_previous_board() -> None:
+    """Naming the default parents explicitly does not change the digest."""
     assert load("two-arms").structure.parents == (GROUND, 0, 1, 2, 3, 2, 5)
     named = ["board.0.parent=ground", "board.1.parent=ankle", "board.2.parent=knee"]
     assert load("paper", named).digest == load("paper").digest
@@ -43,8 +43,8 @@ def test_invalid_structure_is_one_line_with_key_and_fix(setting: str, facts: lis
     assert all(fact in line for fact in facts)
 
 
-def test_a_board_has_as_many_neighbours_as_its_frames_can_name(tmp_path: Path) -> None:
-    """Five poles on one."""
+def test_too_many_neighbours_are_rejected(tmp_path: Path) -> None:
+    """Five segments stand on one, which exceeds the limit of four neighbours."""
     board = (
         '[[board]]\njoint = "{0}"\ncontrols = "link-orientation"\nimu = true\n{1}'
         '[board.link]\nname = "{0}"\nmass_kg = 1.0\nlength_m = 0.5\ncom_m = 0.2\n'
@@ -57,11 +57,11 @@ def test_a_board_has_as_many_neighbours_as_its_frames_can_name(tmp_path: Path) -
     assert "limit is 4" in line
 
 
-def test_links_go_where_boards_have_a_cable() -> None:
-    """`hip-right_shoulder` is one; the two arms have none between them."""
+def test_links_exist_only_between_parent_and_child() -> None:
+    """`hip-right_shoulder` is a link, but there is none between the two arms."""
     cut = 'event=[{do="cut", at_s=1.0, link="hip-right_shoulder"}]'
     (event,) = load("two-arms", [cut]).events
     assert event.command.pairs == ((2, 5), (5, 2))  # type: ignore[union-attr]
-    wrong = 'event=[{do="cut", at_s=1.0, link="left_elbow-right_shoulder"}]'
-    (line,) = complaints(wrong)
+    invalid = 'event=[{do="cut", at_s=1.0, link="left_elbow-right_shoulder"}]'
+    (line,) = complaints(invalid)
     assert line.startswith(f"{FILE}: event.0.link: left_elbow and right_shoulder ")

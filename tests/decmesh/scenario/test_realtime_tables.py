@@ -1,4 +1,4 @@
-"""Realtime mode in a scenario: what is refused, what it becomes; lockstep knows nothing."""
+"""The realtime settings of a scenario: resolved values, conflicts, and no effect in lockstep."""
 
 import pytest
 
@@ -9,8 +9,8 @@ from protocol.robot.scenario import ScenarioError
 REALTIME = "run.mode=realtime"
 
 
-def test_a_scenario_of_lockstep_has_nothing_of_it() -> None:
-    """So its digest, and every frame of it, is what it was before there was another mode."""
+def test_a_lockstep_scenario_has_no_realtime_settings() -> None:
+    """Realtime keys change neither its digest nor its frames."""
     plain = load("paper")
     assert load("paper", ["realtime.rate_hz=100", "board.0.rate_hz=250"]).digest == plain.digest
     assert cadence_of(plain) is None
@@ -18,8 +18,8 @@ def test_a_scenario_of_lockstep_has_nothing_of_it() -> None:
 
 
 def test_rates_become_whole_ticks() -> None:
-    found = cadence_of(load("paper", [REALTIME, "board.2.rate_hz=250"]))
-    assert found == Cadence(
+    cadence = cadence_of(load("paper", [REALTIME, "board.2.rate_hz=250"]))
+    assert cadence == Cadence(
         ticks_per_period=(2, 2, 4),
         ticks_per_round=8,
         settle_ticks=500,
@@ -39,7 +39,7 @@ def test_a_pace_is_kept() -> None:
 
 
 @pytest.mark.parametrize(
-    ("settings", "complaint"),
+    ("settings", "message"),
     [
         (["realtime.rate_hz=300"], "realtime.rate_hz: a period of 3.333 ms at 300 Hz is not"),
         (["realtime.rate_hz=2000"], "realtime.rate_hz: a period of 0.5 ms at 2000 Hz is not"),
@@ -53,17 +53,17 @@ def test_a_pace_is_kept() -> None:
         (["run.pace=1"], "run.pace: realtime"),
     ],
 )
-def test_what_does_not_go_together_is_refused(settings: list[str], complaint: str) -> None:
-    with pytest.raises(ScenarioError) as refused:
+def test_conflicting_realtime_settings_are_rejected(settings: list[str], message: str) -> None:
+    with pytest.raises(ScenarioError) as caught:
         load("paper", [REALTIME, *settings])
-    assert complaint in str(refused.value)
+    assert message in str(caught.value)
 
 
-def test_all_complaints_come_at_once() -> None:
-    with pytest.raises(ScenarioError) as refused:
+def test_all_errors_are_reported_together() -> None:
+    with pytest.raises(ScenarioError) as caught:
         load("paper", [REALTIME, "board.0.rate_hz=300", "board.2.rate_hz=700", "run.pace=2"])
-    assert len(str(refused.value).splitlines()) == 3
+    assert len(str(caught.value).splitlines()) == 3
 
 
-def test_in_lockstep_rates_are_not_looked_at() -> None:
+def test_rates_are_ignored_in_lockstep() -> None:
     assert load("paper", ["realtime.rate_hz=300"]) == load("paper")

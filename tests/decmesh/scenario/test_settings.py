@@ -1,4 +1,4 @@
-"""Settings: a key leads to one value, or to the same value of several entries of a list."""
+"""Overrides by dotted key, for one value or for several entries of a list."""
 
 from typing import Any
 
@@ -24,19 +24,19 @@ def changed(*settings: str) -> dict[str, Any]:
     return tree
 
 
-def test_a_board_is_called_by_its_joint_or_its_number() -> None:
+def test_a_board_is_selected_by_joint_or_index() -> None:
     by_name, by_number = changed("board.hip.servo.kp=3"), changed("board.1.servo.kp=3")
     assert by_name == by_number
     assert by_name["board"][1]["servo"] == {"kp": 3}
     assert by_name["board"][0] == body()["board"][0]
 
 
-def test_a_star_is_every_board() -> None:
+def test_a_wildcard_selects_every_board() -> None:
     boards = changed("board.*.imu=true", "board.*.servo.kp=3")["board"]
     assert [(board["imu"], board["servo"]["kp"]) for board in boards] == [(True, 3)] * 2
 
 
-def test_events_are_called_by_what_they_do() -> None:
+def test_events_are_selected_by_type() -> None:
     forces = [event.get("force_n") for event in changed("event.push.force_n=9")["event"]]
     assert forces == [9, None, 9]
 
@@ -49,20 +49,22 @@ def test_events_are_called_by_what_they_do() -> None:
         ("link.ankle-hip.loss=0.2", {"link": "ankle-hip", "loss": 0.2}),
     ],
 )
-def test_what_is_set_of_a_link_goes_over_what_the_file_says(setting: str, added: Any) -> None:
+def test_a_link_setting_is_appended_after_those_of_the_file(setting: str, added: Any) -> None:
     assert changed(setting)["link"] == [*body()["link"], added]
     assert changed("link.0.loss=0.2")["link"] == [{"link": "ankle-hip", "loss": 0.2}]
 
 
-def test_links_of_a_scenario_without_any_can_be_made_bad_one_value_after_the_other() -> None:
-    found = load("paper", ["link.loss=0.2", "link.knee-hip.loss=0.5", "link.knee-hip.delay_ms=3"])
-    assert found.standing_link(0, 1).loss == found.standing_link(1, 0).loss == 0.2
-    assert found.standing_link(1, 2)[:1] == found.standing_link(2, 1)[:1] == (0.5,)
-    assert found.standing_link(2, 1).delay_ticks == 3
+def test_link_settings_accumulate_without_a_link_table() -> None:
+    scenario = load(
+        "paper", ["link.loss=0.2", "link.knee-hip.loss=0.5", "link.knee-hip.delay_ms=3"]
+    )
+    assert scenario.standing_link(0, 1).loss == scenario.standing_link(1, 0).loss == 0.2
+    assert scenario.standing_link(1, 2)[:1] == scenario.standing_link(2, 1)[:1] == (0.5,)
+    assert scenario.standing_link(2, 1).delay_ticks == 3
 
 
 @pytest.mark.parametrize(
-    ("setting", "instead"),
+    ("setting", "suggestion"),
     [
         ("board.hipp.imu=true", "; did you mean 'hip'?"),
         ("event.tilt.at_s=1", "; choose from push, cut"),
@@ -71,14 +73,12 @@ def test_links_of_a_scenario_without_any_can_be_made_bad_one_value_after_the_oth
         ("run.seed.low=1", ""),
     ],
 )
-def test_a_key_that_leads_nowhere_is_one_line_with_what_there_is(
-    setting: str, instead: str
-) -> None:
+def test_an_unknown_key_gives_one_line_with_a_suggestion(setting: str, suggestion: str) -> None:
     key = setting.partition("=")[0]
-    assert list(change(body(), setting)) == [f"--set {setting}: unknown key {key!r}{instead}"]
+    assert list(change(body(), setting)) == [f"--set {setting}: unknown key {key!r}{suggestion}"]
 
 
-def test_a_link_that_there_is_not_is_named() -> None:
+def test_an_unknown_joint_in_a_link_is_named() -> None:
     with pytest.raises(ScenarioError, match="joint 'elbow'"):
         load("paper", ["link.knee-elbow.loss=0.1"])
 

@@ -1,4 +1,4 @@
-"""Steps of the integration: chosen or refused when a scenario is read, by the key at fault."""
+"""Integration substeps are chosen or validated on loading; errors name the responsible key."""
 
 import pytest
 from msgspec.structs import replace
@@ -50,10 +50,10 @@ def complaint(*settings: str) -> str:
         ),
     ],
 )
-def test_too_few_steps_are_refused_by_the_key_at_fault_and_what_would_do(
+def test_too_few_substeps_are_rejected_with_the_key_and_the_minimum(
     settings: list[str], key: str, value: str
 ) -> None:
-    """What it says would do does, and one less does not."""
+    """The recommended number of substeps is accepted, and one less is rejected."""
     line = complaint(*settings)
     assert line.startswith(f"{key}: {value} within ")
     needed = int(line.partition("run.substeps=")[2].split()[0])
@@ -62,26 +62,26 @@ def test_too_few_steps_are_refused_by_the_key_at_fault_and_what_would_do(
 
 
 @pytest.mark.parametrize("settings", [[], [DAMPER]])
-def test_auto_is_the_least_that_is_accepted_and_a_number_in_the_recording(
+def test_auto_resolves_to_the_minimum_number_of_substeps(
     settings: list[str],
 ) -> None:
-    """So the scenario means the same, and has the same digest, as one that says the number."""
+    """The digest therefore equals that of a scenario that specifies the number."""
     chosen = load("paper", [*settings, "run.substeps=auto"])
     assert chosen.digest == load("paper", [*settings, f"run.substeps={chosen.run.substeps}"]).digest
     assert chosen.run.substeps == (7 if settings else 1)
 
 
 @pytest.mark.parametrize("substeps", ["auto", str(SUBSTEPS_MAX)])
-def test_what_no_number_of_steps_follows_is_refused(substeps: str) -> None:
+def test_dynamics_too_fast_for_any_substeps_are_rejected(substeps: str) -> None:
     line = complaint("board.1.passive.damping_nm_s_rad=1e7", f"run.substeps={substeps}")
     assert line.startswith("board.1.passive.damping_nm_s_rad: 1e+07 moves the knee")
     assert f"{SUBSTEPS_MAX}; reduce run.tick_ms" in line
 
 
 @pytest.mark.parametrize("name", available(emulated=True))
-def test_the_scenarios_that_come_along_need_no_more_steps_than_they_have(name: str) -> None:
-    written = load(name)
-    assert load(name, ["run.substeps=auto"]).digest == written.digest
+def test_built_in_scenarios_use_the_minimum_substeps(name: str) -> None:
+    scenario = load(name)
+    assert load(name, ["run.substeps=auto"]).digest == scenario.digest
 
 
 @pytest.mark.parametrize(
@@ -96,8 +96,8 @@ def test_substeps_are_a_number_or_auto(substeps: str, message: str) -> None:
     assert complaint(f"run.substeps={substeps}") == message
 
 
-def test_a_body_that_hangs_is_not_judged() -> None:
-    """It is not near upright, where the body is looked at; and no file can say that it hangs."""
+def test_a_hanging_body_is_not_checked() -> None:
+    """The check linearises around upright. No scenario file can describe a hanging body."""
     coarse = load("paper", [DAMPER, "run.substeps=7"])
     coarse = replace(coarse, run=replace(coarse.run, substeps=1))
     with pytest.raises(ScenarioError, match="substeps=7 "):

@@ -1,4 +1,4 @@
-"""Stimulus files as common tools save them, and force files as written."""
+"""Stimulus files in the formats of common tools, and the scaling of force files."""
 
 import gzip
 
@@ -106,9 +106,9 @@ def test_a_force_file_applies_as_written(tmp_path, values):
 
 def test_released_force_waveforms_resolve_as_before(tmp_path):
     for values, keys in (((0, 1, 0), ""), ((0, 50, 0), ", normalise=true")):
-        found = scenario(tmp_path, values, keys=keys)
-        assert found.events[0].command.stimulus == Points(0.1, (0.0, 1.0, 0.0))
-        assert not list(stimulus_notes(found))
+        resolved = scenario(tmp_path, values, keys=keys)
+        assert resolved.events[0].command.stimulus == Points(0.1, (0.0, 1.0, 0.0))
+        assert not list(stimulus_notes(resolved))
 
 
 def test_offsets_and_scales_are_reported(tmp_path):
@@ -138,8 +138,8 @@ def test_a_study_reports_each_note_once(tmp_path):
     scenario(tmp_path, (0, 2, 0))
     notes = []
     folder = study_folder(tmp_path / "out", "study")
-    with LocalPool(SCENARIO_RUNS.work) as crew, Journal(folder) as journal:
-        sweep, source = Sweep(SCENARIO_RUNS, journal, crew), str(tmp_path / "s.toml")
+    with LocalPool(SCENARIO_RUNS.work) as pool, Journal(folder) as journal:
+        sweep, source = Sweep(SCENARIO_RUNS, journal, pool), str(tmp_path / "s.toml")
         study = Study(source, ["run.duration_s=0.01"], sweep, seeds=2, on_note=notes.append)
         study.run([{"event.0.forward_n": "3"}, {"event.0.forward_n": "4"}])
     first, second = notes

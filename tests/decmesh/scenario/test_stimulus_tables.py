@@ -1,4 +1,4 @@
-"""Stimuli in a scenario: what they become, and what is wrong with them."""
+"""The stimulus tables of a scenario: their resolved commands and their errors."""
 
 from math import pi, radians
 from pathlib import Path
@@ -19,9 +19,9 @@ def event(*keys: str) -> str:
 
 
 def resolved(*keys: str) -> Command:
-    (found,) = load("paper", [event(*keys)]).events
-    assert found.tick == 1000
-    return found.command
+    (scheduled,) = load("paper", [event(*keys)]).events
+    assert scheduled.tick == 1000
+    return scheduled.command
 
 
 def complaint(source: str | Path, *keys: str) -> str:
@@ -31,17 +31,17 @@ def complaint(source: str | Path, *keys: str) -> str:
     return line
 
 
-def test_a_tilt_has_a_size_and_a_stimulus() -> None:
+def test_a_support_motion_resolves_to_an_amplitude_and_a_stimulus() -> None:
     command = resolved("do='tilt'", "peak_to_peak_deg=2", PRTS)
     assert command == Tilt(radians(2.0), Prts(80, 0.25, 1, 0.01, 0))
-    both = "stimulus={kind='prts', states=242, state_s=0.5, cycles=3, rise_s=0.02, seed=7}"
-    command = resolved("do='translation'", "peak_to_peak_m=-0.1", both)
+    all_keys = "stimulus={kind='prts', states=242, state_s=0.5, cycles=3, rise_s=0.02, seed=7}"
+    command = resolved("do='translation'", "peak_to_peak_m=-0.1", all_keys)
     assert command == Translation(-0.1, Prts(242, 0.5, 3, 0.02, 7))
 
 
 @pytest.mark.parametrize("states", [80, 242])
-def test_of_a_prts_its_velocity_may_be_given(states: int) -> None:
-    """Both printed ones are of a degree from peak to peak."""
+def test_a_prts_can_be_specified_by_its_velocity(states: int) -> None:
+    """Both published velocities correspond to 1° peak to peak."""
     deg_s = {80: 0.4444, 242: 0.23529}[states]
     stimulus = f"stimulus={{kind='prts', states={states}}}"
     command = resolved("do='tilt'", f"velocity_deg_s={deg_s}", stimulus)
@@ -49,7 +49,7 @@ def test_of_a_prts_its_velocity_may_be_given(states: int) -> None:
     assert command.size_rad == pytest.approx(radians(1.0), rel=2e-4)
 
 
-def test_ways_out_take_their_time_or_have_their_velocity() -> None:
+def test_a_single_movement_takes_a_duration_or_a_velocity() -> None:
     for out in ("out_s=2", "out_s=2.0, hold_s=0.5"):
         command = resolved(
             "do='tilt'", "peak_to_peak_deg=3", f"stimulus={{kind='raised-cosine', {out}}}"
@@ -67,7 +67,7 @@ def test_ways_out_take_their_time_or_have_their_velocity() -> None:
     assert max(rates) * 0.1 == pytest.approx(0.2, rel=1e-4)
 
 
-def test_sines_have_one_amplitude_or_one_velocity() -> None:
+def test_sines_share_an_amplitude_or_a_velocity() -> None:
     command = resolved("do='tilt'", "peak_to_peak_deg=1", SINES)
     assert command == Tilt(radians(1.0), Sines((0.5, 1.0), (), 5.0, 1.0, 0))
     command = resolved("do='tilt'", "velocity_deg_s=1", SINES)
@@ -82,7 +82,7 @@ def test_sines_have_one_amplitude_or_one_velocity() -> None:
     assert speeds == pytest.approx([radians(1.0)] * 2)
 
 
-def test_a_wrench_acts_on_the_centre_of_mass_or_where_it_is_said() -> None:
+def test_a_wrench_acts_at_the_centre_of_mass_by_default() -> None:
     shape = "stimulus={kind='raised-cosine', out_s=0.5, hold_s=0}"
     command = resolved("do='wrench'", "segment='trunk'", "forward_n=20", shape)
     assert command == Wrench(2, 0.25, 20.0, 0.0, 0.0, RaisedCosine(0.5, 0.0))
@@ -126,7 +126,7 @@ def test_a_wrench_acts_on_the_centre_of_mass_or_where_it_is_said() -> None:
         (("do='wrench'", "segment='arm'", "up_n=1", PRTS), "segment: unknown segment 'arm'"),
     ],
 )
-def test_what_does_not_go_together_is_told_with_its_key(keys: tuple[str, ...], line: str) -> None:
+def test_a_conflict_is_reported_with_its_key(keys: tuple[str, ...], line: str) -> None:
     assert line in complaint("paper", *keys)
 
 
@@ -140,13 +140,13 @@ def written(folder: Path, content: str) -> Path:
 FILE = "stimulus={kind='file', file='mine.csv'}"
 
 
-def test_a_file_is_read_once_and_its_numbers_are_in_the_scenario(tmp_path: Path) -> None:
+def test_the_values_of_a_file_are_stored_in_the_scenario(tmp_path: Path) -> None:
     path = written(tmp_path, "time_s,tilt_deg,way_mm\n0,1,0\n0.1,3,5\n0.2,2.5,-5\n")
     scenario = load(str(path), [event("do='tilt'", FILE)])
     (tmp_path / "mine.csv").unlink()
-    (found,) = decode(canonical(scenario)).events
-    assert isinstance(found.command, Tilt)
-    size_rad, stimulus = found.command.size_rad, found.command.stimulus
+    (scheduled,) = decode(canonical(scenario)).events
+    assert isinstance(scheduled.command, Tilt)
+    size_rad, stimulus = scheduled.command.size_rad, scheduled.command.stimulus
     assert size_rad == pytest.approx(radians(2.0))
     assert isinstance(stimulus, Points)
     assert stimulus.interval_s == pytest.approx(0.1)
@@ -154,17 +154,17 @@ def test_a_file_is_read_once_and_its_numbers_are_in_the_scenario(tmp_path: Path)
     assert moved_rad == pytest.approx([0.0, radians(2.0), radians(1.5)])
 
 
-def test_a_column_is_chosen_and_made_larger(tmp_path: Path) -> None:
+def test_a_column_can_be_selected_and_scaled(tmp_path: Path) -> None:
     path = written(tmp_path, "time_s,tilt_deg,way_mm\n0,1,0\n0.1,3,5\n0.2,2.5,-5\n")
     keys = "stimulus={kind='file', file='mine.csv', column='way_mm'}"
-    (found,) = load(str(path), [event("do='translation'", keys)]).events
-    assert isinstance(found.command, Translation)
-    assert found.command.size_m == pytest.approx(0.01)
+    (scheduled,) = load(str(path), [event("do='translation'", keys)]).events
+    assert isinstance(scheduled.command, Translation)
+    assert scheduled.command.size_m == pytest.approx(0.01)
     larger = event("do='translation'", "peak_to_peak_m=0.2", keys)
-    (found,) = load(str(path), [larger]).events
-    assert isinstance(found.command, Translation)
-    assert found.command.size_m == 0.2
-    assert found.command.stimulus.at(0.1).value == pytest.approx(0.5)
+    (scheduled,) = load(str(path), [larger]).events
+    assert isinstance(scheduled.command, Translation)
+    assert scheduled.command.size_m == 0.2
+    assert scheduled.command.stimulus.at(0.1).value == pytest.approx(0.5)
 
 
 @pytest.mark.parametrize(
@@ -182,13 +182,11 @@ def test_a_column_is_chosen_and_made_larger(tmp_path: Path) -> None:
         ("time_s,tilt\n0,1\n0.1,2\n", "_deg or _rad"),
     ],
 )
-def test_a_file_that_cannot_be_used_is_told_with_its_line(
-    tmp_path: Path, content: str, line: str
-) -> None:
+def test_an_invalid_file_is_reported_with_its_line(tmp_path: Path, content: str, line: str) -> None:
     assert line in complaint(written(tmp_path, content), "do='tilt'", FILE)
 
 
-def test_a_file_that_is_not_there_and_a_column_that_it_has_not(tmp_path: Path) -> None:
+def test_a_missing_file_a_missing_column_and_a_velocity_are_rejected(tmp_path: Path) -> None:
     path = written(tmp_path, "time_s,tilt_deg\n0,1\n0.1,2\n")
     other = FILE.replace("mine", "yours")
     assert "yours.csv not found in" in complaint(path, "do='tilt'", other)

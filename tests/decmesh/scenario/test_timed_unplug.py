@@ -10,7 +10,7 @@ from protocol.robot.scenario import ScenarioError
 UNPLUG = "event=[{at_s=3.0, do='unplug', joint='hip', duration_s=2.0}]"
 
 
-def test_it_resolves_to_the_same_scenario_as_two_events():
+def test_a_timed_unplug_resolves_like_two_events():
     assert load("hotplug", [UNPLUG]).digest == load("hotplug", []).digest
 
 
@@ -19,7 +19,7 @@ def test_start_and_duration_can_be_set_independently():
     assert [(e.tick, e.command) for e in scenario.events] == [(1000, Unplug(2)), (1250, Plug(2))]
 
 
-def test_it_may_outlast_the_run():
+def test_a_timed_unplug_may_outlast_the_run():
     scenario = load("hotplug", [UNPLUG, "run.duration_s=5"])
     assert [event.command for event in scenario.events] == [Unplug(2)]
 
@@ -51,12 +51,12 @@ def test_robot_do_moves_like_the_scenario():
 
 
 @pytest.mark.parametrize(
-    ("what", "keys"), [("unplug", {"joint": "hip"}), ("cut", {"link": "knee-hip"})]
+    ("kind", "keys"), [("unplug", {"joint": "hip"}), ("cut", {"link": "knee-hip"})]
 )
-def test_robot_do_accepts_a_fault_that_outlasts_the_run(what, keys):
+def test_robot_do_accepts_a_fault_that_outlasts_the_run(kind, keys):
     robot = decmesh.Robot("paper", set={"run.duration_s": 0.05})
     robot.step(40)
-    robot.do(what, duration_s=0.02, **keys)
+    robot.do(kind, duration_s=0.02, **keys)
 
 
 def test_a_rejected_plug_does_not_replace_the_segment():
