@@ -81,15 +81,15 @@ def __getattr__(name: str) -> Any:
     if name in controller.__all__:
         return getattr(controller, name)
     _require(NAMES)
-    from decmesh.api import names  # noqa: PLC0415 - whose it is had to be known first
+    from decmesh.api import names  # noqa: PLC0415 - only after the check
 
-    found = globals()[name] = getattr(names, name)
-    return found
+    value = globals()[name] = getattr(names, name)
+    return value
 
 
 def _require(packages: tuple[str, ...]) -> None:
-    for package, place in strangers(packages).items():
-        raise ImportError(complaint(package, place))
+    for package, location in strangers(packages).items():
+        raise ImportError(complaint(package, location))
 
 
 def __dir__() -> list[str]:

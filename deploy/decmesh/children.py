@@ -1,10 +1,11 @@
-"""Child processes of a launcher: what they say, when they end, and that they do.
+"""Supervision of a launcher's child processes: start them, read their output, stop them.
 
-Rule 1: a child is over when its process has ended. Whoever it has started may go on, and hold the
-        pipe that it said things through; nobody waits for that pipe to close.
-Rule 2: every child has a pipe from here as its standard input. When this process ends, however it
-        does, the pipe closes and the child stops by itself.
-Rule 3: one thread. Lines are read by whoever waits, so a stop comes between two of them.
+1. A child has finished when its process has exited. Its own children may outlive it and keep its
+   output pipe open, so nothing waits for that pipe to close.
+2. Every child's standard input is a pipe from this process. The pipe closes when this process exits
+   for any reason, and the child then stops by itself.
+3. There is only one thread. Output is read by the calls that wait, so a stop signal takes effect
+   between two lines.
 """
 
 import os
@@ -21,32 +22,32 @@ import psutil
 from protocol.process.stop_signals import signals_deferred
 
 STOP_PATIENCE_S = 1.5
-"""How long children may take to go by themselves before they are killed."""
+"""Time for children to exit after SIGTERM before they are killed."""
 POLL_S = 0.02
 PIPES = 3
-"""Descriptors of each child."""
+"""File descriptors per child."""
 READ_BYTES = 1 << 16
 LINE_BYTES_MAX = 1 << 16
-"""A longer line is shown in parts."""
+"""A longer line is delivered in parts."""
 REST_BYTES_MAX = 1 << 20
-"""Read of a child that has ended: as much as a pipe holds, and more than it ever does."""
+"""Limit on the output read after a child has exited. It covers a full pipe."""
 
 UseLine = Callable[[str], None]
 
 
 class ChildOutput:
-    """What comes through one pipe of one child, line by line."""
+    """A line reader for one output pipe of a child."""
 
-    def __init__(self, stream: IO[bytes], use: UseLine) -> None:
+    def __init__(self, stream: IO[bytes], on_line: UseLine) -> None:
         self.stream = stream
         self.ended = False
-        """Nobody can write to it any more."""
-        self._use = use
+        """Whether all writers have closed the pipe."""
+        self._use = on_line
         self._part = b""
         os.set_blocking(stream.fileno(), False)
 
     def read(self) -> int:
-        """Use the lines that are there; how many bytes that was."""
+        """Pass the available lines to the callback. Return the number of bytes read."""
         try:
             content = os.read(self.stream.fileno(), READ_BYTES)
         except BlockingIOError:
@@ -63,7 +64,7 @@ class ChildOutput:
         return len(content)
 
     def flush(self) -> None:
-        """Use what came without an end of line."""
+        """Pass an unterminated line, if there is one, to the callback."""
         part, self._part = self._part, b""
         if part:
             self._tell(part)
@@ -73,27 +74,27 @@ class ChildOutput:
 
 
 class Child(NamedTuple):
-    """One process, and where its words come from."""
+    """A child process and the readers of its output pipes."""
 
     process: subprocess.Popen[bytes]
     outputs: tuple[ChildOutput, ...]
 
     def helpers(self) -> list[str]:
-        """Processes of its own that it has left behind, as far as they are known."""
-        found = []
+        """Return "PID (name)" for each other process that is visible in the child's session."""
+        descriptions = []
         with suppress(OSError, psutil.Error):
-            for number in psutil.pids():
+            for pid in psutil.pids():
                 with suppress(OSError, psutil.Error):
-                    if os.getsid(number) == self.process.pid != number:
-                        found.append(f"{number} ({psutil.Process(number).name()})")
-        return found
+                    if os.getsid(pid) == self.process.pid != pid:
+                        descriptions.append(f"{pid} ({psutil.Process(pid).name()})")
+        return descriptions
 
 
 class Children:
-    """Processes by their names. A context: on leaving it, every one of them is gone."""
+    """A context manager for named child processes. It stops all of them on exit."""
 
-    def __init__(self, tell: UseLine) -> None:
-        self.tell = tell
+    def __init__(self, log: UseLine) -> None:
+        self.tell = log
         self.named: dict[str, Child] = {}
         self._selector = selectors.DefaultSelector()
 
@@ -127,17 +128,19 @@ class Children:
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE if on_error else None,
             env=env,
-            start_new_session=True,  # A Ctrl-C is for the launcher; it stops its children.
+            start_new_session=True,  # Only the launcher gets Ctrl-C; it stops its children.
         )
         pipes = (process.stdout, on_line), (process.stderr, on_error)
-        outputs = tuple(ChildOutput(stream, use) for stream, use in pipes if stream and use)
+        outputs = tuple(
+            ChildOutput(stream, callback) for stream, callback in pipes if stream and callback
+        )
         self.named[name] = Child(process, outputs)
         for output in outputs:
             self._selector.register(output.stream, selectors.EVENT_READ, output)
         return process.pid
 
     def ended(self, name: str) -> int | None:
-        """The exit code of a process that has ended, once all that it said is used."""
+        """Return a child's exit code after reading its last output, or None if it is running."""
         child = self.named[name]
         code = child.process.poll()
         if code is not None:
@@ -145,37 +148,42 @@ class Children:
         return code
 
     def say(self, name: str, line: str) -> None:
-        """Say a line to a process, if it still listens."""
+        """Write a line to a child's standard input. A closed pipe is ignored."""
         stdin = self.named[name].process.stdin
         assert stdin is not None
         with suppress(OSError, ValueError):
             os.write(stdin.fileno(), f"{line}\n".encode())
 
-    def listen(self, patience_s: float = POLL_S) -> None:
-        """Use what processes say; wait so long for something."""
-        for key, _ in self._selector.select(patience_s):
+    def listen(self, timeout_s: float = POLL_S) -> None:
+        """Wait up to the timeout for output from any child, and pass it to the callbacks."""
+        for key, _ in self._selector.select(timeout_s):
             output: ChildOutput = key.data
             if output.stream.closed:
-                continue  # What another one said has made us forget it.
-            with signals_deferred:  # What has been taken from a pipe is nowhere else.
+                continue  # The callback for another child's output has removed this child.
+            with signals_deferred:  # An interruption would lose the bytes already read.
                 output.read()
             if output.ended:
                 self._selector.unregister(output.stream)
 
-    def wait(self, name: str, patience_s: float) -> int | None:
-        """Wait for the end of one, while all are listened to; None if it takes too long."""
-        deadline_s = time.monotonic() + patience_s
+    def wait(self, name: str, timeout_s: float) -> int | None:
+        """Wait for a child to exit while reading the output of all children.
+
+        Return its exit code, or None on timeout.
+        """
+        deadline_s = time.monotonic() + timeout_s
         while (code := self.ended(name)) is None and time.monotonic() < deadline_s:
             self.listen()
         return code
 
     def forget(self, name: str) -> None:
-        """Have done with a process that has ended; whom it left behind is reported."""
+        """Remove a child that has exited, and report any processes that it left running."""
         child = self.named.pop(name)
         self._read_rest(child)
         if not all(output.ended for output in child.outputs):
-            who = ", ".join(child.helpers()) or "a child process"
-            self.tell(f"{name} exited and left {who} running; stop it manually if it is not needed")
+            orphans = ", ".join(child.helpers()) or "a child process"
+            self.tell(
+                f"{name} exited and left {orphans} running; stop it manually if it is not needed"
+            )
         for output in child.outputs:
             output.flush()
             with suppress(KeyError):
@@ -186,15 +194,15 @@ class Children:
 
     @staticmethod
     def _read_rest(child: Child) -> None:
-        """Use what a process said before it ended: that is in its pipes already."""
+        """Read the output that an exited child left in its pipes."""
         for output in child.outputs:
-            rest = REST_BYTES_MAX
-            while not output.ended and rest > 0 and (count := output.read()):
-                rest -= count
+            remaining = REST_BYTES_MAX
+            while not output.ended and remaining > 0 and (count := output.read()):
+                remaining -= count
 
 
 def end(processes: Sequence[subprocess.Popen[Any]]) -> None:
-    """End processes: ask all, and kill those that take too long."""
+    """Terminate processes, and kill those that have not exited after `STOP_PATIENCE_S`."""
     deadline = time.monotonic() + STOP_PATIENCE_S
     for process in processes:
         if process.poll() is None:

@@ -18,16 +18,16 @@ class FailedError(Exception):
         self.code = code
 
 
-def write_failure(place: Path | str, error: OSError, option: str = "--out") -> FailedError:
+def write_failure(path: Path | str, error: OSError, option: str = "--out") -> FailedError:
     """Describe a failed write by its path, its cause and the option that selects the path."""
-    line = f"cannot write to {place}: {error.strerror or error}; choose another {option}"
+    line = f"cannot write to {path}: {error.strerror or error}; choose another {option}"
     return FailedError(ExitCode.NO_OUTPUT, line)
 
 
 @contextmanager
-def writing(place: Path, option: str = "--out") -> Iterator[None]:
+def writing(path: Path, option: str = "--out") -> Iterator[None]:
     """Turn an OSError into a one-line `FailedError` that names the path and its option."""
     try:
         yield
     except OSError as error:
-        raise write_failure(place, error, option) from error
+        raise write_failure(path, error, option) from error

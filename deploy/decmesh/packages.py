@@ -1,6 +1,6 @@
-"""Whether the packages that Python finds under our names are those of decmesh.
+"""Detection of other modules that shadow decmesh's top-level packages.
 
-Rule: nothing of a stranger's package is executed to find out.
+The check never executes any code of the shadowing module.
 """
 
 import sys
@@ -14,24 +14,24 @@ LANDMARKS = {
     "module_agent": "firmware/election.py",
     "plant_server": "session/lockstep.py",
 }
-"""A file by which each of our packages is recognised."""
+"""A file that identifies each of decmesh's packages."""
 UNFIT = 9
-"""`ExitCode.UNFIT`, which cannot be imported from a package that may be a stranger's."""
+"""A copy of `ExitCode.UNFIT`, whose package may be the one that is shadowed."""
 
 
 def strangers(names: tuple[str, ...] = NAMES) -> dict[str, str]:
-    """Of each of our names that somebody else's package has, or nobody's: where that lies."""
-    found = {name: _place(name) for name in names}
-    return {name: place for name, place in found.items() if not _is_ours(name, place)}
+    """Return the location of each shadowing module by package name; "" for a missing package."""
+    locations = {name: _place(name) for name in names}
+    return {name: location for name, location in locations.items() if not _is_ours(name, location)}
 
 
-def complaint(name: str, place: str) -> str:
-    """Describe a package that is missing, or is shadowed by the module at `place`."""
-    if not place:
+def complaint(name: str, location: str) -> str:
+    """Describe a package that is missing, or is shadowed by the module at `location`."""
+    if not location:
         return f"decmesh's package {name} is missing; reinstall decmesh"
-    path = Path(place)
+    path = Path(location)
     if path.stem != "__init__" and not path.is_dir():
-        return f"the file {place} hides decmesh's package {name}; rename it"
+        return f"the file {location} hides decmesh's package {name}; rename it"
     folder = path if path.is_dir() else path.parent
     return (
         f"{folder} hides decmesh's package {name}; rename that folder, run from"
@@ -40,9 +40,9 @@ def complaint(name: str, place: str) -> str:
 
 
 def insist_on_ours() -> None:
-    """End this process with one line if a stranger's package stands in the place of one of ours."""
-    for name, place in strangers().items():
-        print(complaint(name, place), file=sys.stderr)
+    """Print an error and exit if one of decmesh's packages is shadowed or missing."""
+    for name, location in strangers().items():
+        print(complaint(name, location), file=sys.stderr)
         sys.exit(UNFIT)
 
 
@@ -54,6 +54,6 @@ def _place(name: str) -> str:
     return spec.origin or next(iter(spec.submodule_search_locations or ()), "")
 
 
-def _is_ours(name: str, place: str) -> bool:
-    path = Path(place)
+def _is_ours(name: str, location: str) -> bool:
+    path = Path(location)
     return path.name == "__init__.py" and (path.parent / LANDMARKS[name]).is_file()

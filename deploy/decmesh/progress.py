@@ -1,7 +1,8 @@
-"""How far work is, for whoever waits for it: a bar in a terminal or in a notebook, else nothing.
+"""Progress bars for terminals and notebooks, and a console that prints text literally.
 
-Rule: what comes from a file or a network is shown with its control characters as numbers. Streams
-      see to that (`protocol.process.streams`), and a console here, whose own are to stay.
+Control characters in text from a file or the network are shown as their numeric codes. The standard
+streams do this already (`protocol.process.streams`). `PlainConsole` does it itself, because its own
+control codes must pass unchanged.
 """
 
 import re
@@ -30,7 +31,7 @@ from protocol.process.streams import EscapedText, Unescaped, one_line, printable
 from protocol.robot.scenario import Scenario
 
 NOTEBOOK_STEPS = 100
-"""A bar in a notebook is drawn anew so often."""
+"""Number of times that a notebook's bar is redrawn."""
 ECHO_COLUMNS = len("^C ")
 """Kept free beside a bar: if the echo of Ctrl-C wrapped, the bar would stay on the screen."""
 ERASE_AND_SHOW_CURSOR = "\r\x1b[2K\x1b[?25h"
@@ -101,7 +102,7 @@ def padded_to_wrap(line: str, width: int) -> str:
 def progress(
     label: str, total: float, note: str = "left; Ctrl-C keeps finished results"
 ) -> Iterator[Callable[[float], None]]:
-    """Show a bar with the time left while work goes on; yields what to call with work done."""
+    """Show a bar with the remaining time. Yield a function that advances it by an amount."""
     if _in_notebook():
         with _notebook_bar(label, total) as advance:
             yield advance
@@ -195,42 +196,42 @@ class _AboveDisplay:
 
 @contextmanager
 def ticks_shown(label: str, scenario: Scenario) -> Iterator[Callable[[int], None]]:
-    """Show the ticks of a scenario as they go by; yields what to call with the newest."""
+    """Show a progress bar over a scenario's ticks. Yield a function that takes the latest tick."""
     with progress(label, scenario.run.ticks, "left") as advance:
-        shown = 0
+        last_tick = 0
 
         def on_tick(tick: int) -> None:
-            nonlocal shown
-            advance(tick - shown)
-            shown = tick
+            nonlocal last_tick
+            advance(tick - last_tick)
+            last_tick = tick
 
         yield on_tick
 
 
 def _in_notebook() -> bool:
-    """Whether this process is the kernel of a notebook: then IPython is there, and has one."""
+    """Return whether this process is a notebook's IPython kernel."""
     ipython: Any = sys.modules.get("IPython")
     return ipython is not None and hasattr(ipython.get_ipython(), "kernel")
 
 
 @contextmanager
 def _notebook_bar(label: str, total: float) -> Iterator[Callable[[float], None]]:
-    """Show a bar below the cell, and take it away at the end."""
-    from IPython.display import HTML, display  # noqa: PLC0415 - there is none outside notebooks
+    """Show a progress bar below the notebook cell, and remove it on exit."""
+    from IPython.display import HTML, display  # noqa: PLC0415 - IPython is available only in notebooks
 
-    def drawn(done: float) -> Any:
+    def render(done: float) -> Any:
         return HTML(f'{escape(label)} <progress max="{total}" value="{done}"></progress>')
 
-    shown, done, steps = display(drawn(0.0), display_id=True), 0.0, 0
+    handle, done, steps = display(render(0.0), display_id=True), 0.0, 0
 
-    def advance(by: float) -> None:
+    def advance(amount: float) -> None:
         nonlocal done, steps
-        done += by
+        done += amount
         if done * NOTEBOOK_STEPS >= (steps + 1) * total:
             steps = int(done * NOTEBOOK_STEPS / total)
-            shown.update(drawn(done))
+            handle.update(render(done))
 
     try:
         yield advance
     finally:
-        shown.update(HTML(""))
+        handle.update(HTML(""))

@@ -1,4 +1,4 @@
-"""A headless Chromium, spoken to in its DevTools protocol over two pipes."""
+"""A headless Chromium, controlled through its DevTools protocol over two pipes."""
 
 import base64
 import io
@@ -18,7 +18,7 @@ from PIL import Image
 PROGRAM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser"))), None)
 OPTIONS = (
     "--headless",
-    "--no-sandbox",  # It opens one page of ours, perhaps as root.
+    "--no-sandbox",  # It opens only the page under test, possibly as root.
     "--disable-gpu",
     "--disable-dev-shm-usage",
     "--disable-background-networking",
@@ -50,7 +50,7 @@ MIDDLE = """(() => {
 
 
 class Browser:
-    """One page of one browser. A context: on leaving it, the browser is gone."""
+    """A browser with one page. As a context manager, it terminates the browser on exit."""
 
     def __init__(self, folder: Path) -> None:
         assert PROGRAM is not None
@@ -71,7 +71,7 @@ class Browser:
         self._number = 0
         self._session: str | None = None
         self.width = 0
-        """Of the window, in pixels."""
+        """Window width in pixels."""
         self.events: list[dict[str, Any]] = []
 
     def __enter__(self) -> Self:
@@ -100,9 +100,11 @@ class Browser:
     def open(self, page: Path | str, width: int, height: int = 900) -> None:
         """Load a file or an address into a window of that size, and wait for the load event."""
         self.resize(width, height)
-        before = len(self.events)
+        first_new = len(self.events)
         self.ask("Page.navigate", url=page if isinstance(page, str) else page.as_uri())
-        while not any(event["method"] == "Page.loadEventFired" for event in self.events[before:]):
+        while not any(
+            event["method"] == "Page.loadEventFired" for event in self.events[first_new:]
+        ):
             self._read()
 
     def resize(self, width: int, height: int) -> None:
@@ -151,30 +153,30 @@ class Browser:
         return np.asarray(Image.open(io.BytesIO(self.screenshot())).convert("RGB"), np.int64)
 
     def evaluate(self, script: str) -> Any:
-        """Value of an expression on the page."""
-        found = self.ask("Runtime.evaluate", expression=script, returnByValue=True)
-        assert "exceptionDetails" not in found, found
-        return found["result"]["value"]
+        """Return the value of a JavaScript expression on the page."""
+        reply = self.ask("Runtime.evaluate", expression=script, returnByValue=True)
+        assert "exceptionDetails" not in reply, reply
+        return reply["result"]["value"]
 
     def ask(self, method: str, **parameters: Any) -> dict[str, Any]:
-        """Send a command and wait for what it returns; events that come first are kept."""
+        """Send a command and return its result. Events that arrive first are added to `events`."""
         self._number += 1
         message = {"id": self._number, "method": method, "params": parameters}
         if self._session is not None:
             message["sessionId"] = self._session
         os.write(self._to, json.dumps(message).encode() + b"\0")
         while True:
-            answer = self._read()
-            if answer.get("id") == self._number:
-                assert "error" not in answer, answer
-                result: dict[str, Any] = answer["result"]
+            reply = self._read()
+            if reply.get("id") == self._number:
+                assert "error" not in reply, reply
+                result: dict[str, Any] = reply["result"]
                 return result
 
     def _read(self) -> dict[str, Any]:
         while b"\0" not in self._unread:
-            more = os.read(self._from, 1 << 16)
-            assert more, "the browser is gone"
-            self._unread += more
+            chunk = os.read(self._from, 1 << 16)
+            assert chunk, "the browser has exited"
+            self._unread += chunk
         line, _, self._unread = self._unread.partition(b"\0")
         message: dict[str, Any] = json.loads(line)
         if "method" in message:

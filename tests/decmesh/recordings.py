@@ -1,4 +1,4 @@
-"""Recordings that nobody recorded: a twin's trajectory with times and fates drawn from a seed."""
+"""Synthetic recordings: a simulated trajectory with random wall times and frame deliveries."""
 
 import re
 from dataclasses import replace
@@ -27,89 +27,91 @@ START_NS = 5_000_000_000
 
 @cache
 def run(name: str, *settings: str) -> Trajectory:
-    """The motion of a scenario in the twin, played once for all tests that look at it."""
+    """Return the trajectory of an in-process run, cached across tests."""
     scenario = load(name, list(settings))
     return simulated(scenario)
 
 
-def read_back(of: Spool) -> Recording:
-    """What the report reads of the file that is made of a spool."""
+def read_back(spool: Spool) -> Recording:
+    """Write a spool as MCAP and read it back, as the report does."""
     with TemporaryDirectory() as folder:
         path = Path(folder) / "run.mcap"
-        write_mcap(of, path)
+        write_mcap(spool, path)
         return read_recording(path)
 
 
-def recording(of: Trajectory, *, seed: int = 1, timed: bool = True) -> Recording:
-    """Invent a recording of a trajectory: in processes if `timed`, else as of the twin."""
+def recording(trajectory: Trajectory, *, seed: int = 1, timed: bool = True) -> Recording:
+    """Build a recording of a trajectory; with `timed`, it has the wall times of processes."""
     rng = np.random.default_rng(seed)
-    ticks, boards = of.torques_nm.shape
-    there = of.state > 0
-    whole_ns = np.asarray(rng.lognormal(13.0, 0.5, ticks), dtype=np.int64) + 100_000
-    opened_ns = START_NS + np.concatenate([[0], np.cumsum(whole_ns)[:-1]]).astype(np.int64)
-    closed_ns = opened_ns + (0.9 * whole_ns).astype(np.int64)
-    said_ns = opened_ns[:, None] + (
-        whole_ns[:, None] * rng.uniform(0.2, 0.8, (ticks, boards))
+    ticks, boards = trajectory.torques_nm.shape
+    present = trajectory.state > 0
+    tick_ns = np.asarray(rng.lognormal(13.0, 0.5, ticks), dtype=np.int64) + 100_000
+    opened_ns = START_NS + np.concatenate([[0], np.cumsum(tick_ns)[:-1]]).astype(np.int64)
+    closed_ns = opened_ns + (0.9 * tick_ns).astype(np.int64)
+    sent_ns = opened_ns[:, None] + (
+        tick_ns[:, None] * rng.uniform(0.2, 0.8, (ticks, boards))
     ).astype(np.int64)
-    answered_ns = said_ns + (0.05 * whole_ns).astype(np.int64)[:, None]
+    answered_ns = sent_ns + (0.05 * tick_ns).astype(np.int64)[:, None]
     unknown = np.zeros(ticks, dtype=np.int64)
-    known = there & timed
+    has_times = present & timed
     return Recording(
-        trajectory=of,
+        trajectory=trajectory,
         facts={"mode": "processes" if timed else "twin", "versions": {"python": "3.11"}},
         complete=True,
         logical_sha256="0" * 64,
         opened_ns=opened_ns if timed else unknown,
-        answered_ns=np.where(known, answered_ns, 0),
+        answered_ns=np.where(has_times, answered_ns, 0),
         closed_ns=closed_ns if timed else unknown,
-        taken_up_ns=np.where(known, opened_ns[:, None] + 50_000, 0),
-        decided_ns=np.where(known, said_ns - 20_000, 0),
-        said_ns=np.where(known, said_ns, 0),
-        epochs=epochs(of),
+        taken_up_ns=np.where(has_times, opened_ns[:, None] + 50_000, 0),
+        decided_ns=np.where(has_times, sent_ns - 20_000, 0),
+        said_ns=np.where(has_times, sent_ns, 0),
+        epochs=epochs(trajectory),
         links={
-            (a, b): _link(rng, there[:, a], np.where(known[:, a], said_ns[:, a], 0))
+            (a, b): _link(rng, present[:, a], np.where(has_times[:, a], sent_ns[:, a], 0))
             for a in range(boards)
-            for b in of.scenario.near[a]
+            for b in trajectory.scenario.near[a]
         },
         refused_by_network=[{} for _ in range(boards)],
-        processes=_processes(of) if timed else {},
+        processes=_processes(trajectory) if timed else {},
         clocks_shared=timed,
     )
 
 
-def unfinished(of: Recording) -> Recording:
-    """The same recording, killed."""
-    return replace(of, complete=False)
+def unfinished(complete: Recording) -> Recording:
+    """Return the recording marked as incomplete, as after a kill."""
+    return replace(complete, complete=False)
 
 
-def _link(rng: np.random.Generator, sent: Flags, said_ns: Integers) -> LinkHistory:
+def _link(rng: np.random.Generator, sent: Flags, sent_ns: Integers) -> LinkHistory:
     ticks = len(sent)
     drawn = rng.choice(
         [DeliveryStatus.HEARD, DeliveryStatus.LATE, DeliveryStatus.LOST, DeliveryStatus.CORRUPT],
         ticks,
         p=[0.8, 0.08, 0.08, 0.04],
     )
-    fate = np.where(sent, drawn, DeliveryStatus.UNSAID).astype(np.int64)
-    said = np.arange(ticks)
-    heard = np.where(
-        fate == DeliveryStatus.HEARD, said + 1, np.where(fate == DeliveryStatus.LATE, said + 3, -1)
+    delivery = np.where(sent, drawn, DeliveryStatus.UNSAID).astype(np.int64)
+    sent_tick = np.arange(ticks)
+    consumed_tick = np.where(
+        delivery == DeliveryStatus.HEARD,
+        sent_tick + 1,
+        np.where(delivery == DeliveryStatus.LATE, sent_tick + 3, -1),
     )
-    fate[heard >= ticks] = DeliveryStatus.PENDING
-    heard[heard >= ticks] = -1
-    way_ns = rng.lognormal(11.5, 0.4, ticks).astype(np.int64)
+    delivery[consumed_tick >= ticks] = DeliveryStatus.PENDING
+    consumed_tick[consumed_tick >= ticks] = -1
+    transit_ns = rng.lognormal(11.5, 0.4, ticks).astype(np.int64)
     return LinkHistory(
         sent=sent.copy(),
-        fate=fate,
-        heard_tick=heard,
+        fate=delivery,
+        heard_tick=consumed_tick,
         frame_bytes=np.where(sent, 104, 0),
-        sent_ns=said_ns - (said_ns > 0) * 1000,
-        arrived_ns=np.where(said_ns > 0, said_ns + way_ns, 0),
-        refused={"corrupt": int((fate == DeliveryStatus.CORRUPT).sum())},
+        sent_ns=sent_ns - (sent_ns > 0) * 1000,
+        arrived_ns=np.where(sent_ns > 0, sent_ns + transit_ns, 0),
+        refused={"corrupt": int((delivery == DeliveryStatus.CORRUPT).sum())},
     )
 
 
-def _processes(of: Trajectory) -> dict[str, tuple[float, float]]:
-    joints = of.scenario.joints
+def _processes(trajectory: Trajectory) -> dict[str, tuple[float, float]]:
+    joints = trajectory.scenario.joints
     return {name: (1.0 + i / 10, 33.0) for i, name in enumerate(["plant", *joints])}
 
 
@@ -117,21 +119,24 @@ WIDEST = {
     "ankle": "m" * 16, "knee": "w" * 16, "hip": "m" * 15 + "w",
     "shank": "m" * 16, "thigh": "w" * 16, "trunk": "m" * 15 + "w",
 }  # fmt: skip
-"""The paper's joints and links, and names of as many letters as there may be, of the widest."""
+"""Replacements for the paper's joint and segment names: maximum length, widest letters."""
 
 
 def long_names(folder: Path) -> str:
-    """The storm, which has everything that is drawn, for a robot with such names."""
-    for name, below in (("paper", ""), ("storm", f'extends = "{folder / "paper.toml"}"\n')):
+    """Write the `storm` scenario, which has every kind of event that is drawn, with long names."""
+    for name, header in (("paper", ""), ("storm", f'extends = "{folder / "paper.toml"}"\n')):
         text = (SCENARIOS / f"{name}.toml").read_text(encoding="utf-8")
         text = re.sub(r'(?<=["-])([a-z]+)(?=["-])', lambda m: WIDEST.get(m[1], m[1]), text)
-        text = below + text.replace('extends = "paper"\n', "")
+        text = header + text.replace('extends = "paper"\n', "")
         (folder / f"{name}.toml").write_text(text, encoding="utf-8")
     return str(folder / "storm.toml")
 
 
 def chain(folder: Path, boards: int, duration_s: float) -> Trajectory:
-    """A line of boards that swings and elects, by no physics: for sizes that no body stands."""
+    """Return a synthetic trajectory of a swaying chain with elections.
+
+    It uses no physics, so the chain can be longer than any body that would stand.
+    """
     path = folder / "chain.toml"
     path.write_text(
         f"[run]\nduration_s = {duration_s}\n[election]\nrounds = {boards + 2}\n"
@@ -166,19 +171,19 @@ def chain(folder: Path, boards: int, duration_s: float) -> Trajectory:
 
 
 def _pokes(boards: int, ticks: int) -> list[tuple[int, Event]]:
-    """A cut, its end and a push every second, here and there."""
-    found: list[tuple[int, Event]] = []
+    """Return a cut, a push and a repair for every second, moving along the chain."""
+    events: list[tuple[int, Event]] = []
     for number, tick in enumerate(range(500, ticks, 1000)):
         low = number % (boards - 1)
         pairs = ((low, low + 1), (low + 1, low))
-        found.append((tick, LinkChange(pairs, {"cut": 1.0})))
-        found.append((tick + 200, Push(low, 3.0, 100)))
-        found.append((tick + 400, LinkChange(pairs, {"cut": 0.0})))
-    return found
+        events.append((tick, LinkChange(pairs, {"cut": 1.0})))
+        events.append((tick + 200, Push(low, 3.0, 100)))
+        events.append((tick + 400, LinkChange(pairs, {"cut": 0.0})))
+    return events
 
 
 def _elected(w_rad: Floats, election: ElectionSettings) -> dict[str, Any]:
-    """Max-consensus on a line of boards, of which one frame in ten is lost."""
+    """Simulate max-consensus on a line of boards with 10 % frame loss."""
     rng = np.random.default_rng(7)
     ticks, boards = len(w_rad) - 1, w_rad.shape[1]
     epoch, round_ = np.divmod(np.arange(ticks), election.period_ticks)
@@ -191,11 +196,11 @@ def _elected(w_rad: Floats, election: ElectionSettings) -> dict[str, Any]:
         else:
             urgency[tick], candidate[tick] = urgency[tick - 1], candidate[tick - 1]
         if 0 < round_[tick] <= election.rounds:
-            for to, of in ((slice(1, None), slice(-1)), (slice(-1), slice(1, None))):
-                heard = rng.random(boards - 1) > 0.1
-                better = heard & (urgency[tick - 1, of] > urgency[tick, to])
-                urgency[tick, to][better] = urgency[tick - 1, of][better]
-                candidate[tick, to][better] = candidate[tick - 1, of][better]
+            for receivers, senders in ((slice(1, None), slice(-1)), (slice(-1), slice(1, None))):
+                delivered = rng.random(boards - 1) > 0.1
+                better = delivered & (urgency[tick - 1, senders] > urgency[tick, receivers])
+                urgency[tick, receivers][better] = urgency[tick - 1, senders][better]
+                candidate[tick, receivers][better] = candidate[tick - 1, senders][better]
         latches = round_[tick] == election.rounds
         won = (candidate[tick] == np.arange(boards)).astype(np.int64)
         enabled[tick] = won if latches else enabled[tick - 1]

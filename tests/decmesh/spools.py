@@ -1,4 +1,4 @@
-"""Spools as they are read back, without files or processes."""
+"""In-memory spools for tests, built without files or processes."""
 
 from functools import cache
 
@@ -36,18 +36,18 @@ SHORT = {
         "run.duration_s=0.25",
     ),
 }
-"""Scenarios with their events early, so that little time shows all of them."""
+"""Overrides that move each scenario's events early, so that a short run contains them all."""
 FACTS = {"mode": "processes", "clock": 7, "fingerprint": "0123", "cpu_s": 1.5, "memory_kb": 2048}
 
 
 @cache
 def spool(name: str = "paper", *settings: str) -> Spool:
-    """What a twin would leave of a short run."""
+    """Return the spool of a short in-process run."""
     return played(load(name, list(settings or SHORT[name])))
 
 
 def played(scenario: Scenario) -> Spool:
-    """What a twin would leave of any run."""
+    """Run a scenario in-process and return its spool."""
     ticks, outcome = run_twin(scenario)
     walls: list[TickWallTimes | None] = [None] * len(ticks)
     return Spool(scenario, {"mode": "twin"}, ticks, walls, [], outcome, complete=True)
@@ -55,29 +55,29 @@ def played(scenario: Scenario) -> Spool:
 
 @cache
 def by_the_wall(*settings: str) -> Spool:
-    """What a plant in realtime would leave: a busy host, bad links, a board that comes and goes."""
+    """Return the spool of a realtime run with a busy host, link faults and a replugged board."""
     mode = ["run.mode=realtime", "unattended.how=braked", *(settings or SHORT["hotplug"])]
     faults = (LinkFaults(1, 2, {"loss": 0.2, "corrupt": 0.1}),)
     scenario = replace(load("hotplug", mode), link_faults=faults)
-    of = RealtimeRobot(scenario, Host(busy=0.05, busy_ns=12 * MS, loss=0.1)).spool()
-    return of._replace(facts=FACTS, walls=[_walls(record) for record in of.ticks])
+    recorded = RealtimeRobot(scenario, Host(busy=0.05, busy_ns=12 * MS, loss=0.1)).spool()
+    return recorded._replace(facts=FACTS, walls=[_walls(record) for record in recorded.ticks])
 
 
 def bad_link(**parameters: float) -> Spool:
-    """A short run whose link between knee and hip is bad from the start, both ways."""
+    """Return a short run with faults in both directions of the knee-hip link."""
     faults = LinkFaults(1, 2, parameters), LinkFaults(2, 1, parameters)
     return played(replace(spool().scenario, link_faults=faults))
 
 
-def timed(of: Spool) -> Spool:
-    """The same with invented times, as processes would have: a tick each millisecond."""
-    return of._replace(
+def timed(recorded: Spool) -> Spool:
+    """Add synthetic wall times to a spool, as if processes had run one tick per millisecond."""
+    return recorded._replace(
         facts=FACTS,
-        walls=[_walls(record) for record in of.ticks],
+        walls=[_walls(record) for record in recorded.ticks],
         reports=[
-            (board, _timing(of.ticks[first : first + 16], board))
-            for first in range(0, len(of.ticks), 16)
-            for board in range(len(of.ticks[0].answers))
+            (board, _timing(recorded.ticks[first : first + 16], board))
+            for first in range(0, len(recorded.ticks), 16)
+            for board in range(len(recorded.ticks[0].answers))
         ],
     )
 

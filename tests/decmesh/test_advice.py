@@ -1,4 +1,4 @@
-"""A setting that a message recommends is accepted for the scenario that the message is about."""
+"""Every setting that a message recommends is accepted for the scenario in question."""
 
 import json
 import re
@@ -22,7 +22,7 @@ SETTING = re.compile(r"\b(?:run|rig|bus|election|board)\.[\w.*]+=[\w.{}-]*[\w}]"
 def alternatives(message):
     """Return the settings of each remedy; `or` separates remedies."""
     remedies = re.split(r"\bor\b", message.rpartition("; ")[2])
-    return [found for remedy in remedies if (found := SETTING.findall(remedy))]
+    return [settings for remedy in remedies if (settings := SETTING.findall(remedy))]
 
 
 @pytest.mark.parametrize(
@@ -117,9 +117,9 @@ def test_the_options_in_bus_warnings_are_accepted(name, settings):
 @pytest.mark.parametrize(("engine", "count"), [("built-in", 1), ("mujoco", 0)])
 def test_deploy_recommends_only_settings_that_it_accepts(engine, count, tmp_path):
     command = "deploy", "paper", "--set", f"run.engine={engine}"
-    done = decmesh(*command, "--to", tmp_path / "first")
-    assert "round differently" in done.stderr
-    advised = SETTING.findall(done.stderr)
+    process = decmesh(*command, "--to", tmp_path / "first")
+    assert "round differently" in process.stderr
+    advised = SETTING.findall(process.stderr)
     assert len(advised) == count
     for setting in advised:
         assert decmesh(*command, "--set", setting, "--to", tmp_path / "second").returncode == 0
@@ -128,14 +128,14 @@ def test_deploy_recommends_only_settings_that_it_accepts(engine, count, tmp_path
 @pytest.mark.slow
 def test_deploy_recommends_no_override_for_a_resolved_scenario(tmp_path):
     (tmp_path / "scenario.json").write_bytes(canonical(load("paper")))
-    done = decmesh("deploy", tmp_path / "scenario.json", "--to", tmp_path / "robot", "--json")
-    assert json.loads(done.stdout)["files"]
-    assert "--set" not in done.stderr
+    process = decmesh("deploy", tmp_path / "scenario.json", "--to", tmp_path / "robot", "--json")
+    assert json.loads(process.stdout)["files"]
+    assert "--set" not in process.stderr
 
 
 @pytest.mark.slow
 def test_tune_names_every_setting_that_lockstep_needs():
-    options = [word for setting in DATAGRAMS for word in ("--set", setting)]
+    options = [argument for setting in DATAGRAMS for argument in ("--set", setting)]
     (remedy,) = alternatives(decmesh("tune", "paper", *options).stderr)
     assert load("paper", [*DATAGRAMS, *remedy]).realtime is None
 

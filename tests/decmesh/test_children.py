@@ -1,4 +1,4 @@
-"""Children of a launcher are over when they have ended, whatever they leave behind."""
+"""Child processes: output handling, termination, and processes that they leave running."""
 
 import os
 import signal
@@ -17,7 +17,7 @@ PATIENCE_S = 30.0
 
 
 class Told:
-    """Children, and all that was heard of them."""
+    """A `Children` instance that collects all output and log messages."""
 
     def __init__(self) -> None:
         self.lines: list[str] = []
@@ -35,16 +35,16 @@ class Told:
         )
 
 
-def test_a_stop_loses_no_line_that_is_just_being_told() -> None:
+def test_a_stop_signal_does_not_lose_the_current_line() -> None:
     lines: list[str] = []
 
-    def tell(line: str) -> None:
+    def on_line(line: str) -> None:
         signals_deferred.stop()  # As Ctrl-C does.
         lines.append(line)
 
     with Children(lines.append) as children:
         command = [sys.executable, "-uc", "print('knee died'); input()"]
-        children.start("plant", command, child_environment(), on_line=tell, on_error=tell)
+        children.start("plant", command, child_environment(), on_line=on_line, on_error=on_line)
         with pytest.raises(StoppedError):
             children.wait("plant", PATIENCE_S)
     assert lines == ["knee died"]
@@ -60,83 +60,85 @@ sys.exit(3)
 
 
 def test_a_helper_that_holds_the_pipe_is_named_and_not_waited_for() -> None:
-    told = Told()
+    collector = Told()
     started_s = time.monotonic()
-    with told.children:
-        told.start(HELPER)
-        assert told.children.wait("knee", PATIENCE_S) == 3
-        helper = int(told.lines[0])
+    with collector.children:
+        collector.start(HELPER)
+        assert collector.children.wait("knee", PATIENCE_S) == 3
+        helper = int(collector.lines[0])
     assert time.monotonic() - started_s < PATIENCE_S
-    (note,) = told.notes
+    (note,) = collector.notes
     assert note.startswith("knee ")
     assert f"{helper} (sleep)" in note
     os.kill(helper, signal.SIGKILL)
 
 
-def test_what_was_said_before_the_end_is_heard_also_without_an_end_of_line() -> None:
-    told = Told()
-    with told.children:
-        told.start("import sys; print('a\\n\\nb'); sys.stderr.write('last words')")
-        assert told.children.wait("knee", PATIENCE_S) == 0
-    assert told.lines == ["a", "", "b"]
-    assert told.errors == ["last words"]
-    assert told.notes == []
+def test_final_output_is_delivered_without_a_trailing_newline() -> None:
+    collector = Told()
+    with collector.children:
+        collector.start("import sys; print('a\\n\\nb'); sys.stderr.write('no newline')")
+        assert collector.children.wait("knee", PATIENCE_S) == 0
+    assert collector.lines == ["a", "", "b"]
+    assert collector.errors == ["no newline"]
+    assert collector.notes == []
 
 
-def test_a_line_without_end_is_told_in_parts() -> None:
-    told = Told()
+def test_an_overlong_line_is_delivered_in_parts() -> None:
+    collector = Told()
     count = 5 * LINE_BYTES_MAX
-    with told.children:
-        told.start(f"print('x' * {count})")
-        told.children.wait("knee", PATIENCE_S)
-    assert "".join(told.lines) == "x" * count
-    assert max(map(len, told.lines)) < 3 * LINE_BYTES_MAX
+    with collector.children:
+        collector.start(f"print('x' * {count})")
+        collector.children.wait("knee", PATIENCE_S)
+    assert "".join(collector.lines) == "x" * count
+    assert max(map(len, collector.lines)) < 3 * LINE_BYTES_MAX
 
 
-def test_a_child_hears_what_it_is_told_until_it_has_ended() -> None:
-    told = Told()
-    with told.children:
-        told.start("print('heard', input())")
-        told.children.say("knee", "ended hip 0 why")
-        assert told.children.wait("knee", PATIENCE_S) == 0
-        told.children.say("knee", "more")
-    assert told.lines == ["heard ended hip 0 why"]
+def test_a_child_receives_lines_until_it_exits() -> None:
+    collector = Told()
+    with collector.children:
+        collector.start("print('received', input())")
+        collector.children.say("knee", "ended hip 0 why")
+        assert collector.children.wait("knee", PATIENCE_S) == 0
+        collector.children.say("knee", "more")
+    assert collector.lines == ["received ended hip 0 why"]
 
 
-def test_one_that_is_started_by_what_another_says_is_listened_to() -> None:
-    """And the one that it replaces is forgotten, in the middle of listening."""
-    told = Told()
-    with told.children as children:
-        told.start("import time; print('old', flush=True); time.sleep(600)")
+def test_output_of_a_child_started_from_a_callback_is_read() -> None:
+    """The replaced child is removed from within an output callback."""
+    collector = Told()
+    with collector.children as children:
+        collector.start("import time; print('old', flush=True); time.sleep(600)")
 
         def on_line(_line: str) -> None:
             children.named["knee"].process.kill()
             children.named["knee"].process.wait()
             children.forget("knee")
-            told.start("print('new')")
+            collector.start("print('new')")
 
         children.start(
             "plant",
             [sys.executable, "-c", "print('start knee')"],
             child_environment(),
             on_line=on_line,
-            on_error=told.errors.append,
+            on_error=collector.errors.append,
         )
         deadline_s = time.monotonic() + PATIENCE_S
-        while "new" not in told.lines and time.monotonic() < deadline_s:
+        while "new" not in collector.lines and time.monotonic() < deadline_s:
             children.listen()
-    assert told.lines[-1] == "new"
+    assert collector.lines[-1] == "new"
 
 
 @pytest.mark.parametrize("ignores", [False, True])
-def test_on_leaving_nobody_is_there(ignores: bool) -> None:
-    told = Told()
-    with told.children as children:
+def test_leaving_the_context_stops_all_children(ignores: bool) -> None:
+    collector = Told()
+    with collector.children as children:
         handler = "signal.signal(signal.SIGTERM, signal.SIG_IGN)" if ignores else "pass"
-        told.start(f"import signal, time; {handler}; print('here', flush=True); time.sleep(600)")
+        collector.start(
+            f"import signal, time; {handler}; print('here', flush=True); time.sleep(600)"
+        )
         deadline_s = time.monotonic() + PATIENCE_S
-        while not told.lines and time.monotonic() < deadline_s:
+        while not collector.lines and time.monotonic() < deadline_s:
             children.listen()
-        assert told.lines == ["here"]
+        assert collector.lines == ["here"]
         process = children.named["knee"].process
     assert process.returncode == (-signal.SIGKILL if ignores else -signal.SIGTERM)

@@ -1,6 +1,7 @@
-"""Whoever reads events is shown every member of the vocabulary, made from its type.
+"""Every consumer of events handles every event type.
 
-mypy names a reader that leaves one out; here each is called with all of them.
+mypy reports a `match` that omits a type. These tests call each consumer with generated events of
+every type.
 """
 
 import ast
@@ -45,7 +46,7 @@ REFUSED = {
     "swap": "too fast for",
     "attach": "is not a socket",
 }
-"""Commands that may not fit the robot, and what is said of them."""
+"""The commands that the robot may reject, with a pattern of the error message."""
 LAW = settings(
     max_examples=10,
     deadline=None,
@@ -68,22 +69,22 @@ def scenario() -> Scenario:
 @EVERY
 @LAW
 @given(data=st.data())
-def test_every_event_has_words_and_a_place_in_the_summary(tag: str, data: st.DataObject) -> None:
+def test_every_event_can_be_formatted_and_summarised(tag: str, data: st.DataObject) -> None:
     event = data.draw(of_kind(EVENTS[tag], 3))
     check_event(event, scenario().joints, scenario().near)
     trajectory = replace(short(), events=[(7, event)])
-    words = EventFormatter.of(scenario()).event(event)
-    assert words
-    assert [found.words for found in happenings(trajectory)] == [words]
+    text = EventFormatter.of(scenario()).event(event)
+    assert text
+    assert [entry.words for entry in happenings(trajectory)] == [text]
     timeline(trajectory)
-    failed = summary(trajectory, mode="twin")["faults"]
-    assert bool(failed) == (tag == "fault")
+    faults = summary(trajectory, mode="twin")["faults"]
+    assert bool(faults) == (tag == "fault")
 
 
 @EVERY
 @LAW
 @given(data=st.data())
-def test_every_event_comes_back_from_spool_and_mcap(
+def test_every_event_round_trips_through_spool_and_mcap(
     tag: str, data: st.DataObject, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
     event = data.draw(of_kind(EVENTS[tag], 3))
@@ -101,43 +102,39 @@ def test_every_event_comes_back_from_spool_and_mcap(
 @pytest.mark.parametrize("tag", COMMANDS)
 @LAW
 @given(data=st.data())
-def test_every_command_of_a_terminal_is_carried_out_or_refused(
-    tag: str, data: st.DataObject
-) -> None:
-    """Everybody is there, and not every board has every sensor."""
+def test_every_client_command_is_applied_or_rejected(tag: str, data: st.DataObject) -> None:
+    """All boards are plugged in, and not every board has every sensor."""
     event = data.draw(of_kind(EVENTS[tag], 3))
     twin = Twin(scenario())
     request = encode_terminal_request(json.dumps(values_of(event)), 0)
     assume(len(request) <= FRAME_BYTES_MAX or tag == "attach")
     control = Control(twin.lockstep, PlantWatch(scenario().joints))
     reply = json.loads(decompress(control.answer(request)))
-    happened = [*twin.tick().events, *twin.tick().events]
+    applied = [*twin.tick().events, *twin.tick().events]
     if tag == "plug":
         assert "is plugged in already" in reply["refused"]
     elif "refused" in reply:
         assert re.search(REFUSED[tag], reply["refused"])
     else:
-        assert event in happened
+        assert event in applied
 
 
 @EVERY
 @LAW
 @given(data=st.data())
-def test_a_replay_carries_out_every_event_but_those_that_follow(
-    tag: str, data: st.DataObject
-) -> None:
+def test_a_replay_applies_every_event_except_consequences(tag: str, data: st.DataObject) -> None:
     event = data.draw(of_kind(EVENTS[tag], 3))
     first, second = islice(Twin(scenario()).run(), 2)
     replay = Replay(scenario(), EXECUTED)
     replay.play(first)
-    played = replay.play(second._replace(events=(event,))).record
+    replayed = replay.play(second._replace(events=(event,))).record
     if isinstance(event, Consequence | FrameWaived):
-        return  # Nobody is excused a frame of a board that is no neighbour.
-    assert event in played.events
+        return  # Consequences are recomputed, and a frame is waived only between neighbours.
+    assert event in replayed.events
 
 
 def names(node: ast.AST) -> set[str]:
-    """Classes that the patterns of a `match` name."""
+    """Return the classes named in the `match` patterns below a node."""
     return {
         inner.cls.id
         for inner in ast.walk(node)
@@ -146,9 +143,9 @@ def names(node: ast.AST) -> set[str]:
 
 
 def incomplete(tree: ast.AST) -> Iterator[str]:
-    """Every `match` on events that does not end in `assert_never`.
+    """Yield the subject of every `match` on events that does not end in `assert_never`.
 
-    One on what `begin` returns has two cases, for who is at the plug.
+    A `match` on the result of `begin` is exempt: it covers only the two plugging commands.
     """
     for node in ast.walk(tree):
         if not isinstance(node, ast.Match) or ast.unparse(node.subject).endswith(".begin()"):
@@ -166,11 +163,13 @@ def test_every_match_on_events_ends_in_assert_never() -> None:
     packages = ("protocol", "module_agent", "plant_server", "deploy")
     files = [path for package in packages for path in (ROOT / package).rglob("*.py")]
     trees = {path.name: ast.parse(path.read_text(encoding="utf-8")) for path in files}
-    found = {name: list(incomplete(tree)) for name, tree in trees.items()}
-    assert {name: subjects for name, subjects in found.items() if subjects} == {}
-    assert sum(bool(names(tree) & MEMBERS) for tree in trees.values()) >= 5, "it looks at readers"
+    violations = {name: list(incomplete(tree)) for name, tree in trees.items()}
+    assert {name: subjects for name, subjects in violations.items() if subjects} == {}
+    assert sum(bool(names(tree) & MEMBERS) for tree in trees.values()) >= 5, (
+        "the search finds consumers"
+    )
 
 
-def test_a_match_that_lets_others_pass_would_be_found() -> None:
+def test_a_match_with_a_silent_default_is_detected() -> None:
     code = "match event:\n    case Push():\n        pass\n    case _:\n        pass"
     assert list(incomplete(ast.parse(code))) == ["event"]

@@ -54,7 +54,7 @@ def scenario_with(changes: Changes, base: str = "paper") -> Scenario:
 
 
 def assert_runs_and_replays(scenario: Scenario, folder: Path) -> None:
-    """Take a run through every file: `scenario.json`, the spool and the recording."""
+    """Run a scenario from `scenario.json`, write its spool and recording, and replay it."""
     (folder / "scenario.json").write_bytes(canonical(scenario))
     run = played(load(str(folder / "scenario.json")))
     with SpoolWriter(folder / "run.spool", scenario, run.facts) as writer:
@@ -75,7 +75,7 @@ def event(do: str, **keys: Any) -> Changes:
 
 
 def tree(boards: int, children: int = 3) -> Changes:
-    """A body of small segments in which every board has up to `children` children."""
+    """Return a body of small segments in which every board has up to `children` children."""
     tables = [
         {
             "joint": f"j{i}",
@@ -96,7 +96,7 @@ def sines(count: int) -> Changes:
 
 
 def longest_delay(ticks: int) -> Changes:
-    """Long ticks keep the warm-up short."""
+    """Return overrides for a lumped delay of `ticks`. Long ticks keep the warm-up short."""
     run = {"run.tick_ms": 100, "run.duration_s": 0.2, "run.substeps": "auto"}
     delays = {"board.*.lumped_delay_ms": 100 * ticks}
     return run | delays | {"election.period_s": 1.0}
@@ -152,7 +152,7 @@ def stimulus_file(folder: Path, rows: int, *, head: str = "time_ms,tilt_deg\n") 
     return {"at_s": 0.0, "do": "tilt", "stimulus": {"kind": "file", "file": str(path)}}
 
 
-def test_the_longest_stimulus_in_the_largest_file(tmp_path: Path) -> None:
+def test_stimulus_length_and_file_size_limits(tmp_path: Path) -> None:
     longest = stimulus_file(tmp_path, VALUES_MAX, head="time_ms,tilt_deg\nms,deg\n")
     path = Path(longest["stimulus"]["file"])
     content = path.read_bytes()
@@ -165,7 +165,7 @@ def test_the_longest_stimulus_in_the_largest_file(tmp_path: Path) -> None:
         scenario_with({"event": [stimulus_file(tmp_path, VALUES_MAX + 1)]})
 
 
-def test_the_most_stimulus_rows(tmp_path: Path) -> None:
+def test_total_stimulus_row_limit(tmp_path: Path) -> None:
     """The repetition also makes the scenario compress like a decompression bomb."""
     events = [stimulus_file(tmp_path, VALUES_MAX)] * (TOTAL_ROWS_MAX // VALUES_MAX)
     with pytest.raises(ScenarioError, match="2,000,002 rows"):
@@ -192,7 +192,7 @@ def params(count: int = PARAMS_MAX, length: int = PARAM_LENGTH_MAX, name: int = 
     return {f"p{i}".ljust(name, "x"): [LONGEST_FLOAT] * length for i in range(count)}
 
 
-def test_the_largest_params(tmp_path: Path) -> None:
+def test_params_size_limits(tmp_path: Path) -> None:
     (tmp_path / "anything.py").write_text(
         "class Servo:\n"
         "    def __init__(self, config, **params): pass\n"
@@ -206,7 +206,7 @@ def test_the_largest_params(tmp_path: Path) -> None:
     assert_runs_and_replays(scenario_with({"params": params()}, str(base)), tmp_path)
 
 
-def test_the_largest_file_at_the_end_of_the_longest_chain(tmp_path: Path) -> None:
+def test_file_size_and_extends_depth_limits(tmp_path: Path) -> None:
     base = "paper"
     for level in range(1, EXTENDS_MAX + 2):
         (tmp_path / f"{level}.toml").write_text(f'extends = "{base}"\n')
@@ -214,8 +214,8 @@ def test_the_largest_file_at_the_end_of_the_longest_chain(tmp_path: Path) -> Non
     with pytest.raises(ScenarioError, match="extends"):
         load(str(tmp_path / base))
     top = tmp_path / f"{EXTENDS_MAX}.toml"
-    one = '[[event]]\nat_s = 0.0\ndo = "reference"\njoint = "hip"\nreference_deg = 1.0\n'
-    text = top.read_text() + 1000 * one + "#"
+    event_table = '[[event]]\nat_s = 0.0\ndo = "reference"\njoint = "hip"\nreference_deg = 1.0\n'
+    text = top.read_text() + 1000 * event_table + "#"
     top.write_text(text.ljust(FILE_BYTES_MAX + 1, "#"))
     with pytest.raises(ScenarioError, match="4 MiB"):
         load(str(top))

@@ -1,4 +1,4 @@
-"""One hostile name in every kind of output."""
+"""A name with markup and control characters appears literally in every kind of output."""
 
 import csv
 import html
@@ -33,7 +33,7 @@ HOSTILE = "_[/b][red]:smile:$a_b_$\\$<i>&'\"`#%h;\x1b[2J"
 SHOWN = printable(HOSTILE)
 
 
-def test_the_terminal_shows_it_in_lines_and_tables():
+def test_terminal_lines_and_tables_show_a_hostile_name_literally():
     console = PlainConsole(file=StringIO(), width=200)
     table = Table(HOSTILE, "end", title=HOSTILE, caption=HOSTILE)
     table.add_row(HOSTILE, "end")
@@ -44,7 +44,7 @@ def test_the_terminal_shows_it_in_lines_and_tables():
     assert len({line.index("end") for line in lines if "end" in line}) == 1
 
 
-def test_a_progress_bar_shows_it(monkeypatch):
+def test_a_progress_bar_shows_a_hostile_name_literally(monkeypatch):
     console = PlainConsole(file=StringIO(), width=200, force_terminal=True, _environ={})
     monkeypatch.setattr(progress, "err", console)
     with progress.progress(HOSTILE, 1, note="{0}[/x]") as advance:
@@ -53,7 +53,7 @@ def test_a_progress_bar_shows_it(monkeypatch):
     assert "{0}[/x]" in console.file.getvalue()
 
 
-def test_a_figure_shows_it_in_titles_and_legends():
+def test_figure_titles_and_legends_show_a_hostile_name_literally():
     with style.context(["default", STYLE, {"svg.fonttype": "none"}]):
         figure = Figure()
         axes = figure.subplots()
@@ -62,7 +62,7 @@ def test_a_figure_shows_it_in_titles_and_legends():
         axes.bar([0], [1], label=HOSTILE)
         axes.set_title(HOSTILE)
         assert len(add_legend(figure).get_texts()) == 2
-        svg = ET.fromstring(encoded(figure, "svg"))  # noqa: S314 - our own file
+        svg = ET.fromstring(encoded(figure, "svg"))  # noqa: S314 - the test wrote this file
     assert list(svg.itertext()).count(SHOWN) == 3
     assert width_in(HOSTILE, 7.0) > width_in("$a$", 7.0) > 2 * width_in("a", 7.0)
 
@@ -92,7 +92,7 @@ def test_a_yaml_keyword_is_quoted_in_the_compose_file(joint):
     assert re.findall(r"^  (\S+):$", text, re.MULTILINE) == ["plant", "ankle", f'"{joint}"', "hip"]
 
 
-def test_toml_keeps_it_as_key_and_value():
+def test_toml_round_trips_a_hostile_key_and_value():
     tables = {HOSTILE: {HOSTILE: [HOSTILE, "a\nb\x7f"]}}
     assert tomllib.loads(toml(tables)) == tables
 
@@ -104,26 +104,26 @@ def test_names_in_shell_scripts_and_systemd_units_need_no_escaping(key, name):
         load("paper", [f'{key}="{name}"'])
 
 
-def test_a_study_shows_it_and_handles_list_values(tmp_path):
+def test_a_study_handles_hostile_text_and_list_values(tmp_path):
     vary = ["--vary", f"description={inline(HOSTILE)},=1+1", "--vary", "link=[{loss=.1}],[]"]
     short = ["--set", "run.duration_s=.02", "--measure", "energy_j"]
-    done = decmesh("study", "paper", *vary, *short, "--out", tmp_path)
-    assert done.returncode == 0, done.stderr
-    assert SHOWN in done.stdout
+    process = decmesh("study", "paper", *vary, *short, "--out", tmp_path)
+    assert process.returncode == 0, process.stderr
+    assert SHOWN in process.stdout
     with (tmp_path / "runs.csv").open(newline="") as file:
         rows = [(row["description"], row["link"], row["ending"]) for row in csv.DictReader(file)]
     links = ("[{loss=.1}]", "[]")
     assert rows == [(text, link, "complete") for text in (HOSTILE, "'=1+1") for link in links]
-    ET.parse(tmp_path / "runs.svg")  # noqa: S314 - our own file
+    ET.parse(tmp_path / "runs.svg")  # noqa: S314 - the test wrote this file
 
 
-def test_a_report_shows_it_as_the_name_of_a_run(tmp_path):
+def test_a_report_escapes_a_hostile_run_name(tmp_path):
     name = HOSTILE.replace("/", "")
     decmesh("run", "paper", "--twin", "--set", "run.duration_s=.1", "--out", name, cwd=tmp_path)
     shutil.copytree(tmp_path / name, tmp_path / "other")
-    done = decmesh("report", name, "other", "--out", "report", cwd=tmp_path)
-    assert done.returncode == 0, done.stderr
-    assert "Warning" not in done.stderr
+    process = decmesh("report", name, "other", "--out", "report", cwd=tmp_path)
+    assert process.returncode == 0, process.stderr
+    assert "Warning" not in process.stderr
     (page,) = (path.read_text() for path in (tmp_path / "report").glob("*.html"))
     assert "<i>&" not in page
     assert name.partition("\x1b")[0] in html.unescape(page)

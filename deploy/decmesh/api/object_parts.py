@@ -1,4 +1,4 @@
-"""Builds the custom parts of in-process boards from class objects."""
+"""Construction of custom servos and election rules from class objects, for in-process runs."""
 
 from collections.abc import Mapping
 
@@ -8,7 +8,7 @@ from module_agent.firmware.controller import Controller, ElectionRule
 
 
 class ObjectParts:
-    """Uses the caller's class for each reference in `classes`, and the named file for any other."""
+    """A factory that takes a class from `classes` if it is there, and otherwise from its file."""
 
     def __init__(self, classes: Mapping[str, type]) -> None:
         self._classes = classes

@@ -80,7 +80,9 @@ class Result:
             if self._source.mcap:
                 self._copy = self._source.mcap.read_bytes()
             else:
-                self._source = RecordSource(joined(one.records for one in self._source.chunks()))
+                self._source = RecordSource(
+                    joined(chunk.records for chunk in self._source.chunks())
+                )
 
     @property
     def scenario(self) -> Scenario:
@@ -162,20 +164,20 @@ class Result:
         """
         if not self._whole:
             raise ValueError("a time range cannot be saved; load the run without start_s and end_s")
-        place = Path(folder)
-        place.mkdir(parents=True, exist_ok=True)
-        if any(place.iterdir()):
-            raise FileExistsError(f"{place} is not empty; choose a new or empty folder")
-        with atomic_file(place / SCENARIO) as file:
+        target = Path(folder)
+        target.mkdir(parents=True, exist_ok=True)
+        if any(target.iterdir()):
+            raise FileExistsError(f"{target} is not empty; choose a new or empty folder")
+        with atomic_file(target / SCENARIO) as file:
             file.write(canonical(self.scenario))
         if self._copy:
-            write_summary(place / SUMMARY, self.summary)
-            with atomic_file(place / MCAP) as file:
+            write_summary(target / SUMMARY, self.summary)
+            with atomic_file(target / MCAP) as file:
                 file.write(self._copy)
-            return place
-        for _ in write(self._finished, place, lambda _tick: None):
+            return target
+        for _ in write(self._finished, target, lambda _tick: None):
             pass
-        return place
+        return target
 
     def figure(self) -> "Figure":
         """Return a Matplotlib figure of segment angles, centre of mass and body poses."""
@@ -188,18 +190,18 @@ class Result:
 
     def __repr__(self) -> str:
         run = self.ticks
-        after = f"{run.ending} after {run.ticks * run.tick_s:g} s"
+        termination = f"{run.ending} after {run.ticks * run.tick_s:g} s"
         kinds = ", ".join(dict.fromkeys(verdict.kind for verdict in self.verdicts))
         warnings = f"; warnings: {kinds}" if kinds else ""
-        return f"<Result of {self.scenario.name}: {after}, {run.ticks:,} ticks{warnings}>"
+        return f"<Result of {self.scenario.name}: {termination}, {run.ticks:,} ticks{warnings}>"
 
     def _repr_html_(self) -> str:
-        """What a notebook shows of it."""
-        content = BytesIO()
-        self.figure().savefig(content, format="png", dpi=NOTEBOOK_DOTS_PER_INCH)
-        picture = base64.b64encode(content.getvalue()).decode()
-        words = escape(repr(self).strip("<>"))
-        return f'<p>{words}</p><img alt="{words}" src="data:image/png;base64,{picture}">'
+        """Return the HTML that a notebook displays."""
+        buffer = BytesIO()
+        self.figure().savefig(buffer, format="png", dpi=NOTEBOOK_DOTS_PER_INCH)
+        png_base64 = base64.b64encode(buffer.getvalue()).decode()
+        caption = escape(repr(self).strip("<>"))
+        return f'<p>{caption}</p><img alt="{caption}" src="data:image/png;base64,{png_base64}">'
 
     @cached_property
     def _recording(self) -> Recording:
@@ -207,7 +209,7 @@ class Result:
 
     @cached_property
     def _finished(self) -> FinishedRun:
-        found = summed_up(self._source, self._recording)
-        if found is None:
+        finished = summed_up(self._source, self._recording)
+        if finished is None:
             raise ValueError("the run has no ticks after warm-up; with a Robot, call step() first")
-        return found
+        return finished

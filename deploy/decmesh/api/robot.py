@@ -141,13 +141,13 @@ class Robot:
             True if the run can continue, False if it is over.
 
         """
-        began_s = time.perf_counter()
+        start_s = time.perf_counter()
         with no_collector():
             for _ in range(ticks):
                 if self.over:
                     break
                 self._advance()
-        self._played_s += time.perf_counter() - began_s
+        self._played_s += time.perf_counter() - start_s
         return not self.over
 
     def _advance(self) -> None:
@@ -218,8 +218,8 @@ class Robot:
 
         """
         try:
-            asked = _EVENT.validate_python({"do": what, "at_s": 0.0, **event})
-            self._schedule(commands(asked, self.scenario.link_faults, self._names))
+            event_table = _EVENT.validate_python({"do": what, "at_s": 0.0, **event})
+            self._schedule(commands(event_table, self.scenario.link_faults, self._names))
         except ValidationError as error:
             issues = [(*issue["loc"][1:], issue["msg"]) for issue in error.errors()]
             raise EventError("; ".join(": ".join(map(str, issue)) for issue in issues)) from error
@@ -254,7 +254,7 @@ class Robot:
 
     @property
     def _names(self) -> EventContext:
-        """What names in events stand for."""
+        """The context in which the names in an event are resolved."""
         scenario = self.scenario
         return EventContext(
             arithmetic=self.scenario.run.arithmetic,

@@ -80,20 +80,20 @@ def load(
 
 
 def _in_processes(scenario: Scenario) -> Result:
-    """Start a process for each board; all have ended when this returns."""
+    """Run the scenario with one process per board. All processes have exited on return."""
     check_emulation(scenario)
     with (
-        TemporaryDirectory(prefix="decmesh-") as place,
+        TemporaryDirectory(prefix="decmesh-") as directory,
         ticks_shown(scenario.name, scenario) as on_tick,
     ):
-        folder = Path(place)
+        folder = Path(directory)
         watch = LaunchWatch(on_tick, lambda line: print(line, file=sys.stderr))
         code = launch(scenario, folder, twin=False, watch=watch)
         try:
             return Result(read_spool(folder / SPOOL)._replace(scenario=scenario))
         except (OSError, ValueError) as error:
-            failed = code if code > ExitCode.OK else ExitCode.PEER_LOST
+            failure_code = code if code > ExitCode.OK else ExitCode.PEER_LOST
             raise RunFailedError(
-                failed,
+                failure_code,
                 "the run ended before anything was recorded; see standard error for the cause",
             ) from error

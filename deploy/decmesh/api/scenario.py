@@ -1,4 +1,4 @@
-"""Scenarios that a program builds, changes, checks and saves: `decmesh.Scenario`."""
+"""`decmesh.Scenario`: a scenario that a program can build, edit, validate and save."""
 
 import warnings
 from collections.abc import Mapping, Sequence
@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from decmesh.stability.stability import Stability
 
 Changes = Mapping[str, Any]
-"""Values by their keys, as `--set` has them: `{"board.hip.servo.kp_nm_rad": 150}`."""
+"""Overrides by dotted key, as for `--set`: `{"board.hip.servo.kp_nm_rad": 150}`."""
 UNNAMED = Path("scenario")
-"""What complaints call one that comes from no file."""
+"""The name used in error messages for a scenario that has no file."""
 
 
 class EditableScenario:
@@ -129,15 +129,15 @@ class EditableScenario:
             OSError: The file cannot be written.
 
         """
-        file, below = Path(path), self._file
-        if below is not None and file.resolve() == below.resolve():
+        file, base = Path(path), self._file
+        if base is not None and file.resolve() == base.resolve():
             raise ScenarioError(
                 f"{file}: cannot overwrite the file that this scenario extends; choose another name"
             )
         tables = deepcopy(self.tables)
         require_importable(replace_classes(tables), "saved in a scenario file")
         with atomic_text(file.resolve()) as output:
-            output.write(scenario_text(tables, below, file.parent))
+            output.write(scenario_text(tables, base, file.parent))
         return file
 
 
@@ -159,17 +159,17 @@ def _warned(scenario: Scenario) -> Scenario:
     """Issue the notes on stimulus files as warnings at the user's call; return the scenario."""
     for note in stimulus_notes(scenario):
         files = (Path(frame.f_code.co_filename) for frame, _ in walk_stack(currentframe()))
-        own = takewhile(lambda file: file.parent == Path(__file__).parent, files)
-        warnings.warn(note, stacklevel=len(list(own)) + 1)
+        package_files = takewhile(lambda file: file.parent == Path(__file__).parent, files)
+        warnings.warn(note, stacklevel=len(list(package_files)) + 1)
     return scenario
 
 
 def _plain(value: Any) -> Any:
-    """A value as TOML has it, also of numpy's."""
+    """Convert a value to plain TOML types. Paths and numpy values are converted too."""
     if isinstance(value, Mapping):
-        return {str(key): _plain(one) for key, one in value.items()}
+        return {str(key): _plain(item) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return [_plain(one) for one in value]
+        return [_plain(item) for item in value]
     if isinstance(value, PathLike):
         return fspath(value)
     return value.tolist() if hasattr(value, "tolist") and not isinstance(value, type) else value

@@ -18,7 +18,7 @@ _PLAIN = re.compile(r"(?!(null|true|false|yes|no|on|off|y|n)\Z)[a-z][a-z0-9_-]*"
 
 
 def compose_obstacle(scenario: Scenario) -> str | None:
-    """Explain why the scenario's addresses cannot work in containers; None if they can."""
+    """Return why the scenario's addresses cannot work in containers, or None if they can."""
     rig = rig_of(scenario)
     for process, name in enumerate((PLANT, *scenario.joints)):
         address = rig.address(process)
@@ -46,10 +46,10 @@ def containers(scenario: Scenario) -> str:
         "services:",
     ]
     for name in (PLANT, *joints):
-        own = ", ".join(_string("-".join(cable)) for cable in cables if name in cable)
+        networks = ", ".join(_string("-".join(cable)) for cable in cables if name in cable)
         lines += [f"  {_string(name)}:"]
         lines += [f"    build: {{context: ./{name}, dockerfile: Containerfile}}"]
-        lines += [f"    networks: [{own}]"]
+        lines += [f"    networks: [{networks}]"]
         if name == PLANT:
             # Docker would create a bind mount as root, and the plant could not write to it.
             lines += ['    volumes: ["runs:/opt/plant/runs"]']
@@ -65,5 +65,5 @@ def containers(scenario: Scenario) -> str:
 
 
 def _string(text: str) -> str:
-    """Write a YAML string, quoted if it could be read as anything else."""
+    """Format a YAML string, quoted if it could be read as another type."""
     return text if _PLAIN.fullmatch(text) else json.dumps(text)

@@ -42,14 +42,17 @@ def module_place(source: Source) -> str:
 
 
 class CustomCode:
-    """Everything that the custom classes of one board need. Raises OSError or `FailedError`."""
+    """The files and libraries that one board's custom classes need.
+
+    The constructor raises OSError or `FailedError`.
+    """
 
     def __init__(self, sources: Sequence[Source]) -> None:
         self.files: dict[str, bytes] = {}
-        """By their paths in the board's folder."""
+        """File contents by path in the board's folder."""
         self.libraries: set[str] = set()
         self.needs_all_packages = False
-        """The code imports a decmesh package that boards do not normally have."""
+        """Whether the code imports a decmesh package that boards do not normally have."""
         self.warnings: list[str] = []
         for source in sources:
             module = source.reference.partition(":")[0]
@@ -59,14 +62,14 @@ class CustomCode:
             self._add_module(module, Path(source.path), module_place(source))
             self._follow(module, Path(source.path), required=False)  # Its parent packages.
 
-    def _add(self, place: str, content: bytes) -> None:
-        if self.files.setdefault(place, content) != content:
-            line = f"the controller and the election rule need different files as {place}"
+    def _add(self, destination: str, content: bytes) -> None:
+        if self.files.setdefault(destination, content) != content:
+            line = f"the controller and the election rule need different files as {destination}"
             raise FailedError(ExitCode.BAD_INPUT, f"{line}; rename one of them")
 
-    def _add_module(self, module: str, file: Path, place: str) -> None:
+    def _add_module(self, module: str, file: Path, destination: str) -> None:
         content = file.read_bytes()
-        self._add(place, content)
+        self._add(destination, content)
         try:
             nodes = list(ast.walk(ast.parse(content)))
         except (SyntaxError, ValueError):
@@ -79,7 +82,7 @@ class CustomCode:
                 self.warnings.append(line)
             else:
                 self._follow(name, file, required=required)
-        self._add_data(nodes, file, PurePosixPath(place).parent)
+        self._add_data(nodes, file, PurePosixPath(destination).parent)
 
     def _follow(self, module: str, importer: Path, *, required: bool) -> None:
         """Include a module and its parent packages. Without `required` it may be an attribute."""
@@ -108,7 +111,7 @@ class CustomCode:
                 self._add_module(name, file, "/".join([FOLDER, *parents, file.name]))
 
     def _is_installed(self, package: str, importer: Path) -> bool:
-        """Whether an installed library provides a top-level package; notes which."""
+        """Return whether an installed library provides a top-level package, and record it."""
         libraries = _libraries().get(package, ())
         if package == self._own_package or not libraries:
             return False
@@ -121,31 +124,32 @@ class CustomCode:
             )
         return True
 
-    def _add_data(self, nodes: Sequence[ast.AST], module: Path, place: PurePosixPath) -> None:
+    def _add_data(self, nodes: Sequence[ast.AST], module: Path, destination: PurePosixPath) -> None:
         """Include the files that a module names, relative to itself, its root or the cwd."""
         texts = {text for node in nodes if (text := _literal(node)) is not None}
         folders = ["", *sorted(filter(_FOLDER_NAME.fullmatch, texts))]
-        bases = {module.parent: str(place), self._root: FOLDER}
+        bases = {module.parent: str(destination), self._root: FOLDER}
         for name in sorted(filter(_FILE_NAME.fullmatch, texts)):
-            found = [
+            matches = [
                 (base / folder / name, os.path.normpath(PurePosixPath(target, folder, name)))
                 for base, target in (*bases.items(), (Path.cwd(), "."))
                 for folder in folders
                 if os.path.isfile(base / folder / name)  # noqa: PTH113 - tolerates overlong names
             ]
-            portable = [(file, target) for file, target in found if _is_portable(file, target)]
+            portable = [(file, target) for file, target in matches if _is_portable(file, target)]
             for file, target in portable:
                 self._add(target, file.read_bytes())
-            if not portable and (found or _DATA_SUFFIX.search(name)):
-                why = "is absolute, outside the project, private or too large"
+            if not portable and (matches or _DATA_SUFFIX.search(name)):
+                reason = "is absolute, outside the project, private or too large"
                 self.warnings.append(
-                    f"{module} names the file {name}, which {why if found else 'was not found'};"
+                    f"{module} names the file {name}, which"
+                    f" {reason if matches else 'was not found'};"
                     " if the board reads it, copy it to the board's host yourself"
                 )
 
 
 def _is_on_every_board(parts: Sequence[str]) -> bool:
-    """Whether a board's default packages provide a dotted name from one of `PACKAGES`."""
+    """Return whether a board's default packages provide a dotted name from `PACKAGES`."""
     if parts[0] == "decmesh":
         return len(parts) == 1 or parts[1] in {"controller", *controller.__all__}
     return parts[0] in BOARD_PACKAGES

@@ -1,7 +1,7 @@
-"""A folder for each host of a robot: copied there, one command starts its process.
+"""Write a folder for each host of a robot. On the host, `./start` runs its process.
 
-plant/  ankle/  knee/  hip/        start, its files, our packages, requirements.txt
-compose.yaml                       the same in containers, if the addresses allow it
+plant/  ankle/  knee/  hip/    start script, files, decmesh's packages, requirements.txt
+compose.yaml                   the same processes in containers, if the addresses allow it
 """
 
 import shutil
@@ -18,7 +18,7 @@ from protocol.process.start_hints import BOARD_COMMAND
 from protocol.robot.scenario import Scenario
 
 START = """#!/bin/sh
-# Starts {about}. The first start installs the dependencies.
+# Starts {description}. The first start installs the dependencies.
 set -e
 cd "$(dirname "$0")"
 if ! [ -e .venv/ready ]; then
@@ -34,7 +34,7 @@ SERVICE = """# Copy this folder to /opt, then run as root:
 #   chown -R decmesh: /opt/{name}
 #   systemctl enable --now /opt/{name}/decmesh-{name}.service
 [Unit]
-Description={about}
+Description={description}
 Wants=network-online.target
 After=network-online.target
 StartLimitIntervalSec=0
@@ -55,7 +55,7 @@ RUN pip install --no-cache-dir -r requirements.txt
 RUN useradd --uid 10001 --user-group --create-home decmesh && mkdir runs && chown decmesh: . runs
 COPY --chown=decmesh:decmesh . .
 USER 10001
-CMD ["python", {words}]
+CMD ["python", {arguments}]
 """
 NOT_COPIED = ("__pycache__", "*.so")
 
@@ -82,12 +82,12 @@ def _copy_package(source: Path, target: Path) -> None:
 
 
 def _write_part(part: HostPart, rig: str, folder: Path) -> Path:
-    what = "plant" if part.name == PLANT else f"board of the {part.name}"
-    facts = {
+    role = "plant" if part.name == PLANT else f"board of the {part.name}"
+    fields = {
         "name": part.name,
-        "about": f"the {what} of {rig}",
+        "description": f"the {role} of {rig}",
         "command": part.command,
-        "words": ", ".join(f'"{word}"' for word in part.command.split()),
+        "arguments": ", ".join(f'"{argument}"' for argument in part.command.split()),
         "python": "{}.{}".format(*sys.version_info),
         "export": EXPORT if part.name == PLANT else "",
         "restart": "" if part.name == PLANT else RESTART,
@@ -101,7 +101,7 @@ def _write_part(part: HostPart, rig: str, folder: Path) -> Path:
             (folder / "decmesh" / name).write_bytes((files("decmesh") / name).read_bytes())
     for name, content in part.files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).touch(mode=0o600)  # A certificate is with its key.
+        (folder / name).touch(mode=0o600)  # A certificate file contains its private key.
         (folder / name).write_bytes(content)
     for name, template in {
         "start": START,
@@ -109,7 +109,7 @@ def _write_part(part: HostPart, rig: str, folder: Path) -> Path:
         "Containerfile": CONTAINER,
         ".dockerignore": ".venv\nruns\n",
     }.items():
-        (folder / name).write_text(template.format(**facts), encoding="utf-8")
+        (folder / name).write_text(template.format(**fields), encoding="utf-8")
     (folder / "start").chmod(0o755)
     (folder / "requirements.txt").write_text("\n".join(part.libraries) + "\n", encoding="utf-8")
     return folder

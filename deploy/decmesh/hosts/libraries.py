@@ -23,12 +23,12 @@ def pinned(*names: str, extras: Sequence[str] = ()) -> tuple[str, ...]:
 
     The library of an extra that is not installed here gets its version range instead of a pin.
     """
-    own = metadata.distributions(name="decmesh")
-    ranges = {_key(name): versions for one in own for name, versions in _needs(one)}
+    projects = metadata.distributions(name="decmesh")
+    ranges = {_key(name): versions for project in projects for name, versions in _needs(project)}
     optional = dict(_parsed(REQUIREMENTS[extra] for extra in extras))
     direct = {*map(_key, (*names, *optional)), *(ranges if "decmesh" in names else ())}
     ranges |= {_key(name): versions for name, versions in optional.items()}
-    here = '"{}.{}"'.format(*sys.version_info)
+    python_version = '"{}.{}"'.format(*sys.version_info)
     installed = _closure((*names, *optional))
     lines = [name + versions for name, versions in optional.items() if _key(name) not in installed]
     for key, library in installed.items():
@@ -38,30 +38,30 @@ def pinned(*names: str, extras: Sequence[str] = ()) -> tuple[str, ...]:
         if _installs_everywhere(library):
             lines.append(pin)
             continue
-        lines.append(f"{pin}; python_version == {here}")
+        lines.append(f"{pin}; python_version == {python_version}")
         if key in direct:
-            lines.append(f"{library.name}{ranges.get(key, '')}; python_version != {here}")
+            lines.append(f"{library.name}{ranges.get(key, '')}; python_version != {python_version}")
     return tuple(sorted(lines))
 
 
 def is_from_index(name: str) -> bool:
-    """Whether a library was installed from a package index, not from a folder or URL."""
+    """Return whether a library was installed from a package index, not a folder or URL."""
     return metadata.distribution(name).read_text("direct_url.json") is None
 
 
 def _closure(names: tuple[str, ...]) -> dict[str, metadata.Distribution]:
-    found: dict[str, metadata.Distribution] = {}
-    wanted = list(names)
-    while wanted:
-        name = wanted.pop()
-        if _key(name) in found:
+    libraries: dict[str, metadata.Distribution] = {}
+    pending = list(names)
+    while pending:
+        name = pending.pop()
+        if _key(name) in libraries:
             continue
         try:
-            library = found[_key(name)] = metadata.distribution(name)
+            library = libraries[_key(name)] = metadata.distribution(name)
         except metadata.PackageNotFoundError:
             continue  # Needed only on another system or Python, where pip adds it.
-        wanted += [need for need, _ in _needs(library)]
-    return found
+        pending += [dependency for dependency, _ in _needs(library)]
+    return libraries
 
 
 def _needs(library: metadata.Distribution) -> list[tuple[str, str]]:
@@ -75,7 +75,7 @@ def _parsed(requirements: Iterable[str]) -> list[tuple[str, str]]:
 
 
 def _installs_everywhere(library: metadata.Distribution) -> bool:
-    """Whether the installed wheel is pure Python or abi3, and accepts every supported Python."""
+    """Return whether the wheel is pure Python or abi3, and accepts every supported Python."""
     tag = _UNIVERSAL_TAG.search(library.read_text("WHEEL") or "")
     if tag is None:
         return False

@@ -1,8 +1,8 @@
-"""What each host of a robot needs, and nothing that is another's.
+"""Division of a robot among its hosts, so that each gets only the files that it needs.
 
-A board's host gets the board's own entry of the scenario, its certificate, the files of its
-controllers and our packages for boards. Only the plant's host, which records, has the whole
-scenario, and the certificates of terminals.
+A board's host gets its board configuration, its certificate, its custom controllers and decmesh's
+board packages. Only the plant's host, which records the run, gets the whole scenario and the
+certificates of the control clients.
 """
 
 from collections.abc import Iterable, Mapping
@@ -29,45 +29,48 @@ from protocol.wire.wiring import rig_of
 
 PLANT = "plant"
 KEYS = "keys"
-ALL_ADDRESSES = "0.0.0.0"  # noqa: S104 - in a container, whose networks are the cables
+ALL_ADDRESSES = "0.0.0.0"  # noqa: S104 - a container has only the networks of its cables
 BOARD_LIBRARIES = ("eclipse-zenoh", "msgspec")
 
 
 class HostPart(NamedTuple):
-    """One process of a robot, and what its host needs."""
+    """One process of a robot, with the files and libraries that its host needs."""
 
     name: str
-    """`plant`, or the joint."""
+    """`plant`, or the name of the joint."""
     command: str
-    """Starts it, after `python`, in its folder."""
+    """The arguments to `python` that start the process in its folder."""
     files: dict[str, bytes]
-    """By their names in the folder."""
+    """File contents by path in the folder."""
     packages: tuple[str, ...]
-    """Of ours."""
+    """The packages of decmesh to copy."""
     libraries: tuple[str, ...]
-    """With their versions, as pip takes them."""
+    """Requirement lines for pip, with versions."""
     warnings: tuple[str, ...] = ()
     """Imports and data files of custom code that could not be included."""
 
 
 def placed(scenario: Scenario) -> Scenario:
-    """Give each process a host called after it, if all live on this machine so far.
+    """Name each host after its process, if all processes are on the loopback address.
 
-    What was a secret on this machine are certificates there.
+    Security by a shared local secret then becomes mutual TLS.
     """
     rig = scenario.rig
     if rig.addresses or not is_loopback(rig.host):
         return scenario
-    own = {joint: BoardAddress(joint, listen=ALL_ADDRESSES) for joint in scenario.joints}
+    addresses = {joint: BoardAddress(joint, listen=ALL_ADDRESSES) for joint in scenario.joints}
     security = Security.MTLS if rig.security is Security.SECRET else rig.security
-    hosts = structs.replace(rig, host=PLANT, listen=ALL_ADDRESSES, addresses=own, security=security)
-    return structs.replace(scenario, rig=hosts)
+    placed_rig = structs.replace(
+        rig, host=PLANT, listen=ALL_ADDRESSES, addresses=addresses, security=security
+    )
+    return structs.replace(scenario, rig=placed_rig)
 
 
 def keys_of(scenario: Scenario, *, now: datetime, valid_days: int) -> dict[str, bytes]:
-    """Give the files of a robot's folder of keys by name: of the one it has, or new ones.
+    """Return the key files of a robot by name: those in `rig.keys`, or else new ones.
 
-    Empty without certificates. `now` has a time zone. Raises `FailedError` if a file is missing.
+    The result is empty unless the robot uses mutual TLS. `now` must have a time zone. Raises
+    `FailedError` if a file is missing.
     """
     rig = scenario.rig
     if rig.security is not Security.MTLS:
@@ -83,9 +86,10 @@ def keys_of(scenario: Scenario, *, now: datetime, valid_days: int) -> dict[str, 
 
 
 def parts(scenario: Scenario, keys: Mapping[str, bytes]) -> list[HostPart]:
-    """Divide a robot and its keys among its hosts, the plant's first.
+    """Divide a robot and its keys among its hosts, starting with the plant's.
 
-    Raises `FailedError` for a board that is not ours, OSError for the file of a controller.
+    Raises `FailedError` for a socket or an emulated or external board, and OSError if a
+    controller's file cannot be read.
     """
     if scenario.sockets:
         line = "socket: cannot package a robot with sockets; start its processes by hand instead"
@@ -118,14 +122,14 @@ def parts(scenario: Scenario, keys: Mapping[str, bytes]) -> list[HostPart]:
 
 
 def _files(keys: Mapping[str, bytes], names: Iterable[str]) -> dict[str, bytes]:
-    """Those of a folder of keys that a host needs, where they lie there."""
-    wanted = [pem_file("", CA).name, *names] if keys else []
-    return {f"{KEYS}/{name}": keys[name] for name in wanted}
+    """Return the CA certificate and the named key files, by path in a host's folder."""
+    needed = [pem_file("", CA).name, *names] if keys else []
+    return {f"{KEYS}/{name}": keys[name] for name in needed}
 
 
 def _board(scenario: Scenario, joint: str, keys: Mapping[str, bytes]) -> HostPart:
     config = board_config(scenario, joint)
-    own_keys = _files(keys, [pem_file("", joint).name])
+    board_keys = _files(keys, [pem_file("", joint).name])
     custom = CustomCode(_sources(config))
     libraries = ("decmesh",) if custom.needs_all_packages else BOARD_LIBRARIES
     config = replace(
@@ -139,7 +143,7 @@ def _board(scenario: Scenario, joint: str, keys: Mapping[str, bytes]) -> HostPar
         files={
             **custom.files,
             "board.json": configuration.encode(config, rig_of(scenario)),
-            **own_keys,
+            **board_keys,
         },
         packages=PACKAGES if custom.needs_all_packages else BOARD_PACKAGES,
         libraries=pinned(*libraries, *custom.libraries),
@@ -148,7 +152,7 @@ def _board(scenario: Scenario, joint: str, keys: Mapping[str, bytes]) -> HostPar
 
 
 def _sources(config: BoardConfig) -> list[Source]:
-    return [one for one in (config.controller, config.rule) if one is not None]
+    return [source for source in (config.controller, config.rule) if source is not None]
 
 
 def _moved(source: Source) -> Source:

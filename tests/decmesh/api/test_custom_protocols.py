@@ -1,4 +1,4 @@
-"""Custom protocols as a user writes them: messages, silence, agreement, parameters, objects."""
+"""Custom election protocols: messages, silent rounds, agreement, parameters and class objects."""
 
 import json
 import re
@@ -45,8 +45,10 @@ def notebook_class(code=AVERAGE, name="Average"):
     return cell[name]
 
 
-def averaging(rule, **more):
-    return decmesh.Scenario("paper", {**SHORT, "election": rule, "election.rounds": 20, **more})
+def averaging(rule, **overrides):
+    return decmesh.Scenario(
+        "paper", {**SHORT, "election": rule, "election.rounds": 20, **overrides}
+    )
 
 
 @pytest.mark.parametrize(("tolerance", "rounds"), [(0.01, ROUNDS), (2.0, 0), (1e-6, -1)])
@@ -90,33 +92,33 @@ def test_payload_and_silence_replay_from_the_recording(tmp_path, monkeypatch, se
 
 
 @pytest.mark.slow
-def test_own_agreement_in_realtime(tmp_path, monkeypatch):
+def test_custom_agreement_criterion_applies_in_realtime(tmp_path, monkeypatch):
     (tmp_path / "average.py").write_text(AVERAGE)
     monkeypatch.chdir(tmp_path)
     settings = {"run.mode": "realtime", "election.period_s": 0.4, "run.duration_s": 0.8}
     spool = RealtimeRobot(averaging("average:Average", **settings).resolved(), Host()).spool()
     assert replay(spool).differences == ()
-    found = epochs(trajectory(spool.scenario, spool.ticks, spool.outcome))
-    assert found.agreed_after.tolist() == [ROUNDS] * 2
+    elections = epochs(trajectory(spool.scenario, spool.ticks, spool.outcome))
+    assert elections.agreed_after.tolist() == [ROUNDS] * 2
 
 
 def test_messages_name_their_sender_and_silence_keeps_the_epoch_complete():
-    seen = {}
+    rounds = {}
 
     class Probe:
         def __init__(self, config):
             self.board = config.index
 
         def vote(self, now):
-            seen[self.board, now.number] = now
+            rounds[self.board, now.number] = now
             best, payload = Candidate(1.0, self.board), np.array([-0.5, self.board])
             return Vote(best, enabled=False, speaks=self.board != 0, payload=payload)
 
     decmesh.run("paper", set={"run.duration_s": 0.01, "election.protocol": Probe})
-    assert seen[1, 2].messages == [decmesh.Message(2, Candidate(1.0, 2), (-0.5, 2.0))]
-    assert seen[1, 2].heard == [Candidate(1.0, 2)]
-    assert [message.sender for message in seen[0, 2].messages] == [1]
-    assert all(now.complete for now in seen.values())
+    assert rounds[1, 2].messages == [decmesh.Message(2, Candidate(1.0, 2), (-0.5, 2.0))]
+    assert rounds[1, 2].heard == [Candidate(1.0, 2)]
+    assert [message.sender for message in rounds[0, 2].messages] == [1]
+    assert all(now.complete for now in rounds.values())
 
 
 def test_event_triggered_moves_like_max_consensus_with_fewer_messages():
@@ -138,11 +140,11 @@ def test_claims_that_the_compact_frame_rounds_still_have_one_winner(claims):
         def vote(self, now):
             return super().vote(now._replace(urgency=claims[self.board], enabled=False))
 
-    found = decmesh.run(
+    elections = decmesh.run(
         "paper", set={**SHORT, "election": Fixed, "run.link_frame": "compact"}
     ).epochs
-    assert found.enabled_boards.tolist() == [1] * 3
-    assert (found.agreed_after > 0).all()
+    assert elections.enabled_boards.tolist() == [1] * 3
+    assert (elections.agreed_after > 0).all()
 
 
 def test_the_examples_of_the_manual_work():
@@ -150,18 +152,18 @@ def test_the_examples_of_the_manual_work():
     manual = (root / "deploy/docs/own-controllers.md").read_text("utf-8")
     *_, triggered, average = re.findall(r"```python\n(.*?)```", manual, re.DOTALL)
     built_in = (root / "module_agent/firmware/event_triggered.py").read_text("utf-8")
-    shown = triggered[triggered.index("class ") :]
-    assert built_in.replace("config: HasIndex", "config: BoardConfig").endswith(shown)
+    listing = triggered[triggered.index("class ") :]
+    assert built_in.replace("config: HasIndex", "config: BoardConfig").endswith(listing)
     for rule in (notebook_class(triggered, "EventTriggered"), notebook_class(average)):
         assert (decmesh.run(averaging(rule)).epochs.rounds_to_agreement > 0).all()
 
 
 def test_board_parameters_override_the_shared_ones():
-    got = {}
+    received = {}
 
     class Servo:
         def __init__(self, config, gain, taps=()):
-            got[config.joint] = gain, taps
+            received[config.joint] = gain, taps
 
         def torque_nm(self, _seen):
             return 0.0
@@ -169,11 +171,11 @@ def test_board_parameters_override_the_shared_ones():
     shared = {"controller": Servo, "params.gain": 2, "params.taps": [1, -2]}
     decmesh.Robot("paper", set={**shared, "board.hip.params.gain": 3.5})
     taps = (1.0, -2.0)
-    assert got == {"ankle": (2, taps), "knee": (2, taps), "hip": (3.5, taps)}
+    assert received == {"ankle": (2, taps), "knee": (2, taps), "hip": (3.5, taps)}
 
 
 @pytest.mark.parametrize(
-    ("settings", "facts"),
+    ("settings", "pattern"),
     [
         ({"election.params.tolerence": 1}, "'tolerence'.*'tolerance'"),
         ({"election.params.tolerance": "low"}, "'tolerance'.*number.*'low'"),
@@ -190,21 +192,21 @@ def test_board_parameters_override_the_shared_ones():
         ({"controller": lambda _seen: 0.0}, "controller.*class.*function"),
     ],
 )
-def test_invalid_classes_and_parameters_are_rejected_before_the_run(settings, facts):
-    with pytest.raises(decmesh.ScenarioError, match=facts):
+def test_invalid_classes_and_parameters_are_rejected_before_the_run(settings, pattern):
+    with pytest.raises(decmesh.ScenarioError, match=pattern):
         averaging(notebook_class()).changed(settings).resolved()
 
 
 def test_the_digest_covers_a_notebook_class_and_its_parameters():
-    def digest(code=AVERAGE, **more):
-        return averaging(notebook_class(code), **more).resolved().digest
+    def digest(code=AVERAGE, **overrides):
+        return averaging(notebook_class(code), **overrides).resolved().digest
 
     assert digest() == digest("\n# moved to another cell\n" + AVERAGE)
     assert digest() != digest(AVERAGE.replace("/ 3", "/ 4"))
     assert digest() != digest(**{"election.params.tolerance": 0.5})
 
 
-def test_two_classes_of_one_name_stay_apart():
+def test_two_classes_with_the_same_name_stay_distinct():
     def constant(torque_nm):
         class Servo:
             def __init__(self, _config): ...
@@ -227,7 +229,7 @@ def test_an_importable_class_is_recorded_as_if_it_had_been_named(tmp_path):
     assert by_object.resolved().digest == by_name.resolved().digest
 
 
-def test_a_notebook_class_cannot_leave_its_process(tmp_path):
+def test_a_notebook_class_cannot_be_saved_or_run_in_processes(tmp_path):
     scenario = averaging(notebook_class())
     with pytest.raises(decmesh.ScenarioError, match=r"Average.*processes"):
         decmesh.run(scenario, processes=True)

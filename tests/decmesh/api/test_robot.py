@@ -1,4 +1,4 @@
-"""`import decmesh`: a program's robot moves as any other, and so do its recordings."""
+"""`decmesh.run` and `decmesh.Robot` give the same motion and recordings as the command line."""
 
 from pathlib import Path
 from typing import Any
@@ -18,14 +18,14 @@ def digest(result: Any) -> str:
     return str(result.summary["state_sha256"])
 
 
-def test_a_run_from_python_is_that_of_the_command_line() -> None:
+def test_a_python_run_matches_the_command_line() -> None:
     result = decmesh.run("paper", set=SHORT, seed=3)
     assert digest(result) == recordings.run("paper", "run.duration_s=0.2").state_sha256
     assert (result.scenario.run.seed, result.ending) == (3, "complete")
     assert repr(result) == "<Result of paper: complete after 0.2 s, 200 ticks>"
 
 
-def test_stepping_by_any_number_of_ticks_is_the_same_run() -> None:
+def test_the_step_size_does_not_change_the_run() -> None:
     robot = decmesh.Robot("paper", set=SHORT)
     assert (robot.tick, robot.joints) == (0, ["ankle", "knee", "hip"])
     assert np.degrees(robot.orientations_rad) == pytest.approx([-4.0, -8.0, 33.0])
@@ -43,7 +43,7 @@ def test_stepping_by_any_number_of_ticks_is_the_same_run() -> None:
 
 
 @pytest.mark.slow
-def test_what_is_done_to_it_takes_effect_in_the_next_tick_and_replays(tmp_path: Path) -> None:
+def test_events_take_effect_in_the_next_tick_and_replay(tmp_path: Path) -> None:
     robot = decmesh.Robot("paper", set=SHORT)
     robot.step(50)
     robot.push(np.float64(40.0), duration_s=0.02)
@@ -51,8 +51,8 @@ def test_what_is_done_to_it_takes_effect_in_the_next_tick_and_replays(tmp_path: 
     robot.do("unplug", joint="hip")
     robot.step(100)
     result = robot.result()
-    happened = [(event.tick, event.what) for event in result.events if event.tick > 0]
-    assert happened[:4] == [(50, "push"), (51, "link"), (51, "sides"), (52, "unplug")]
+    events = [(event.tick, event.what) for event in result.events if event.tick > 0]
+    assert events[:4] == [(50, "push"), (51, "link"), (51, "sides"), (52, "unplug")]
     assert result.events[-1].time_s == pytest.approx(0.08)
     assert result.ending == "stopped"
     spool = read_spool_of(result.save(tmp_path / "run"))
@@ -60,7 +60,7 @@ def test_what_is_done_to_it_takes_effect_in_the_next_tick_and_replays(tmp_path: 
     assert digest(decmesh.load(tmp_path / "run")) == digest(result)
 
 
-def test_a_folder_with_something_in_it_is_left_alone(tmp_path: Path) -> None:
+def test_save_rejects_a_non_empty_folder(tmp_path: Path) -> None:
     (tmp_path / "mine.txt").touch()
     with pytest.raises(FileExistsError, match="is not empty"):
         decmesh.run("paper", set=SHORT).save(tmp_path)
@@ -68,7 +68,7 @@ def test_a_folder_with_something_in_it_is_left_alone(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("what", "event", "complaint"),
+    ("kind", "event", "message"),
     [
         ("push", {"segment": "arm", "force_n": 1.0}, "unknown segment 'arm'"),
         ("push", {"segment": "trunk", "force_n": "1"}, "force_n: Input should be a valid number"),
@@ -77,14 +77,16 @@ def test_a_folder_with_something_in_it_is_left_alone(tmp_path: Path) -> None:
         ("sing", {}, "'sing'"),
     ],
 )
-def test_what_cannot_be_done_is_said(what: str, event: dict[str, Any], complaint: str) -> None:
-    with pytest.raises(decmesh.EventError, match=complaint):
-        decmesh.Robot("paper").do(what, **event)
+def test_an_invalid_event_raises_event_error(
+    kind: str, event: dict[str, Any], message: str
+) -> None:
+    with pytest.raises(decmesh.EventError, match=message):
+        decmesh.Robot("paper").do(kind, **event)
 
 
-def test_a_robot_that_has_not_moved_has_no_result() -> None:
+def test_the_result_is_unavailable_before_the_first_step() -> None:
     with pytest.raises(ValueError, match="no ticks"):
-        decmesh.Robot("paper").result().summary  # noqa: B018 - it is made when it is asked for
+        decmesh.Robot("paper").result().summary  # noqa: B018 - evaluated lazily
 
 
 def test_realtime_needs_processes() -> None:
@@ -92,7 +94,7 @@ def test_realtime_needs_processes() -> None:
         decmesh.Robot("paper", set={"run.mode": "realtime"})
 
 
-def test_arrays_have_the_shapes_that_they_say() -> None:
+def test_arrays_have_their_documented_shapes() -> None:
     result = decmesh.run("paper", set=SHORT)
     assert result.ticks.orientations_rad.shape == (201, 3)
     assert result.epochs is not None
@@ -102,23 +104,23 @@ def test_arrays_have_the_shapes_that_they_say() -> None:
 
 
 @pytest.mark.processes
-def test_with_a_process_for_each_board_the_motion_is_the_same() -> None:
+def test_separate_processes_give_the_same_motion() -> None:
     result = decmesh.run("paper", set=SHORT, processes=True)
     assert digest(result) == digest(decmesh.run("paper", set=SHORT))
     assert result.summary["mode"] == "processes"
 
 
-def test_a_stranger_in_the_place_of_our_packages_is_an_import_error(
+def test_a_shadowed_package_raises_import_error(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.delitem(vars(decmesh), "run", raising=False)
     monkeypatch.setitem(packages.LANDMARKS, "protocol", "absent.py")
     with pytest.raises(ImportError, match="package protocol"):
-        decmesh.run  # noqa: B018 - it is imported when it is asked for
+        decmesh.run  # noqa: B018 - imported lazily
 
 
-def test_what_is_offered_is_what_there_is() -> None:
+def test_dir_lists_exactly_the_public_names() -> None:
     assert dir(decmesh) == decmesh.__all__
     assert all(getattr(decmesh, name) is not None for name in decmesh.__all__)
     with pytest.raises(AttributeError, match="has no attribute 'fly'"):
-        decmesh.fly  # noqa: B018 - as above
+        decmesh.fly  # noqa: B018 - the access itself raises

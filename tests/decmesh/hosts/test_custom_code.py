@@ -1,4 +1,4 @@
-"""A deployed controller comes with what it imports and reads, or the omission is reported."""
+"""Deployment includes a controller's imports and data files, or reports their omission."""
 
 import pytest
 

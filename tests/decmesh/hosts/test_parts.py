@@ -1,4 +1,4 @@
-"""What each host of a robot gets: what it needs, and nothing that is another's."""
+"""Each host of a robot gets the files that it needs and none of another host's."""
 
 import re
 from datetime import UTC, datetime
@@ -36,22 +36,22 @@ def written(folder: Path, files: dict[str, bytes]) -> Path:
     return folder / "board.json"
 
 
-def test_a_board_is_what_it_is_in_the_scenario(tmp_path: Path) -> None:
+def test_a_deployed_board_configuration_matches_the_scenario(tmp_path: Path) -> None:
     scenario = on_hosts(*HOSTS, source="human-delay")
     for part in divided(scenario)[1:]:
-        own = configuration.load(written(tmp_path / part.name, part.files))
-        assert own.board == board_config(scenario, part.name)
+        loaded = configuration.load(written(tmp_path / part.name, part.files))
+        assert loaded.board == board_config(scenario, part.name)
 
 
-def test_a_board_knows_no_more_of_the_others_than_where_its_neighbours_live() -> None:
+def test_a_board_gets_only_the_addresses_of_the_plant_and_its_neighbours() -> None:
     ankle = divided(on_hosts(*HOSTS))[1].files["board.json"].decode()
     assert "10.0.0.1" in ankle
     assert "10.0.2.1" in ankle
-    assert "10.0.3.1" not in ankle, "the hip is nobody that the ankle dials"
+    assert "10.0.3.1" not in ankle, "the ankle does not connect to the hip"
     assert "trunk" not in ankle
 
 
-def test_who_has_no_host_is_called_after_its_joint() -> None:
+def test_default_hosts_are_named_after_their_processes() -> None:
     scenario = on_hosts()
     assert scenario.rig.host == "plant"
     assert [scenario.rig.addresses[joint].host for joint in scenario.joints] == scenario.joints
@@ -67,54 +67,56 @@ def test_each_host_has_its_own_certificate_and_no_other() -> None:
     assert not any(f"keys/{joint}.pem" in plant.files for joint in scenario.joints)
 
 
-def test_keys_that_a_robot_has_are_divided(tmp_path: Path) -> None:
+def test_existing_keys_are_distributed(tmp_path: Path) -> None:
     scenario = load("paper", [*HOSTS[:2], "rig.security=mtls", f"rig.keys={tmp_path}"])
     with pytest.raises(FailedError, match=r"ca\.pem: No such file or directory.*decmesh keys"):
         divided(scenario)
-    made = key_files(scenario, now=datetime.now(UTC), valid_days=1)
-    written(tmp_path, made)
+    keys = key_files(scenario, now=datetime.now(UTC), valid_days=1)
+    written(tmp_path, keys)
     knee = divided(scenario)[2]
-    assert knee.files["keys/knee.pem"] == made["knee.pem"]
-    own = configuration.load(written(tmp_path / "knee", knee.files))
-    assert own.rig.keys == str(tmp_path / "knee" / "keys")
+    assert knee.files["keys/knee.pem"] == keys["knee.pem"]
+    loaded = configuration.load(written(tmp_path / "knee", knee.files))
+    assert loaded.rig.keys == str(tmp_path / "knee" / "keys")
 
 
 @pytest.mark.slow
-def test_files_of_a_controller_come_along(tmp_path: Path) -> None:
+def test_a_custom_controller_file_is_included(tmp_path: Path) -> None:
     scenario = on_hosts(source="computed-torque")
     part = next(
         part for part in divided(scenario) if "controllers/computed_torque.py" in part.files
     )
-    own = configuration.load(written(tmp_path, part.files)).board.controller
-    assert own is not None
-    assert Path(own.path) == tmp_path / "controllers" / "computed_torque.py"
-    assert Path(own.path).is_file()
+    controller = configuration.load(written(tmp_path, part.files)).board.controller
+    assert controller is not None
+    assert Path(controller.path) == tmp_path / "controllers" / "computed_torque.py"
+    assert Path(controller.path).is_file()
 
 
-def test_a_board_that_is_somebody_elses_program_is_refused() -> None:
+def test_an_external_board_is_rejected() -> None:
     command = 'board.0.command=["./ankle"]'
     with pytest.raises(FailedError, match="program of ankle"):
         divided(on_hosts(command))
 
 
 @pytest.mark.parametrize(
-    ("content", "complaint"),
+    ("content", "message"),
     [
         (b"", "Input data was truncated"),
         (b"[2, null, null]", "invalid board configuration"),
         (b"\xff", "invalid board configuration"),
     ],
 )
-def test_what_is_none_is_one_line(tmp_path: Path, content: bytes, complaint: str) -> None:
+def test_an_invalid_board_configuration_gives_a_one_line_error(
+    tmp_path: Path, content: bytes, message: str
+) -> None:
     (tmp_path / "board.json").write_bytes(content)
-    with pytest.raises(ScenarioError, match=complaint) as raised:
+    with pytest.raises(ScenarioError, match=message) as raised:
         configuration.load(tmp_path / "board.json")
     assert "\n" not in str(raised.value)
     with pytest.raises(ScenarioError, match="No such file"):
         configuration.load(tmp_path / "nothing.json")
 
 
-def test_another_version_of_the_wire_is_refused(tmp_path: Path) -> None:
+def test_another_wire_version_is_rejected(tmp_path: Path) -> None:
     file = written(tmp_path, divided(on_hosts())[1].files)
     file.write_bytes(file.read_bytes().replace(b"[\n 3,", b"[\n 2,", 1))
     with pytest.raises(ScenarioError, match="run decmesh deploy again"):
@@ -128,7 +130,7 @@ def test_containers_share_a_network_only_where_there_is_a_cable() -> None:
     assert "ankle-hip" not in text
 
 
-def test_many_cables_get_subnets_of_their_own(monkeypatch):
+def test_many_cables_get_explicit_subnets(monkeypatch):
     assert "subnet" not in containers(on_hosts())
     monkeypatch.setattr("decmesh.hosts.compose.AUTOMATIC_SUBNETS_MAX", 4)
     assert len(set(re.findall(r"subnet: ([\d.]+/29)", containers(on_hosts())))) == 5
@@ -155,9 +157,9 @@ def test_a_wheel_for_one_python_version_is_pinned_only_for_that_version():
     assert re.fullmatch(r'numpy>=[\d.]+; python_version != "3\.\d+"', elsewhere)
 
 
-def test_libraries_are_pinned_with_all_that_they_need() -> None:
-    found = pinned("rich")
-    names = [one.partition("==")[0] for one in found]
+def test_libraries_are_pinned_with_their_dependencies() -> None:
+    requirements = pinned("rich")
+    names = [line.partition("==")[0] for line in requirements]
     assert "rich" in names
     assert "Pygments" in names
-    assert all("==" in one for one in found)
+    assert all("==" in line for line in requirements)
