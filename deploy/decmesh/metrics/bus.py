@@ -1,4 +1,4 @@
-"""The bus of a run in numbers and in words."""
+"""Load, delays and losses on the bus of a run."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
@@ -70,11 +70,11 @@ def bus_summary(run: Trajectory) -> BusSummary | None:
         title=bus.layout.settings.title,
         load=load,
         load_peak=max(load, _peak_load(run)),
-        delay_max_ms=max((one.delay_max_ms for one in links if one.delay_max_ms), default=None),
-        sent=sum(one.sent for one in links),
-        late=sum(one.late for one in links),
-        dropped=sum(one.dropped for one in links),
-        links=[one._asdict() for one in links],
+        delay_max_ms=max((link.delay_max_ms for link in links if link.delay_max_ms), default=None),
+        sent=sum(link.sent for link in links),
+        late=sum(link.late for link in links),
+        dropped=sum(link.dropped for link in links),
+        links=[link._asdict() for link in links],
     )
 
 

@@ -1,15 +1,15 @@
-"""Chatter: torques that swing to and fro, regularly and without dying out.
+"""Chatter: regular torque oscillations that do not decay.
 
-That is what a servo does whose loop is not stable at its delay: the body hardly moves, motors and
-joints wear, and energy is spent on nothing. It is found in the torques alone.
+A servo chatters when its loop is unstable at its delay. The body hardly moves, but motors and
+joints wear and energy is wasted. Detection uses only the torques and the scenario, so a replay and
+a report give the same result.
 
-Rule 1: a swing is the way from one turning point of a joint's torque to the next. Swings that are
-        smaller than `SWING_LEAN` of what gravity asks of the joint per radian do not count: noise,
-        steps of a motor.
-Rule 2: a joint chatters while `SWINGS` in a row are regular, that is nearly all alike in length and
-        size, and do not become smaller. Elections move torques too, up to twenty times a second and
-        more under link faults, but not like that.
-Rule 3: all of it follows from torques and scenario, so a replay and a report say the same.
+A swing is the change in a joint's torque from one turning point to the next. Swings smaller than
+`SWING_LEAN` times the joint's gravitational stiffness are ignored as noise or motor quantisation.
+
+A joint chatters while `SWINGS` consecutive swings are regular (nearly all similar in period and
+size) and do not decay. Elections also change the torques, up to twenty times a second and more
+often under link faults, but not this regularly.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -27,15 +27,15 @@ from decmesh.tabular.column_statistics import finite_values
 from decmesh.tabular.columns import ColumnBuffer, Floats, Integers, blocks
 
 SWINGS = 30
-"""Fifteen periods: what rings so long does so by itself."""
+"""Fifteen periods. An oscillation that lasts this long is self-sustained."""
 SWING_LEAN = 0.01
-"""A swing counts from the torque that this lean, in radians, of all above the joint would need."""
+"""Lean of the supported mass, in radians, whose gravity torque is the smallest swing counted."""
 REGULAR = 0.9
-"""The share of swings that are alike: in healthy runs 0.65 at most, in noise 0.8, in chatter 1."""
+"""Required share of similar swings. Healthy runs reach 0.65, noise 0.8 and chatter 1."""
 PERIOD_RATIO, SIZE_RATIO = 1.25, 2.0
-"""Alike: within these ratios of the middle."""
+"""A swing is similar if its period and size are within these factors of the median."""
 LASTING = 0.8
-"""The later half of the swings has at least so much of the size of the first."""
+"""Minimum mean size of the second half of the swings, relative to the first half."""
 BLOCK_SWINGS = 4096
 """Swings examined at a time; each needs a window of `SWINGS` values."""
 
@@ -58,11 +58,11 @@ class Chatter(NamedTuple):
 def chatter(trajectory: Trajectory) -> list[Chatter]:
     """Find the joints that chatter, from the ground up."""
     loads_nm_rad = list(load_stiffness_nm_rad(trajectory.scenario.boards))
-    for socket in trajectory.scenario.sockets:  # Judge it by its heaviest module.
+    for socket in trajectory.scenario.sockets:  # Use the heaviest module of each socket.
         loads = (load_stiffness_nm_rad(boards)[socket] for _, boards in bodies(trajectory))
         loads_nm_rad[socket] = max(loads)
-    found = (_chatter(trajectory, i, SWING_LEAN * load) for i, load in enumerate(loads_nm_rad))
-    return [joint for joint in found if joint is not None]
+    results = (_chatter(trajectory, i, SWING_LEAN * load) for i, load in enumerate(loads_nm_rad))
+    return [joint for joint in results if joint is not None]
 
 
 def _chatter(run: Trajectory, board: int, swing_nm: float) -> Chatter | None:
@@ -84,9 +84,9 @@ def _chatter(run: Trajectory, board: int, swing_nm: float) -> Chatter | None:
     )
 
 
-def chatter_line(found: Sequence[Mapping[str, Any]], end_s: float) -> str:
+def chatter_line(joints: Sequence[Mapping[str, Any]], end_s: float) -> str:
     """Describe the non-empty `chatter` of a summary; the run or time range ends at `end_s`."""
-    worst = max(found, key=itemgetter("amplitude_nm"))
+    worst = max(joints, key=itemgetter("amplitude_nm"))
     to_the_end = worst["until_s"] > end_s - 1.0 / worst["frequency_hz"]
     until = "the end" if to_the_end else f"{worst['until_s']:.2f} s"
     hertz, amplitude = (
@@ -96,7 +96,7 @@ def chatter_line(found: Sequence[Mapping[str, Any]], end_s: float) -> str:
         f"{worst['joint']} chatters from {worst['from_s']:.2f} s to {until} "
         f"({hertz} Hz, ±{amplitude} N m)"
     )
-    others = [joint["joint"] for joint in found if joint is not worst]
+    others = [joint["joint"] for joint in joints if joint is not worst]
     return f"{line}; also affected: {', '.join(others)}" if others else line
 
 
@@ -151,26 +151,26 @@ def _regular_swings(turns: Integers, peaks_nm: Floats) -> Iterator[Integers]:
 
 def _regular(turns: Integers, peaks_nm: Floats) -> Integers:
     """Return the swings that are regular within any window of `SWINGS`."""
-    # There and back: a swing up need not take as long as one down.
+    # Use full periods, because rising and falling swings may differ in duration.
     periods_ticks = (turns[2:] - turns[:-2]).astype(np.float64)
     sizes_nm = np.abs(np.diff(peaks_nm))[:-1]
     if len(sizes_nm) < SWINGS:
         return np.array([], dtype=np.int64)
     sizes = _windows(sizes_nm)
-    alike = _alike(_windows(periods_ticks), PERIOD_RATIO) & _alike(sizes, SIZE_RATIO)
+    similar = _alike(_windows(periods_ticks), PERIOD_RATIO) & _alike(sizes, SIZE_RATIO)
     half = SWINGS // 2
-    lasts = sizes[:, half:].mean(axis=1) >= LASTING * sizes[:, :half].mean(axis=1)
-    starts = np.flatnonzero((alike.mean(axis=1) >= REGULAR) & lasts)
-    window, offset = np.nonzero(alike[starts])
+    sustained = sizes[:, half:].mean(axis=1) >= LASTING * sizes[:, :half].mean(axis=1)
+    starts = np.flatnonzero((similar.mean(axis=1) >= REGULAR) & sustained)
+    window, offset = np.nonzero(similar[starts])
     return np.flatnonzero(np.bincount(starts[window] + offset))
 
 
 def _windows(values: Floats) -> Floats:
-    """All stretches of `SWINGS` values in a row, (., SWINGS)."""
+    """Return all windows of `SWINGS` consecutive values, one per row."""
     return np.lib.stride_tricks.sliding_window_view(values, SWINGS)
 
 
 def _alike(windows: Floats, ratio: float) -> NDArray[np.bool_]:
-    middle = np.median(windows, axis=1, keepdims=True)
-    alike: NDArray[np.bool_] = (windows > middle / ratio) & (windows < middle * ratio)
-    return alike
+    median = np.median(windows, axis=1, keepdims=True)
+    similar: NDArray[np.bool_] = (windows > median / ratio) & (windows < median * ratio)
+    return similar

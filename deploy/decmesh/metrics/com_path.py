@@ -1,11 +1,11 @@
-"""The shape of the way of the centre of mass: the paper's central claim is about it.
+"""Shape of the centre-of-mass path, the subject of the paper's central claim.
 
-The paper says of the original controller that the centre of mass makes a "circular (overshooting)"
-movement, and of the distributed one that its path is "rather described by straight lines". It
-prints no numbers. These are ours. All but `forward_cm` are the same for a path that is turned or
-moved, and for one that has more samples on it.
+According to the paper, the centre of mass makes a "circular (overshooting)" movement with the
+original controller, and its path is "rather described by straight lines" with the distributed one.
+The paper gives no numbers, so the measures here are specific to decmesh. All except `forward_cm`
+are invariant under rotation, translation and additional samples along the path.
 
-Rule: a path is points in a row, (S, 2), forward and up, joined by straight lines.
+A path is an array of points, (S, 2), forward and up, joined by straight lines.
 """
 
 from collections.abc import Iterator
@@ -21,7 +21,8 @@ from decmesh.tabular.column_statistics import parts
 from decmesh.tabular.columns import Floats, blocks, blockwise
 
 CHORD_MIN = 1e-9
-"""Of the path: what ends so close to its start has no chord."""
+"""Fraction of the path length. A path that ends this close to its start is closed and has no chord.
+"""
 CM_PER_M = 100.0
 
 
@@ -40,14 +41,14 @@ class ComPath(NamedTuple):
 
 
 def com_path(trajectory: Trajectory) -> ComPath:
-    """Measure the path of a run, while its state is finite."""
-    found = samples(trajectory)
-    points_m = as_it_was(trajectory, found.states, found.orientations_rad, com_m)
+    """Measure the path of a run, up to its first non-finite state."""
+    sampled = samples(trajectory)
+    points_m = as_it_was(trajectory, sampled.states, sampled.orientations_rad, com_m)
     return measured(blockwise(len(points_m), lambda block: CM_PER_M * points_m[block]))
 
 
 def measured(points_cm: Floats) -> ComPath:
-    """Measure any path."""
+    """Measure a path given in centimetres."""
     return ComPath(
         max(float(part[:, 0].max()) for part in parts(points_cm)),
         enclosed(points_cm),
@@ -57,21 +58,21 @@ def measured(points_cm: Floats) -> ComPath:
 
 
 def enclosed(points: Floats) -> float:
-    """Area of a path closed by its chord: |sum of x dy - y dx| / 2 (Green's theorem)."""
-    pieces = ((piece - points[0]).T for piece in _pieces(points))
-    return abs(sum(float(np.sum(x[:-1] * y[1:] - x[1:] * y[:-1])) for x, y in pieces)) / 2.0
+    """Return the area between a path and its chord: |sum of x dy - y dx| / 2 (Green's theorem)."""
+    sections = ((section - points[0]).T for section in _pieces(points))
+    return abs(sum(float(np.sum(x[:-1] * y[1:] - x[1:] * y[:-1])) for x, y in sections)) / 2.0
 
 
 def path_over_chord(points: Floats) -> float | None:
-    """Length of a path by that of its chord."""
+    """Return the path length divided by the chord length; None for a closed path."""
     chord, length = _chord(points), _length(points)
     return None if chord is None else length / float(np.hypot(*chord))
 
 
 def largest_backtrack(points: Floats) -> float | None:
-    """How far a path goes back at most, from the farthest point along its chord so far.
+    """Return the largest retreat from the farthest point reached so far along the chord.
 
-    A path that overshoots its end, along the chord, comes back and has that as backtrack.
+    Overshooting the end point and returning to it counts as backtrack. None for a closed path.
     """
     chord = _chord(points)
     if chord is None:
@@ -85,15 +86,15 @@ def largest_backtrack(points: Floats) -> float | None:
 
 
 def _chord(points: Floats) -> Floats | None:
-    """From the start to the end; None if they are one."""
+    """Return the vector from start to end; None for a closed path."""
     chord: Floats = points[-1] - points[0]
     return chord if np.hypot(*chord) > CHORD_MIN * _length(points) else None
 
 
 def _length(points: Floats) -> float:
-    return sum(float(np.hypot(*np.diff(piece, axis=0).T).sum()) for piece in _pieces(points))
+    return sum(float(np.hypot(*np.diff(section, axis=0).T).sum()) for section in _pieces(points))
 
 
 def _pieces(points: Floats) -> Iterator[Floats]:
-    """Divide a path into pieces, each of which ends at the first point of the next."""
+    """Split a path into sections, each of which ends at the first point of the next."""
     return (points[block.start : block.stop + 1] for block in blocks(len(points)))

@@ -109,7 +109,11 @@ def counted_percentiles(counts: Counter[float]) -> Percentiles | None:
 
 
 def _percentiles(values: Floats, kind: type[float] = float) -> Percentiles | None:
-    found = spread(values)
-    if found is None:
+    distribution = spread(values)
+    if distribution is None:
         return None
-    return {"p50": kind(found.p50), "p99": kind(found.p99), "max": kind(found.most)}
+    return {
+        "p50": kind(distribution.p50),
+        "p99": kind(distribution.p99),
+        "max": kind(distribution.most),
+    }

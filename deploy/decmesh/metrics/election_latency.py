@@ -141,7 +141,7 @@ class _ElectionBlock:
     def _ticks_until(self, round_: Integers | int) -> Integers:
         """Return the ticks until all remaining members had reported a round, or `NOT_KNOWN`.
 
-        `round_` is one for all, or one for each election and board, (E, 1, N).
+        `round_` is a scalar, or has a value for each election and board, (E, 1, N).
         """
         reported = np.logical_or.accumulate(self._round >= round_, axis=1)
         reported &= self._members[:, None]
@@ -170,7 +170,7 @@ class _ElectionBlock:
         return np.where(ticks == NOT_KNOWN, np.nan, took_ns / NS_PER_MS)
 
     def _traffic(self) -> Floats:
-        totals, found = self._run.election_traffic, np.zeros((len(self._number), 2))
+        totals, traffic = self._run.election_traffic, np.zeros((len(self._number), 2))
         counted = self._number < len(totals)
-        found[counted] = totals[self._number[counted]]
-        return found
+        traffic[counted] = totals[self._number[counted]]
+        return traffic

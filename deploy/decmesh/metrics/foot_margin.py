@@ -1,8 +1,8 @@
-"""How far the pressure under the foot was from the edge of the sole.
+"""Distance from the centre of pressure to the edges of the sole.
 
-The torque through the ankle puts the centre of pressure at -tau / F, forward of the ankle, with F
-the weight on the foot, mean of the tick before (`foot`). All of it follows from what a
-run records, so nothing more is recorded.
+The centre of pressure is -tau / F forward of the ankle, where tau is the ankle torque and F the
+force on the foot, averaged over the previous tick. Both are derived from the recorded motion and
+torques, so they need no channel of their own.
 """
 
 from typing import NamedTuple
@@ -18,15 +18,15 @@ from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.states import State
 
 NOT_DRIVING = (0, int(State.SYNCING))
-"""There is no board, or it does not drive yet: a brake may bear what nobody has measured."""
+"""States of an absent or syncing board. A brake may then transmit an unrecorded torque."""
 
 
 STOP_RAD = 1e-8
-"""A joint that is no further from its stop lies at it."""
+"""A joint within this angle of an end stop rests on it."""
 
 
 class FootMargin(NamedTuple):
-    """How close the body came to tipping over its foot."""
+    """The closest approach of the body to tipping over its foot."""
 
     margin_min_m: float | None
     """Minimum distance from the centre of pressure to an edge of the sole; 0 if the foot tipped."""
@@ -35,16 +35,16 @@ class FootMargin(NamedTuple):
 
 
 def cop_m(run: Trajectory) -> Floats:
-    """Centre of pressure in each tick, forward of the ankle, (T,).
+    """Return the centre of pressure in each tick, forward of the ankle, (T,).
 
-    NaN while nobody drives it, or it lies at a stop, which may bear what nobody has measured.
+    It is NaN while the ankle is undriven, or rests on an end stop, whose torque is not recorded.
     """
 
-    def of_block(block: slice) -> Floats:
+    def block_cop_m(block: slice) -> Floats:
         before = min(block.start, 1)  # The weight on the foot depends on the previous tick.
         return _cop_m(run.rows(slice(block.start - before, block.stop)))[before:]
 
-    return blockwise(run.ticks, of_block)
+    return blockwise(run.ticks, block_cop_m)
 
 
 def _cop_m(run: Trajectory) -> Floats:
@@ -65,7 +65,7 @@ def _cop_m(run: Trajectory) -> Floats:
         driven &= angle_rad < stops.high_rad - STOP_RAD
     weight_n = np.zeros(run.ticks)
     for since, boards in bodies(run):
-        first = since + 1 if since else 0  # It is the mean of the tick before.
+        first = since + 1 if since else 0  # The force is the mean of the previous tick.
         weight_n[first:] = _weight_n(run, boards)[first:]
     with np.errstate(divide="ignore", invalid="ignore"):
         cop = -torque_nm / weight_n
@@ -74,9 +74,9 @@ def _cop_m(run: Trajectory) -> Floats:
 
 
 def margin_m(run: Trajectory) -> Floats | None:
-    """Distance of the centre of pressure from the nearest edge in each tick, (T,).
+    """Return the distance from the centre of pressure to the nearest edge in each tick, (T,).
 
-    None without a foot. NaN where nobody drives the ankle.
+    None if the body has no foot. NaN wherever `cop_m` is NaN.
     """
     foot = run.scenario.boards[0].foot
     if foot is None:
@@ -88,7 +88,7 @@ def margin_m(run: Trajectory) -> Floats | None:
 
 
 def foot_margin(run: Trajectory) -> FootMargin | None:
-    """Sum up a run; None without a foot."""
+    """Return the tipping margin of a run; None if the body has no foot."""
     margins_m = margin_m(run)
     if margins_m is None:
         return None
@@ -111,9 +111,9 @@ def _tipping_ticks(run: Trajectory) -> int:
 
 
 def _weight_n(run: Trajectory, boards: Boards) -> Floats:
-    """Force on the foot across its sole, mean of the tick before each, (T,).
+    """Return the normal force on the sole, averaged over the previous tick, (T,).
 
-    What pushes upward, or pushes forward while the support is tilted, is left out.
+    External upward forces are ignored, as are forward forces while the support is tilted.
     """
     masses_kg = np.array([board.link.mass_kg for board in boards])
     coms_m = np.array([board.link.com_m for board in boards])
@@ -138,6 +138,6 @@ def _weight_n(run: Trajectory, boards: Boards) -> Floats:
 
 
 def _gained_n(run: Trajectory, momentum_kg_m_s: Floats) -> Floats:
-    """The force that gives a momentum, mean of the tick before each, (T,)."""
-    gained_n: Floats = np.diff(momentum_kg_m_s, prepend=momentum_kg_m_s[0])[:-1] / run.tick_s
-    return gained_n
+    """Return the rate of change of a momentum over the previous tick, (T,)."""
+    force_n: Floats = np.diff(momentum_kg_m_s, prepend=momentum_kg_m_s[0])[:-1] / run.tick_s
+    return force_n

@@ -24,7 +24,7 @@ Points = NDArray[np.complexfloating[Any, Any]]
 
 
 class GroundReaction(NamedTuple):
-    """Means over each of T ticks."""
+    """The load on the foot, averaged over each of T ticks."""
 
     ankle_nm: Floats
     """Torque from the foot to the lowest segment, forward positive, (T,)."""

@@ -95,13 +95,17 @@ def _stretches(run: Trajectory) -> Iterator[SteadyStretch]:
             cuts_s.add(until_s)
     inner_s = sorted(cut_s for cut_s in cuts_s if start_s < cut_s < end_s)
     for from_s, until_s in pairwise([start_s, *inner_s, end_s]):
-        periods_s = [one.window_s for one in stimuli if one.from_s <= from_s < one.until_s]
+        periods_s = [
+            stimulus.window_s
+            for stimulus in stimuli
+            if stimulus.from_s <= from_s < stimulus.until_s
+        ]
         if (window_s := max([WINDOW_S, *periods_s])) < inf:
             yield SteadyStretch(from_s, until_s, window_s)
 
 
 def _period_s(stimulus: Stimulus) -> float:
-    """Return the time within which a stimulus reaches its full amplitude, again and again."""
+    """Return the period within which a stimulus reaches its full amplitude; inf if aperiodic."""
     if isinstance(stimulus, Prts):
         return stimulus.period_s
     if isinstance(stimulus, Sines):

@@ -40,16 +40,16 @@ class HealTiming(NamedTuple):
 
 
 def heal_timings(run: Trajectory, epochs: Epochs | None) -> list[HealTiming]:
-    """Return the heals of a run in their order."""
-    found = []
+    """Return the heals of a run in chronological order."""
+    timings = []
     for tick, event in _heals(run):
         if tick >= run.start_tick:
             decided = correct_election_tick(run, epochs, range(tick, run.end_tick))
             time_s = None if decided is None else round((decided - tick) * run.tick_s, 9)
             pairs = sorted({(min(pair), max(pair)) for pair in event.pairs})
             links = [f"{run.joints[lower]}-{run.joints[upper]}" for lower, upper in pairs]
-            found.append(HealTiming(links, tick, time_s))
-    return found
+            timings.append(HealTiming(links, tick, time_s))
+    return timings
 
 
 def decision_ticks(run: Trajectory) -> int:
@@ -64,10 +64,10 @@ def correct_election_tick(
     """Return the tick of the first correct decision in `ticks`, optionally with a `member`."""
     if epochs is None:
         return None
-    after = decision_ticks(run)
+    duration = decision_ticks(run)
     # In an election that had already opened, the member was this board's predecessor.
-    opens = ticks.start - after if member is None else ticks.start
-    first, end = np.searchsorted(epochs.first_tick, [opens, ticks.stop - after])
+    opens = ticks.start - duration if member is None else ticks.start
+    first, end = np.searchsorted(epochs.first_tick, [opens, ticks.stop - duration])
     for block in blocks(int(end - first), SEARCH_ROWS):
         rows = slice(first + block.start, first + block.stop)
         correct = epochs.agreed(rows) & (epochs.enabled[rows].sum(axis=1) == 1)
@@ -87,21 +87,25 @@ def heal_lines(heals: list[dict[str, Any]], tick_s: float) -> Iterator[str]:
         yield f"{len(heals) - SHOWN_MAX} more; see summary.json"
 
 
-def after(time_s: float | None, what: str = "correct election") -> str:
-    """Describe how long something took, or that it never happened."""
-    return f"no {what}" if time_s is None else f"{what} after {1e3 * time_s:g} ms"
+def after(time_s: float | None, event_name: str = "correct election") -> str:
+    """Describe the time until an event, or that it never occurred."""
+    return f"no {event_name}" if time_s is None else f"{event_name} after {1e3 * time_s:g} ms"
 
 
 def _heals(run: Trajectory) -> Iterator[tuple[int, LinkCommand]]:
     """Yield each heal command, and each change that makes some link better and none worse."""
-    near = run.scenario.near
-    links = {(other, board): PERFECT for board, others in enumerate(near) for other in others}
+    adjacency = run.scenario.near
+    links = {(other, board): PERFECT for board, others in enumerate(adjacency) for other in others}
     for fault in run.scenario.link_faults:
         links[fault.sender, fault.receiver] = changed(PERFECT, fault.changes)
     for tick, event in run.events:
         if isinstance(event, LinkCommand):
-            new = {at: parameters_after(event, links[at]) for at in links if concerns(event, *at)}
-            steps = np.array([_severity(new[at]) - _severity(links[at]) for at in new])
+            new = {
+                pair: parameters_after(event, links[pair])
+                for pair in links
+                if concerns(event, *pair)
+            }
+            steps = np.array([_severity(new[pair]) - _severity(links[pair]) for pair in new])
             links |= new
             if isinstance(event, LinkRepair) or ((steps < 0).any() and not (steps > 0).any()):
                 yield tick, event

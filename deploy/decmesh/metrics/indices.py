@@ -1,13 +1,12 @@
-"""What a run is judged by: the indices of the paper's Table II, energies, and its elections.
+"""Performance measures of a run: the indices of the paper's Table II, energy and elections.
 
-Rule 1: indices come from 100 Hz samples 0, 0.01, ... T - 0.01 s, as in the paper (S21). A time is
-        therefore that of a sample; nothing is interpolated.
-Rule 2: what never happened is None, never 0 and never NaN.
-Rule 3: a body that fell may end in a state that is no number. Whatever comes after the last state
-        that is one does not count.
+- Indices use 100 Hz samples at 0, 0.01, ... T - 0.01 s, as in the paper (S21). Every time is
+  therefore that of a sample; nothing is interpolated.
+- The time of an event that never occurred is None, never 0 or NaN.
+- A body that fell may end in a non-finite state. Everything from that state on is ignored.
 
-Overshoot and rise are measured along the way from the start to the reference, so a motion and its
-mirror image have the same indices.
+Overshoot and rise are measured in the direction from the start to the reference, so a motion and
+its mirror image have the same indices.
 """
 
 from collections import Counter
@@ -30,32 +29,33 @@ from protocol.robot.structure import GROUND
 
 SAMPLES_PER_S = 100
 BAND = 0.02
-"""Settled: within this share of the largest error, or, as the paper has it, of the last value."""
+"""Settling band, as a fraction of the peak error or, in the paper's definition, of the final value.
+"""
 AT_REFERENCE_RAD = 1e-9
-"""A start this close to the reference is a start at the reference: no way, so no side beyond it."""
+"""A variable that starts this close to its reference makes no step, and so has no overshoot."""
 NEVER = "never"
 ABBREVIATIONS = {"shank": "SS", "thigh": "THS", "trunk": "TS"}
-"""The paper's names for the orientations of its links in space."""
+"""The paper's names for the segment orientations."""
 
 
 class Samples(NamedTuple):
-    """The body at 100 Hz, S samples of N links."""
+    """The body at 100 Hz: S samples of N segments."""
 
     times_s: Floats
-    """(S,), since the release."""
+    """Time since the release, (S,)."""
     states: Integers
-    """Index into the states of the trajectory, (S,): the nearest one when 10 ms is no tick."""
+    """Index of the trajectory state nearest to each sample time, (S,)."""
     orientations_rad: Floats
-    """Links in space, from the vertical, forward positive, (S, N)."""
+    """Segment angles from the vertical, forward positive, (S, N)."""
 
 
 class Variable(NamedTuple):
-    """A controlled variable and where it should go."""
+    """A controlled variable and its reference."""
 
     name: str
     reference_rad: float
     values_rad: Floats
-    """(S,)."""
+    """Value in each sample, (S,)."""
 
 
 class Indices(NamedTuple):
@@ -113,9 +113,9 @@ def finite_orientations(trajectory: Trajectory) -> Iterator[tuple[int, Floats]]:
             orientations_rad = part.orientations_rad
         if part.end_tick < trajectory.end_tick:
             orientations_rad = orientations_rad[:-1]  # The next block starts with this state.
-        known = _finite_rows(orientations_rad)
-        yield part.start_tick - trajectory.start_tick, orientations_rad[:known]
-        if known < len(orientations_rad):
+        finite_rows = _finite_rows(orientations_rad)
+        yield part.start_tick - trajectory.start_tick, orientations_rad[:finite_rows]
+        if finite_rows < len(orientations_rad):
             return
 
 
@@ -138,23 +138,23 @@ def samples(trajectory: Trajectory) -> Samples:
 
 
 def controlled_variables(trajectory: Trajectory) -> list[Variable]:
-    """What each board controls, from the top down as the paper prints it: TS, KNEE, BS."""
-    found = samples(trajectory)
-    measured = partial(as_it_was, trajectory, found.states, found.orientations_rad)
-    return _variables(trajectory.scenario, measured)
+    """Return the controlled variables from the top down, as in the paper: TS, KNEE, BS."""
+    sampled = samples(trajectory)
+    evaluate = partial(as_it_was, trajectory, sampled.states, sampled.orientations_rad)
+    return _variables(trajectory.scenario, evaluate)
 
 
 def variables_of(scenario: Scenario, orientations_rad: Floats) -> list[Variable]:
-    """The same of samples of the links' orientations, (S, N)."""
+    """Return the controlled variables for samples of the segment orientations, (S, N)."""
     return _variables(scenario, lambda measure: measure(scenario.boards, orientations_rad))
 
 
-def _variables(scenario: Scenario, measured: Callable[[Measure], Floats]) -> list[Variable]:
+def _variables(scenario: Scenario, evaluate: Callable[[Measure], Floats]) -> list[Variable]:
     variables: dict[str, Variable] = {}
     for i, board in reversed(list(enumerate(scenario.boards))):
         if board.socket:  # Its controlled variable changes with the module.
             continue
-        values_rad = measured(partial(_controlled_rad, board=i))
+        values_rad = evaluate(partial(_controlled_rad, board=i))
         name = _name(board.controls, board.joint, scenario.link_names[i], i)
         if name in variables:
             name = f"{board.joint}/{board.controls}"
@@ -180,53 +180,61 @@ def indices(times_s: Floats, variable: Variable) -> Indices:
 def all_indices(trajectory: Trajectory) -> dict[str, Indices]:
     """Return the indices by variable. A body that fell or diverged has no settling times."""
     times_s = samples(trajectory).times_s
-    found = {one.name: indices(times_s, one) for one in controlled_variables(trajectory)}
+    by_name = {
+        variable.name: indices(times_s, variable) for variable in controlled_variables(trajectory)
+    }
     if trajectory.ending not in (FELL, DIVERGED):
-        return found
+        return by_name
     return {
-        name: one._replace(settling_paper_s=None, settling_band_s=None)
-        for name, one in found.items()
+        name: values._replace(settling_paper_s=None, settling_band_s=None)
+        for name, values in by_name.items()
     }
 
 
 def energy(trajectory: Trajectory) -> Energy:
-    """Add up the work of all joints over all ticks.
+    """Sum the work of all joints over all ticks.
 
-    The torque is held during a tick, so its work in it is exactly torque x (q' - q). Positive and
-    absolute work are exact too, but for ticks in which a joint turns round.
+    The torque is constant within a tick, so the work in that tick is exactly torque x (q' - q).
+    Positive and absolute work are exact too, except in ticks in which a joint reverses.
     """
     sums_j = np.zeros(len(Energy._fields))
     for part in trajectory.blocks():
-        known = _finite_rows(part.angles_rad)
-        work_j = part.torques_nm[: max(known - 1, 0)] * np.diff(part.angles_rad[:known], axis=0)
+        finite_rows = _finite_rows(part.angles_rad)
+        work_j = part.torques_nm[: max(finite_rows - 1, 0)] * np.diff(
+            part.angles_rad[:finite_rows], axis=0
+        )
         sums_j += np.maximum(work_j, 0.0).sum(), np.abs(work_j).sum(), work_j.sum()
-        if known <= part.ticks:
+        if finite_rows <= part.ticks:
             break
     return Energy(*sums_j.tolist())
 
 
 def elections(trajectory: Trajectory) -> Elections | None:
-    """Count rounds to agreement and enabled boards per epoch; None when nobody is elected.
+    """Count rounds to agreement and enabled boards per epoch; None if elections are disabled.
 
     Agreement is the first round after which all members of an epoch agree (see `epochs`).
     """
-    found = epochs(trajectory)
-    return None if found is None else counted(found)
+    run_epochs = epochs(trajectory)
+    return None if run_epochs is None else counted(run_epochs)
 
 
-def counted(found: Epochs) -> Elections:
-    """The same of epochs that are known already."""
-    taken = Counter(found.rounds_to_agreement.tolist())
-    enabled = Counter(found.enabled_boards.tolist())
+def counted(run_epochs: Epochs) -> Elections:
+    """Return the election statistics of the given epochs."""
+    round_counts = Counter(run_epochs.rounds_to_agreement.tolist())
+    enabled = Counter(run_epochs.enabled_boards.tolist())
     return Elections(
-        epochs=len(found.number),
+        epochs=len(run_epochs.number),
         rounds_to_agreement={
-            **{str(rounds): taken[rounds] for rounds in sorted(taken) if rounds != NOT_KNOWN},
-            NEVER: taken[NOT_KNOWN],
+            **{
+                str(rounds): round_counts[rounds]
+                for rounds in sorted(round_counts)
+                if rounds != NOT_KNOWN
+            },
+            NEVER: round_counts[NOT_KNOWN],
         },
         enabled_0=enabled[0],
         enabled_1=enabled[1],
-        enabled_2_or_more=len(found.number) - enabled[0] - enabled[1],
+        enabled_2_or_more=len(run_epochs.number) - enabled[0] - enabled[1],
     )
 
 
@@ -254,7 +262,7 @@ def _approach(
 def _controlled_rad(
     boards: Sequence[BoardSettings], orientations_rad: Floats, board: int
 ) -> Floats:
-    link_rad: Floats = orientations_rad[:, board]
+    segment_rad: Floats = orientations_rad[:, board]
     match boards[board].controls:
         case "body-sway":
             x_m, y_m = com_m(boards, orientations_rad, board).T
@@ -262,19 +270,19 @@ def _controlled_rad(
             return sway_rad
         case "joint-angle":
             below = structure_of(boards).parents[board]
-            return link_rad if below == GROUND else link_rad - orientations_rad[:, below]
+            return segment_rad if below == GROUND else segment_rad - orientations_rad[:, below]
         case _:
-            return link_rad
+            return segment_rad
 
 
-def _name(controls: str, joint: str, link: str, board: int) -> str:
+def _name(controls: str, joint: str, segment: str, board: int) -> str:
     match controls:
         case "body-sway":
             return f"BS_{joint.upper()}" if board else "BS"
         case "joint-angle":
             return joint.upper()
         case _:
-            return ABBREVIATIONS.get(link, f"{joint.upper()}_LINK")
+            return ABBREVIATIONS.get(segment, f"{joint.upper()}_LINK")
 
 
 def _finite_rows(values: Floats) -> int:

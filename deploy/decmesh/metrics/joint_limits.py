@@ -29,7 +29,7 @@ ON_STOP_RAD, AT_REFERENCE_RAD = radians(0.1), radians(2.0)
 
 
 class AtLimit(NamedTuple):
-    """The longest time that a joint stayed at a limit."""
+    """The longest interval in which a joint stayed at a limit."""
 
     joint: str
     from_s: float
@@ -38,10 +38,10 @@ class AtLimit(NamedTuple):
 
 def saturated_joints(joints: SampledJoints) -> Iterator[AtLimit]:
     """Yield each joint whose commanded torque stayed at its limit."""
-    asked_nm = joints.run.asked_nm
+    commanded_nm = joints.run.asked_nm
     for board in range(len(joints.run.joints)):
         flags = [
-            np.abs(asked_nm[part.rows, board]) > AT_LIMIT * part.torque_limit_nm
+            np.abs(commanded_nm[part.rows, board]) > AT_LIMIT * part.torque_limit_nm
             for part in joints.blocks(board)
         ]
         yield from _longest_stay(joints, board, flags)

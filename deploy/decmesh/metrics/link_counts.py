@@ -1,6 +1,6 @@
-"""What became of the frames of each directed link, counted.
+"""Frame counts of each directed link, by delivery status.
 
-Rule: every frame that was sent has one fate, so the fates add up to the frames sent.
+Every sent frame has exactly one status, so the counts add up to the number of frames sent.
 """
 
 from collections.abc import Sequence
@@ -30,7 +30,7 @@ FATES = (
     DeliveryStatus.VOID,
     DeliveryStatus.PENDING,
 )
-"""What a frame that was sent can come to, from good to bad to unknown."""
+"""The possible statuses of a sent frame: delivered first, then undelivered, then unknown."""
 MISSED = (
     DeliveryStatus.LOST,
     DeliveryStatus.CORRUPT,
@@ -38,7 +38,7 @@ MISSED = (
     DeliveryStatus.DROPPED,
     DeliveryStatus.VOID,
 )
-"""What becomes of a frame that somebody was there to hear, and did not."""
+"""The statuses of a frame that its receiver missed despite being present."""
 
 
 class LinkCounts(NamedTuple):
@@ -48,13 +48,13 @@ class LinkCounts(NamedTuple):
     receiver: int
     sent: int
     fates: dict[DeliveryStatus, int]
-    """Each of `FATES`; they add up to `sent`."""
+    """Number of frames for each status in `FATES`; they add up to `sent`."""
     refused: dict[str, int]
     bytes_sent: int
 
 
 def counts(recording: Recording) -> list[LinkCounts]:
-    """Count the fates on every directed link, from the ground up."""
+    """Count the frames of every directed link by delivery status, from the ground up."""
     return [
         LinkCounts(
             sender,
@@ -72,29 +72,29 @@ def _fate_counts(link: LinkHistory) -> dict[DeliveryStatus, int]:
     counted = np.zeros(len(DeliveryStatus), np.int64)
     for block in blocks(len(link.sent)):
         counted += np.bincount(link.fate[block][link.sent[block]], minlength=len(DeliveryStatus))
-    return {fate: int(counted[fate]) for fate in FATES}
+    return {status: int(counted[status]) for status in FATES}
 
 
 def total(links: Sequence[LinkCounts]) -> tuple[int, dict[DeliveryStatus, int]]:
-    """Frames sent and their fates, over all links."""
-    fates = {fate: sum(link.fates[fate] for link in links) for fate in FATES}
-    return sum(link.sent for link in links), fates
+    """Return the number of frames sent and the count of each status, over all links."""
+    deliveries = {status: sum(link.fates[status] for link in links) for status in FATES}
+    return sum(link.sent for link in links), deliveries
 
 
 def missed_share(link: LinkHistory, bin_ticks: int) -> Floats:
-    """Which share of the frames sent in each stretch of ticks was lost on its way, or void.
+    """Return the share of missed frames among those sent in each bin of `bin_ticks` ticks.
 
-    Frames to nobody, and those that were still under way at the end, do not count. NaN where
-    no frame counts. Length: as many stretches as there are; the last may be short.
+    Frames that had no receiver, that the bus skipped or that were still in transit at the end do
+    not count. A bin in which no frame counts is NaN. The last bin may be shorter.
     """
     length = -(-len(link.sent) // bin_ticks)
-    of, lost = np.zeros((2, length), np.int64)
+    totals, lost = np.zeros((2, length), np.int64)
     for block in blocks(len(link.sent)):
         bins = np.arange(block.start, block.stop) // bin_ticks
-        sent, fate = link.sent[block], link.fate[block]
-        missed = sent & np.isin(fate, MISSED)
-        counted = missed | (sent & np.isin(fate, (DeliveryStatus.HEARD, DeliveryStatus.LATE)))
-        of += np.bincount(bins[counted], minlength=length)
+        sent, status = link.sent[block], link.fate[block]
+        missed = sent & np.isin(status, MISSED)
+        counted = missed | (sent & np.isin(status, (DeliveryStatus.HEARD, DeliveryStatus.LATE)))
+        totals += np.bincount(bins[counted], minlength=length)
         lost += np.bincount(bins[missed], minlength=length)
-    share: Floats = np.divide(lost, of, out=np.full(length, np.nan), where=of > 0)
+    share: Floats = np.divide(lost, totals, out=np.full(length, np.nan), where=totals > 0)
     return share

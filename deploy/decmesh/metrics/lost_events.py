@@ -1,4 +1,4 @@
-"""Scenario events that are never executed, or have no effect: predicted, and found in a run.
+"""Prediction and detection of scenario events that are not executed or have no effect.
 
 The plant executes one command per tick, so events that share a tick queue up and may miss the end
 of the run. The end of a timed fault after the end of the run is not a lost event: the fault lasts
@@ -40,14 +40,14 @@ class LostEvent(NamedTuple):
     reason: str
 
 
-def event_name(wording: EventFormatter, event: ScenarioEvent) -> str:
+def event_name(formatter: EventFormatter, event: ScenarioEvent) -> str:
     """Identify an event by its time and its command."""
-    return f"the event at {event.tick * wording.tick_s:.10g} s ({wording.event(event.command)})"
+    return f"the event at {event.tick * formatter.tick_s:.10g} s ({formatter.event(event.command)})"
 
 
 def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) -> Iterator[str]:
-    """Yield a line for each lost event. If the run ended early, its ending explains the rest."""
-    wording, ticks = EventFormatter.of(scenario), scenario.run.ticks
+    """Yield a line for each lost event. Pending events are listed only for a `complete` run."""
+    formatter, ticks = EventFormatter.of(scenario), scenario.run.ticks
     executed, pending = _matched(scenario, timeline)
     lost = list(_without_effect(scenario, timeline, executed))
     for event in pending if complete else ():
@@ -55,12 +55,12 @@ def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) 
             lost.append(LostEvent(event, QUEUED))
         elif not isinstance(event.command, LinkChange):
             lost.append(LostEvent(event, TOO_LATE))
-    yield from (f"{event_name(wording, event)} {reason}" for event, reason in lost)
+    yield from (f"{event_name(formatter, event)} {reason}" for event, reason in lost)
 
 
 def pending_events(scenario: Scenario, timeline: Timeline) -> list[ScenarioEvent]:
     """Return the events within the scenario's duration that a run did not reach."""
-    return [one for one in _matched(scenario, timeline)[1] if one.tick < scenario.run.ticks]
+    return [event for event in _matched(scenario, timeline)[1] if event.tick < scenario.run.ticks]
 
 
 def event_warnings(scenario: Scenario) -> Iterator[str]:
@@ -70,7 +70,7 @@ def event_warnings(scenario: Scenario) -> Iterator[str]:
     for event in scenario.events:
         tick, command = max(tick + 1, event.tick), event.command
         if tick < scenario.run.ticks:
-            timeline += ((tick, one) for one in (command, *_expected_effects(command)))
+            timeline += ((tick, effect) for effect in (command, *_expected_effects(command)))
     lines = list(lost_event_lines(scenario, timeline, complete=True))
     yield from (f"in a run, {line}" for line in lines[:PREDICTED_MAX])
     if len(lines) > PREDICTED_MAX:
@@ -82,7 +82,9 @@ def unfinished_fault_notes(scenario: Scenario) -> Iterator[str]:
     """Yield one line if timed faults end after the run; one that ends with the run is intended."""
     ticks = scenario.run.ticks
     ends = [
-        one for one in scenario.events if one.tick > ticks and isinstance(one.command, LinkChange)
+        event
+        for event in scenario.events
+        if event.tick > ticks and isinstance(event.command, LinkChange)
     ]
     if ends:
         more = f" and {len(ends) - 1:,} more" if len(ends) > 1 else ""
@@ -118,7 +120,9 @@ def _matched(
     for position, (tick, event) in enumerate(timeline):
         if (queue := queues.get(_target(event))) and queue[0][1].tick <= tick:
             executed[position] = queue.popleft()[1]
-    return executed, [one for _, one in sorted(entry for rest in queues.values() for entry in rest)]
+    return executed, [
+        event for _, event in sorted(entry for rest in queues.values() for entry in rest)
+    ]
 
 
 def _without_effect(
@@ -128,9 +132,9 @@ def _without_effect(
     present, starting = set(scenario.built_in), set[int]()
     for position, (tick, event) in enumerate(timeline):
         if scheduled := executed.get(position):
-            effects = [one for at, one in timeline[position + 1 : position + 2] if at == tick]
-            if why := _obstacle(event, effects, present, present | starting | scenario.sockets):
-                yield LostEvent(scheduled, f"had no effect: {why}")
+            effects = [effect for at, effect in timeline[position + 1 : position + 2] if at == tick]
+            if reason := _obstacle(event, effects, present, present | starting | scenario.sockets):
+                yield LostEvent(scheduled, f"had no effect: {reason}")
         if isinstance(event, Plug):
             starting.add(event.board)
         elif isinstance(event, Admission):

@@ -1,16 +1,17 @@
 """Lost posture: a controlled variable that stays far from its reference.
 
 The variable is taken from the body, not from the sensors, at 100 Hz. A timer runs while it is more
-than `FAR_RAD` from its reference. The posture is lost when the timer reaches `SUSTAINED_S`.
+than `FAR_RAD` from its reference. The posture is lost when the timer reaches `SUSTAINED_S`. These
+rules apply:
 
-Rule 1: the timer is reset when the variable is near its reference, or has made progress towards it.
-Rule 2: the timer pauses while a board that is disabled, not driving or absent stays within
-        `FAR_RAD` of the value that it holds. It is not reset, so a joint that latches a new value
-        in every epoch as it sags is still found.
-Rule 3: a held value is not accepted if it is `SAGGED_RAD` further from the reference than the
-        variable's closest approach.
-Rule 4: a run that ends `COLLAPSED_RAD` beyond the closest approach has lost its posture, however
-        short the run is.
+1. The timer is reset when the variable is near its reference, or has made progress towards it.
+2. The timer pauses while a board that is disabled, not driving or absent stays within `FAR_RAD` of
+   the value that it holds. It is not reset, so a sagging joint that latches a new value in every
+   epoch is still detected.
+3. A held value is not accepted if it is `SAGGED_RAD` further from the reference than the variable's
+   closest approach.
+4. A run that ends `COLLAPSED_RAD` beyond the closest approach has lost its posture, however short
+   the run is.
 """
 
 from collections.abc import Iterator
@@ -36,7 +37,7 @@ NO_BOARD = 0
 
 
 class Activity(IntEnum):
-    """What a joint is doing in a sample."""
+    """The control mode of a joint in a sample."""
 
     TRACKING = 0
     WAITING = 1
@@ -86,7 +87,7 @@ class SampledJoints:
     def __init__(self, run: Trajectory) -> None:
         self.run = run
         self._samples: Samples = samples(run)
-        self._values_rad = [one.values_rad for one in reversed(controlled_variables(run))]
+        self._values_rad = [variable.values_rad for variable in reversed(controlled_variables(run))]
 
     def blocks(self, board: int) -> Iterator[JointSamples]:
         """Iterate over the samples of one joint; there are none in a run without ticks."""
@@ -124,8 +125,8 @@ class SampledJoints:
 def lost_postures(joints: SampledJoints) -> Iterator[LostPosture]:
     """Yield the first loss of each joint that has one."""
     for board, joint in enumerate(joints.run.joints):
-        if found := _first_loss(joint, joints.blocks(board)):
-            yield found
+        if loss := _first_loss(joint, joints.blocks(board)):
+            yield loss
 
 
 def _first_loss(joint: str, parts: Iterator[JointSamples]) -> LostPosture | None:
@@ -212,16 +213,20 @@ def _setpoints(run: Trajectory, board: int) -> list[Setpoint]:
     """Follow the reference changes of a joint and, for a socket, its modules."""
     settings = run.scenario.boards[board]
     at_boot = Setpoint(0, settings.reference_rad, settings.servo.torque_limit_nm)
-    found = [at_boot]
-    rejected = {(tick, one.board) for tick, one in run.events if isinstance(one, ModuleRejection)}
+    setpoints = [at_boot]
+    rejected = {
+        (tick, event.board) for tick, event in run.events if isinstance(event, ModuleRejection)
+    }
     for tick, event in run.events:
         if not isinstance(event, ReferenceChange | Attach | Unplug) or event.board != board:
             continue
         if isinstance(event, ReferenceChange):
-            found.append(Setpoint(max(tick, 0), event.reference_rad, found[-1].torque_limit_nm))
+            setpoints.append(
+                Setpoint(max(tick, 0), event.reference_rad, setpoints[-1].torque_limit_nm)
+            )
         elif settings.socket and (tick, board) not in rejected:
             if isinstance(event, Attach):
                 module = decode_module(event.module)
                 at_boot = Setpoint(0, module.reference_rad, module.servo.torque_limit_nm)
-            found.append(at_boot._replace(tick=max(tick, 0)))
-    return found
+            setpoints.append(at_boot._replace(tick=max(tick, 0)))
+    return setpoints

@@ -1,4 +1,4 @@
-"""Whether a run is the paper's experiment: only then do the paper's numbers say anything of it."""
+"""Recognition of the paper's experiment, the only run to which its published values apply."""
 
 import hashlib
 
@@ -13,14 +13,15 @@ PAPERS_SHA256 = {
     "paper": "8a1776d313c33bcc98b0ae7e2b5311eff96bb8fd300b66b12d89384ef852f6c8",
     "paper-b": "4dec35eaa80c0f1fb51d1a0a2fb3207d613d71ba400f27c11b6310f908536e86",
 }
-"""Of what each of these scenarios means, as `experiment_sha256` has it; a test keeps it. Both are
-readings of the paper's one experiment."""
+"""The `experiment_sha256` of each scenario that interprets the paper's experiment. A test keeps the
+values current.
+"""
 UNDISTURBED = (Admission, Plug, Ready, Sides)
-"""What happens in a run that nobody meddles with: boards come."""
+"""The only events of a run without intervention: boards starting up and joining."""
 
 
 def experiment_sha256(scenario: Scenario) -> str:
-    """Digest of an experiment: not of its name, nor its seed, its pace, and who is elected."""
+    """Hash a scenario, ignoring its name, description, seed, pace and whether it has elections."""
     experiment = structs.replace(
         scenario,
         name="",
@@ -32,9 +33,11 @@ def experiment_sha256(scenario: Scenario) -> str:
 
 
 def is_papers(trajectory: Trajectory) -> bool:
-    """Whether a run is the whole of the paper's experiment, with either controller."""
-    whole = trajectory.ending == COMPLETE and trajectory.ticks == trajectory.scenario.run.ticks
-    undisturbed = all(isinstance(event, UNDISTURBED) for _tick, event in trajectory.events)
+    """Return whether a run is the paper's complete experiment, with either controller."""
+    complete = trajectory.ending == COMPLETE and trajectory.ticks == trajectory.scenario.run.ticks
+    only_start_up = all(isinstance(event, UNDISTURBED) for _tick, event in trajectory.events)
     return (
-        whole and undisturbed and experiment_sha256(trajectory.scenario) in PAPERS_SHA256.values()
+        complete
+        and only_start_up
+        and experiment_sha256(trajectory.scenario) in PAPERS_SHA256.values()
     )

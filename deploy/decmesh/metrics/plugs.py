@@ -45,21 +45,21 @@ class PlugTiming(NamedTuple):
 
 
 def plug_timings(run: Trajectory, epochs: Epochs | None) -> list[PlugTiming]:
-    """Return the plugs of a run in their order, without the boards that it started with."""
-    found = []
+    """Return the plugs of a run in chronological order, excluding its initial boards."""
+    timings = []
     for board, plug, ticks in _plugs(run):
         if run.start_tick <= plug.tick < run.end_tick:
             torque = _first_torque(run, board, ticks)
             election = _first_vote(run, epochs, board, ticks)
             correct = correct_election_tick(run, epochs, ticks, board)
-            found.append(
+            timings.append(
                 plug._replace(
                     first_torque_s=_since_s(run, plug, torque),
                     first_election_s=_since_s(run, plug, election),
                     correct_election_s=_since_s(run, plug, correct),
                 )
             )
-    return sorted(found, key=lambda plug: plug.tick)
+    return sorted(timings, key=lambda plug: plug.tick)
 
 
 def plug_lines(plugs: list[dict[str, Any]], tick_s: float) -> Iterator[str]:
@@ -68,8 +68,8 @@ def plug_lines(plugs: list[dict[str, Any]], tick_s: float) -> Iterator[str]:
         name = plug.joint if plug.module is None else f"{plug.joint} ({plug.module})"
         times = {"torque": plug.first_torque_s, "election": plug.first_election_s}
         result = ", ".join(
-            f"no {what}" if time_s is None else f"first {what} after {1e3 * time_s:g} ms"
-            for what, time_s in times.items()
+            f"no {milestone}" if time_s is None else f"first {milestone} after {1e3 * time_s:g} ms"
+            for milestone, time_s in times.items()
         )
         if plug.first_election_s is not None:
             result += f", {after(plug.correct_election_s)}"
@@ -96,7 +96,7 @@ def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
             plug = waiting.pop(event.board, plug_at(tick, event.board))
             yield event.board, plug._replace(rejected=event.text), range(0)
         elif isinstance(event, Plug | Unplug) and event.board not in present:
-            if event.board in waiting:  # The board of that plug never came.
+            if event.board in waiting:  # The previously plugged board was never admitted.
                 yield event.board, waiting.pop(event.board), range(0)
             if isinstance(event, Plug):
                 waiting[event.board] = plug_at(tick, event.board)
@@ -111,9 +111,9 @@ def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
 
 
 def _plug_at(run: Trajectory, modules: dict[int, str | None], tick: int, board: int) -> PlugTiming:
-    """A module that arrives during warm-up counts from the release; other boards do not count."""
-    counted = max(tick, 0) if board in run.scenario.sockets else tick
-    return PlugTiming(run.joints[board], modules.get(board), counted)
+    """Start a timing. For a module that arrives during warm-up, it starts at the release."""
+    start_tick = max(tick, 0) if board in run.scenario.sockets else tick
+    return PlugTiming(run.joints[board], modules.get(board), start_tick)
 
 
 def _first_torque(run: Trajectory, board: int, ticks: range) -> int | None:
@@ -128,8 +128,8 @@ def _first_torque(run: Trajectory, board: int, ticks: range) -> int | None:
 def _first_vote(run: Trajectory, epochs: Epochs | None, board: int, ticks: range) -> int | None:
     if epochs is None:
         return None
-    took = decision_ticks(run)
-    first, end = np.searchsorted(epochs.first_tick, [ticks.start, ticks.stop - took])
+    duration = decision_ticks(run)
+    first, end = np.searchsorted(epochs.first_tick, [ticks.start, ticks.stop - duration])
     rows = np.flatnonzero(epochs.members[first:end, board])
     return decision_tick(run, epochs, int(first + rows[0])) if len(rows) else None
 

@@ -1,4 +1,4 @@
-"""How a run in realtime kept its time, summed up: the key `realtime` of `summary.json`."""
+"""Timing statistics of a realtime run: the key `realtime` of `summary.json`."""
 
 from typing import TypedDict, cast
 
@@ -39,7 +39,7 @@ class DeadlineKeys(TypedDict):
 
 
 class ElectionKeys(TypedDict):
-    """How a board's elections went."""
+    """Election statistics of a board."""
 
     epochs_decided: int | None
     """Elections that the board completed; null without elections or without its traces."""
@@ -97,7 +97,7 @@ class RealtimeKeys(TypedDict):
 
 
 def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:
-    """Sum up how boards kept their time."""
+    """Summarise the timing of all boards."""
     boards: dict[str, BoardKeys] = {}
     for joint, board in zip(joints, times.boards, strict=True):
         boards[joint] = {
@@ -117,7 +117,7 @@ def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:
         "behind_ms_max": times.behind_ms_max,
         "slipped_s": times.slipped_s,
         "boards": boards,
-        "silent_links": [cast("SilentLinkKeys", one._asdict()) for one in times.silent_links],
+        "silent_links": [cast("SilentLinkKeys", outage._asdict()) for outage in times.silent_links],
     }
 
 
@@ -148,12 +148,16 @@ def _elections(board: RealtimeBoardTimes, epochs: int | None) -> ElectionKeys:
     }
 
 
-def _share(part: int, of: int) -> float | None:
-    return part / of if of else None
+def _share(part: int, total: int) -> float | None:
+    return part / total if total else None
 
 
 def _spread(column: Floats) -> Spread:
     """Return the median, 99th percentile and maximum; each is None for an empty column."""
-    if (found := spread(column)) is None:
+    if (distribution := spread(column)) is None:
         return {"p50": None, "p99": None, "max": None}
-    return {"p50": round(found.p50, 3), "p99": round(found.p99, 3), "max": round(found.most, 3)}
+    return {
+        "p50": round(distribution.p50, 3),
+        "p99": round(distribution.p99, 3),
+        "max": round(distribution.most, 3),
+    }

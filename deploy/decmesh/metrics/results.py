@@ -1,4 +1,4 @@
-"""From a run's spool to its summary and `run.mcap`.
+"""Conversion of a run's spool to its summary and `run.mcap`.
 
 The spool is deleted only when it is complete and `run.mcap` has been written, so `decmesh recover`
 can finish the job after a full disk or an interrupt.
@@ -35,7 +35,7 @@ class FinishedRun(NamedTuple):
 
     @property
     def trajectory(self) -> Trajectory:
-        """The motion."""
+        """The recorded motion."""
         return self.recording.trajectory
 
 

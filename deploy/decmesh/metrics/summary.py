@@ -1,7 +1,7 @@
-"""A run in one JSON object: what was run, what came out, and with which versions.
+"""The summary of a run as one JSON object: its settings, results and software versions.
 
-`SummaryKeys` lists what is in it; `decmesh.metrics.indices` defines the numbers. What never
-happened, or is no number, is null.
+`SummaryKeys` lists the keys; `decmesh.metrics.indices` defines the indices. Non-finite numbers and
+the times of events that never occurred are null.
 """
 
 import json
@@ -102,10 +102,10 @@ def summary(
     epochs: Epochs | None = None,
     recording: Recording | None = None,
 ) -> Summary:
-    """Sum up a run; see `SummaryKeys`. The digest is that of its recording.
+    """Summarise a run; see `SummaryKeys`. `logical_sha256` is the hash of its recording.
 
-    Epochs are found in the trajectory, unless the recording has named them already. Wall-clock
-    latency needs the `recording`.
+    If `epochs` is not given, the epochs are derived from the trajectory. Wall-clock latency needs
+    the `recording`.
     """
     scenario, wall_s = trajectory.scenario, trajectory.wall_s
     epochs = epochs or find_epochs(trajectory)
@@ -124,7 +124,7 @@ def summary(
         "ticks_per_s": trajectory.ticks / wall_s if wall_s > 0.0 else None,
         "state_sha256": trajectory.state_sha256,
         "logical_sha256": logical_sha256,
-        "indices": {name: found._asdict() for name, found in all_indices(trajectory).items()},
+        "indices": {name: index._asdict() for name, index in all_indices(trajectory).items()},
         "energy_j": energy(trajectory)._asdict(),
         "com_path": com_path(trajectory)._asdict(),
         "consensus": None if epochs is None else consensus_summary(trajectory, epochs, recording),
@@ -135,7 +135,7 @@ def summary(
         "faults": [fault._asdict() for fault in lost.faults],
         "plugs": [plug._asdict() for plug in plug_timings(trajectory, epochs)],
         "heals": [heal._asdict() for heal in heal_timings(trajectory, epochs)],
-        "chatter": [found._asdict() for found in evidence.chatter],
+        "chatter": [joint._asdict() for joint in evidence.chatter],
         "degraded": evidence.degraded,
         "foot": evidence.foot and evidence.foot._asdict(),
         "sole_needed": evidence.sole_needed._asdict(),
@@ -146,14 +146,14 @@ def summary(
 
 
 def write_summary(path: Path, values: Summary) -> None:
-    """Write a summary as JSON, whole or not at all. Raises OSError."""
+    """Write a summary as JSON, atomically. Raises OSError."""
     text = json.dumps(values, indent=2, allow_nan=False, ensure_ascii=False) + "\n"
     with atomic_file(path) as file:
         file.write(text.encode())
 
 
 def _finite(value: Any) -> Any:
-    """The same values with None in place of every float that JSON cannot write."""
+    """Replace non-finite floats, which JSON cannot represent, with None."""
     if isinstance(value, dict):
         return {key: _finite(inner) for key, inner in value.items()}
     return None if isinstance(value, float) and not isfinite(value) else value

@@ -131,14 +131,14 @@ class RunEvidence:
     @cached_property
     def degraded(self) -> list[dict[str, Any]]:
         """The boards that commanded a non-finite torque: joint, first tick, number of ticks."""
-        found = []
-        for joint, asked_nm in zip(self.run.joints, self.run.asked_nm.T, strict=True):
-            if rows := matching_rows(asked_nm, lambda part: ~np.isfinite(part)):
-                ticks = sum(int((~np.isfinite(part)).sum()) for part in parts(asked_nm))
-                found.append(
+        boards = []
+        for joint, commanded_nm in zip(self.run.joints, self.run.asked_nm.T, strict=True):
+            if rows := matching_rows(commanded_nm, lambda part: ~np.isfinite(part)):
+                ticks = sum(int((~np.isfinite(part)).sum()) for part in parts(commanded_nm))
+                boards.append(
                     {"joint": joint, "tick": self.run.start_tick + rows[0], "ticks": ticks}
                 )
-        return found
+        return boards
 
 
 def verdicts(evidence: RunEvidence) -> list[RunVerdict]:
@@ -215,8 +215,8 @@ def _posture(evidence: RunEvidence) -> Iterator[RunVerdict]:
 
 
 def _deaths(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    for joint, tick, why in evidence.run.lost.deaths:
-        message = f"{joint} {'died' if why == DIED else 'timed out'} {_at(evidence.run, tick)}"
+    for joint, tick, reason in evidence.run.lost.deaths:
+        message = f"{joint} {'died' if reason == DIED else 'timed out'} {_at(evidence.run, tick)}"
         yield RunVerdict(VerdictKind.BOARD_DEATH.value, message, joint)
 
 
@@ -224,9 +224,9 @@ def _silent_links(evidence: RunEvidence) -> Iterator[RunVerdict]:
     outages: dict[str, list[SilentLink]] = {}
     for outage in evidence.realtime.silent_links if evidence.realtime else ():
         outages.setdefault(outage.link, []).append(outage)
-    for link, found in outages.items():
-        longest = max(found, key=lambda one: one.until_s - one.from_s)
-        times = sum(one.receiver == longest.receiver for one in found)
+    for link, link_outages in outages.items():
+        longest = max(link_outages, key=lambda entry: entry.until_s - entry.from_s)
+        times = sum(entry.receiver == longest.receiver for entry in link_outages)
         ending = "recovered at" if longest.recovered else "was still silent at"
         message = f"link {link} went silent at {longest.from_s:.2f} s"
         message += f" and {ending} {longest.until_s:.2f} s"
@@ -280,8 +280,8 @@ def _sway(evidence: RunEvidence) -> Iterator[RunVerdict]:
 
 
 def _chatter(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    if found := [joint._asdict() for joint in evidence.chatter]:
-        line = chatter_line(found, evidence.run.end_tick * evidence.run.tick_s)
+    if joints := [joint._asdict() for joint in evidence.chatter]:
+        line = chatter_line(joints, evidence.run.end_tick * evidence.run.tick_s)
         yield RunVerdict(VerdictKind.CHATTER.value, line)
 
 
@@ -327,7 +327,9 @@ def _elections(evidence: RunEvidence) -> Iterator[RunVerdict]:
     election = evidence.run.scenario.election
     if failed := epochs.failed(election).sum():
         causes = epochs.failure_causes(election)
-        counts = ", ".join(f"{rows.sum():,} {why}" for why, rows in causes.items() if rows.any())
+        counts = ", ".join(
+            f"{rows.sum():,} {cause}" for cause, rows in causes.items() if rows.any()
+        )
         message = f"{failed:,} of {len(epochs.number):,} elections failed: {counts}"
         yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, message)
 

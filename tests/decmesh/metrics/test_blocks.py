@@ -26,12 +26,12 @@ def test_summary_is_independent_of_block_size(name, monkeypatch):
     asked_nm[[500, 3000], 2] = np.nan
     angles_rad = run(name).angles_rad.copy()
     angles_rad[-700] = np.nan
-    troubled = replace(run(name), torques_nm=torques_nm, asked_nm=asked_nm, angles_rad=angles_rad)
-    whole = summary(troubled, mode="twin")
+    disturbed = replace(run(name), torques_nm=torques_nm, asked_nm=asked_nm, angles_rad=angles_rad)
+    whole = summary(disturbed, mode="twin")
     assert whole["chatter"]
     monkeypatch.setattr(columns, "BLOCK_ROWS", 97)
     monkeypatch.setattr(chatter, "BLOCK_SWINGS", 7)
-    assert leaves(summary(troubled, mode="twin")) == pytest.approx(leaves(whole), abs=1e-9)
+    assert leaves(summary(disturbed, mode="twin")) == pytest.approx(leaves(whole), abs=1e-9)
 
 
 def test_a_range_has_the_samples_and_loads_of_the_whole_run():

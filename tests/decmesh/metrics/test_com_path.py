@@ -1,4 +1,4 @@
-"""The shape of a path, by laws: what is straight, what is round, and what does not matter."""
+"""Measures of the centre-of-mass path: straight lines, circles and invariants."""
 
 from itertools import pairwise
 from math import cos, pi, sin
@@ -25,7 +25,7 @@ from decmesh.tabular.columns import Floats
 
 LAW = settings(max_examples=200, deadline=None, derandomize=True)
 POINTS = arrays(np.float64, st.tuples(st.integers(3, 12), st.just(2)), elements=st.integers(-9, 9))
-"""Whole centimetres: no chord is so short that rounding decides whether there is one."""
+"""Whole centimetres, so that rounding never decides whether a path has a chord."""
 SHIFT = st.tuples(st.integers(-9, 9), st.integers(-9, 9))
 
 
@@ -59,51 +59,51 @@ def test_a_circle_has_its_area_and_no_chord() -> None:
     assert largest_backtrack(circle) is None
 
 
-def test_half_a_circle_is_pi_halves_as_long_as_its_chord() -> None:
+def test_semicircle_is_half_pi_times_its_chord() -> None:
     half = arc(turn_rad=pi)
     assert enclosed(half) == pytest.approx(pi * 2.0, rel=1e-5)
     assert path_over_chord(half) == pytest.approx(pi / 2.0, rel=1e-5)
     assert largest_backtrack(half) == 0.0
 
 
-def test_three_quarters_of_a_circle_go_beyond_their_end_and_back() -> None:
-    """From (2, 0) by the left to (0, -2): along the chord up to 2 - sqrt(2) before and beyond."""
+def test_three_quarter_circle_backtracks() -> None:
+    """The arc runs anticlockwise from (2, 0) to (0, -2), 2 - sqrt(2) past each end of the chord."""
     assert largest_backtrack(arc(turn_rad=1.5 * pi)) == pytest.approx(2.0 - 2.0**0.5, rel=1e-4)
 
 
-def test_a_body_that_does_not_move_has_no_shape() -> None:
+def test_stationary_body_has_no_area_or_chord() -> None:
     assert measured(np.full((5, 2), 3.0)) == (3.0, 0.0, None, None)
 
 
 @LAW
 @given(POINTS, SHIFT, st.floats(-pi, pi))
-def test_shape_is_the_same_wherever_the_path_is_and_however_it_is_turned(
+def test_shape_is_invariant_under_translation_and_rotation(
     points: Floats, shift: tuple[int, int], angle_rad: float
 ) -> None:
-    found, moved = measured(points), measured(turned(points, angle_rad) + np.array(shift))
-    for one, other in zip(found[1:], moved[1:], strict=True):
-        assert one == (None if other is None else pytest.approx(other, abs=1e-9))
+    original, moved = measured(points), measured(turned(points, angle_rad) + np.array(shift))
+    for value, other in zip(original[1:], moved[1:], strict=True):
+        assert value == (None if other is None else pytest.approx(other, abs=1e-9))
 
 
 @LAW
 @given(POINTS, st.integers(2, 5))
-def test_more_samples_on_the_same_path_change_nothing(points: Floats, times: int) -> None:
+def test_shape_is_invariant_under_denser_sampling(points: Floats, times: int) -> None:
     shares = np.linspace(0.0, 1.0, times + 1)[1:, None]
     more = [a + shares * (b - a) for a, b in pairwise(points)]
     denser = measured(np.concatenate([points[:1], *more]))
-    for one, other in zip(measured(points), denser, strict=True):
-        assert one == (None if other is None else pytest.approx(other, abs=1e-9))
+    for value, other in zip(measured(points), denser, strict=True):
+        assert value == (None if other is None else pytest.approx(other, abs=1e-9))
 
 
 @LAW
 @given(POINTS)
-def test_forwards_is_towards_the_toes(points: Floats) -> None:
+def test_forward_excursion_is_the_largest_x(points: Floats) -> None:
     assert measured(points).forward_cm == points[:, 0].max()
     assert measured(points + np.array([1.0, -7.0])).forward_cm == points[:, 0].max() + 1.0
 
 
-def test_a_run_has_the_path_of_its_centre_of_mass() -> None:
-    """Limp and leaning forwards, it falls ever further: as far as its last sample."""
+def test_path_of_a_run_follows_its_centre_of_mass() -> None:
+    """A limp body that leans forward keeps falling, so its last sample is the farthest."""
     limp = [
         f"board.{i}.{key}"
         for i in range(3)
@@ -111,11 +111,11 @@ def test_a_run_has_the_path_of_its_centre_of_mass() -> None:
     ]
     scenario = load("paper", ["run.duration_s=0.4", "election.enabled=false", *limp])
     run = trajectory(scenario, *run_twin(scenario))
-    found = com_path(run)
+    path = com_path(run)
     shank, thigh, trunk = samples(run).orientations_rad[-1]
-    # 10, 10 and 30 kg, halfway along links of 0.5 m.
-    assert found.forward_cm == pytest.approx(
+    # Segments of 10, 10 and 30 kg and 0.5 m, each with its centre of mass in the middle.
+    assert path.forward_cm == pytest.approx(
         100.0 * (0.45 * sin(shank) + 0.35 * sin(thigh) + 0.15 * sin(trunk))
     )
-    assert found.backtrack_cm == 0.0
-    assert summary(run, mode="twin")["com_path"] == found._asdict()
+    assert path.backtrack_cm == 0.0
+    assert summary(run, mode="twin")["com_path"] == path._asdict()

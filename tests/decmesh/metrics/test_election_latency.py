@@ -36,21 +36,21 @@ def with_events(tmp_path, events):
 
 
 def test_two_hops_take_two_ticks_and_eight_messages():
-    found = consensus()
-    assert found["latency_ms"] == found["decision_ms"] == same(2.0)
-    assert found["messages_per_election"] == same(8)
-    assert found["wall_latency_ms"] is found["wall_decision_ms"] is None
+    stats = consensus()
+    assert stats["latency_ms"] == stats["decision_ms"] == same(2.0)
+    assert stats["messages_per_election"] == same(8)
+    assert stats["wall_latency_ms"] is stats["wall_decision_ms"] is None
 
 
 def test_delay_postpones_agreement_and_rounds_postpone_the_decision():
-    found = consensus("link.delay_ms=2", "election.rounds=9")
-    assert (found["latency_ms"], found["decision_ms"]) == (same(6.0), same(9.0))
-    assert found["messages_per_election"] == same(36)
+    stats = consensus("link.delay_ms=2", "election.rounds=9")
+    assert (stats["latency_ms"], stats["decision_ms"]) == (same(6.0), same(9.0))
+    assert stats["messages_per_election"] == same(36)
 
 
 def test_without_agreement_there_is_only_a_time_to_decision():
-    found = consensus("link.loss=1")
-    assert (found["latency_ms"], found["decision_ms"]) == (None, same(2.0))
+    stats = consensus("link.loss=1")
+    assert (stats["latency_ms"], stats["decision_ms"]) == (None, same(2.0))
 
 
 def test_bytes_are_those_of_the_recorded_link_frames(tmp_path):
@@ -69,7 +69,7 @@ def test_bytes_follow_the_protocol_and_the_frame(tmp_path, protocol, frame):
     changes = {"election.protocol": protocol, "election.rounds": 4, "run.link_frame": frame}
     result = decmesh.run("paper", set={"run.duration_s": 0.15, **changes})
     links, silent = read_recording(result.save(tmp_path / "run")).links, result.ticks.silent
-    sizes = np.array([link.frame_bytes * (1 - silent[:, at[0]]) for at, link in links.items()])
+    sizes = np.array([link.frame_bytes * (1 - silent[:, ends[0]]) for ends, link in links.items()])
     sent = [sizes[:, first : first + 4] for first in result.epochs.first_tick]
     assert result.latency.bytes.tolist() == [part.sum() for part in sent]
     assert result.latency.messages.tolist() == [np.count_nonzero(part) for part in sent]
@@ -77,9 +77,9 @@ def test_bytes_follow_the_protocol_and_the_frame(tmp_path, protocol, frame):
 
 def test_a_wireless_election_counts_broadcasts():
     """All three boards send in round 0; at least the winner sends in rounds 1 and 2."""
-    found = consensus(name="wireless")
-    assert 5 <= found["messages_per_election"]["p50"] <= found["messages_per_election"]["max"] <= 7
-    assert found["bytes_per_election"] is None
+    stats = consensus(name="wireless")
+    assert 5 <= stats["messages_per_election"]["p50"] <= stats["messages_per_election"]["max"] <= 7
+    assert stats["bytes_per_election"] is None
 
 
 def test_wall_times_end_when_the_last_member_has_answered():
@@ -87,28 +87,28 @@ def test_wall_times_end_when_the_last_member_has_answered():
     opened_ns = 10**9 + 10**6 * np.arange(500)
     answered_ns = opened_ns[:, None] + [100_000, 300_000, 200_000]
     timed = replace(result._recording, opened_ns=opened_ns, answered_ns=answered_ns)
-    found = election_latency(result.ticks, result.epochs, timed)
-    assert set(found.wall_agreement_ms) == {2.3}
-    assert set(found.wall_decision_ms) == {4.3}
+    latency = election_latency(result.ticks, result.epochs, timed)
+    assert set(latency.wall_agreement_ms) == {2.3}
+    assert set(latency.wall_decision_ms) == {4.3}
 
 
 def test_an_overrun_at_the_latch_delays_the_decision():
-    found = consensus("board.knee.clock.overrun_at_s=[0.102, 0.103]")
-    assert found["decision_ms"] == {"p50": 2.0, "p99": 4.0, "max": 4.0}
+    stats = consensus("board.knee.clock.overrun_at_s=[0.102, 0.103]")
+    assert stats["decision_ms"] == {"p50": 2.0, "p99": 4.0, "max": 4.0}
 
 
 def test_an_overrun_at_the_latch_does_not_fail_the_election():
     """All boards are enabled before the first decision, and the ankle learns the maximum last."""
-    found = consensus("board.ankle.clock.overrun_at_s=[0.002]")
-    assert found["enabled_1"] == found["rounds_to_agreement"]["2"] == 5
+    stats = consensus("board.ankle.clock.overrun_at_s=[0.002]")
+    assert stats["enabled_1"] == stats["rounds_to_agreement"]["2"] == 5
 
 
 def test_a_board_that_is_late_when_the_epoch_opens_is_a_member():
     run = recordings.run("paper", SHORT, "election.rounds=4", "board.hip.clock.overrun_at_s=[0.1]")
-    found = epochs(run)
-    assert found.members.all()
-    assert (found.enabled_boards == 1).all()
-    assert found.rounds_to_agreement.tolist() == [2, 3, 2, 2, 2]
+    elections = epochs(run)
+    assert elections.members.all()
+    assert (elections.enabled_boards == 1).all()
+    assert elections.rounds_to_agreement.tolist() == [2, 3, 2, 2, 2]
 
 
 def test_a_board_that_is_always_late_prevents_agreement():
@@ -138,8 +138,10 @@ def test_a_plugged_board_counts_from_the_end_of_its_start_up(tmp_path, plug_s):
     events = '{at_s = 0.05, do = "unplug", joint = "knee"}, '
     events += f'{{at_s = {plug_s}, do = "plug", joint = "knee"}}'
     run = with_events(tmp_path, events)
-    found = epochs(run)
-    assert (found.members == (run.epoch[found.first_tick] == found.number[:, None])).all()
+    elections = epochs(run)
+    assert (
+        elections.members == (run.epoch[elections.first_tick] == elections.number[:, None])
+    ).all()
     (plug,) = summary(run, mode="twin")["plugs"]
     assert plug["correct_election_s"] == plug["first_election_s"] > 0.0
 

@@ -1,4 +1,4 @@
-"""The margin of the foot, taken from what a run records."""
+"""The tipping margin of the foot, computed from the recording of a run."""
 
 from functools import cache
 
@@ -18,15 +18,15 @@ PUSH = "event=[{at_s=0.2, do='push', segment='trunk', force_n=-300.0}]"
 
 @cache
 def played(*settings: str) -> tuple[Trajectory, tuple[float, ...]]:
-    """A run, and what the ankle's force plate showed of the centre of pressure of each tick."""
+    """Return a run and the centre of pressure that the force plate measured in each tick."""
     scenario = load("paper", ["run.duration_s=0.4", *settings])
     twin = Twin(scenario)
-    records, shown = [], []
+    records, plate_m = [], []
     for record in twin.run():
         records.append(record)
-        shown.append(twin.lockstep.plant.body.foot_cop_m)
+        plate_m.append(twin.lockstep.plant.body.foot_cop_m)
     run = trajectory(scenario, records, twin.lockstep.plant.outcome(1.0))
-    return run, tuple(shown[-run.ticks :])
+    return run, tuple(plate_m[-run.ticks :])
 
 
 def test_without_a_foot_there_is_no_margin() -> None:
@@ -37,12 +37,12 @@ def test_without_a_foot_there_is_no_margin() -> None:
 
 
 @pytest.mark.parametrize("stiffness", [0.0, 200.0])
-def test_the_centre_of_pressure_is_the_one_that_the_force_plate_shows(stiffness: float) -> None:
-    """But for the weight, which the plate has a tick later: some tenths of a millimetre."""
-    run, shown = played(*SOLE, f"board.0.passive.stiffness_nm_rad={stiffness}")
-    apart_m = np.abs(cop_m(run) - np.array(shown))[20:]
-    assert apart_m.max() < 1e-3
-    assert np.abs(np.array(shown)).max() > 5e-3
+def test_centre_of_pressure_matches_the_force_plate(stiffness: float) -> None:
+    """The margin uses the previous tick's force, which causes an error below a millimetre."""
+    run, plate_m = played(*SOLE, f"board.0.passive.stiffness_nm_rad={stiffness}")
+    error_m = np.abs(cop_m(run) - np.array(plate_m))[20:]
+    assert error_m.max() < 1e-3
+    assert np.abs(np.array(plate_m)).max() > 5e-3
 
 
 def test_the_margin_is_to_the_nearest_edge() -> None:
@@ -51,24 +51,24 @@ def test_the_margin_is_to_the_nearest_edge() -> None:
     assert margins is not None
     cop = cop_m(run)
     assert (margins == np.minimum(0.2 - cop, 0.06 + cop)).all()
-    found = foot_margin(run)
-    assert found is not None
-    assert found.margin_min_m == margins.min() > 0.0
-    assert found.tipping_ticks == 0
+    margin = foot_margin(run)
+    assert margin is not None
+    assert margin.margin_min_m == margins.min() > 0.0
+    assert margin.tipping_ticks == 0
 
 
-def test_a_push_that_tips_it_is_counted_and_leaves_no_margin() -> None:
+def test_tipping_push_gives_tipping_ticks_and_zero_margin() -> None:
     run, _ = played(*SOLE, PUSH)
     margins = margin_m(run)
     assert margins is not None
-    found = foot_margin(run)
-    assert found is not None
-    assert found.margin_min_m == pytest.approx(0.0, abs=1e-9)
-    assert found.tipping_ticks == (margins < 1e-9).sum() > 0
-    assert summary(run, mode="twin")["foot"] == found._asdict()
+    margin = foot_margin(run)
+    assert margin is not None
+    assert margin.margin_min_m == pytest.approx(0.0, abs=1e-9)
+    assert margin.tipping_ticks == (margins < 1e-9).sum() > 0
+    assert summary(run, mode="twin")["foot"] == margin._asdict()
 
 
-def test_what_a_brake_bears_is_not_known() -> None:
+def test_margin_is_unknown_while_the_ankle_is_braked() -> None:
     settings = ("event=[{at_s=0.2, do='unplug', joint='ankle'}]", "unattended.how=braked")
     run, _ = played(*SOLE, *settings)
     margins = margin_m(run)
@@ -77,7 +77,7 @@ def test_what_a_brake_bears_is_not_known() -> None:
     assert np.isnan(margins[200:]).all()
 
 
-def test_the_ankles_force_plate_shows_what_the_body_has() -> None:
+def test_ankle_observation_contains_the_centre_of_pressure() -> None:
     twin = Twin(load("paper", ["run.duration_s=0.05", *SOLE]))
     for _ in range(40):
         twin.tick()

@@ -30,6 +30,6 @@ def test_a_flat_free_foot_needs_the_sole_of_a_fixed_one():
         ([PUSH % ("shank", 40), "run.ground_friction=0.01"], {"foot-slip"}),
     ],
 )
-def test_a_foot_that_moves_is_a_verdict(settings, expected):
+def test_a_moving_foot_gives_a_verdict(settings, expected):
     run = recordings.run("paper", SHORT, FREE, "board.*.initial_deg=0", *settings)
-    assert {one["kind"] for one in summary(run, mode="twin")["verdicts"]} >= expected
+    assert {verdict["kind"] for verdict in summary(run, mode="twin")["verdicts"]} >= expected

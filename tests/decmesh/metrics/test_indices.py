@@ -55,7 +55,7 @@ def judged(times_s: Floats, values_rad: Floats, reference_rad: float = 0.0) -> I
 
 
 def damped_cosine(damping: float, rate_rad_s: float, duration_s: float) -> tuple[Floats, Floats]:
-    """A second-order step response from 1 rad to 0, released at rest."""
+    """Return a second-order step response from 1 rad to 0, released at rest."""
     times_s = np.arange(round(duration_s * 100)) / 100
     omega = rate_rad_s * sqrt(1 - damping**2)
     phase = omega * times_s
@@ -63,34 +63,34 @@ def damped_cosine(damping: float, rate_rad_s: float, duration_s: float) -> tuple
     return times_s, np.exp(-damping * rate_rad_s * times_s) * (np.cos(phase) + sine)
 
 
-def test_overshoot_of_a_damped_cosine_is_the_textbooks() -> None:
+def test_overshoot_of_a_damped_cosine_matches_the_formula() -> None:
     damping = 0.3
-    found = judged(*damped_cosine(damping, 2.0, 20.0))
+    result = judged(*damped_cosine(damping, 2.0, 20.0))
     expected = degrees(exp(-pi * damping / sqrt(1 - damping**2)))
-    # The peak lies up to 5 ms beside a sample, where (rate x 5 ms)^2 / 2 of it is lost.
-    assert found.overshoot_deg == pytest.approx(expected, rel=1e-4)
+    # The nearest sample is up to 5 ms from the peak, and so lower by (rate x 5 ms)^2 / 2.
+    assert result.overshoot_deg == pytest.approx(expected, rel=1e-4)
 
 
 def test_rise_is_the_first_sample_at_or_past_the_reference() -> None:
     times_s, values = damped_cosine(0.3, 2.0, 20.0)
-    found = judged(times_s, values)
-    assert found.rise_s is not None
-    assert found.rise_90_s is not None
-    at, at_90 = round(found.rise_s * 100), round(found.rise_90_s * 100)
+    result = judged(times_s, values)
+    assert result.rise_s is not None
+    assert result.rise_90_s is not None
+    at, at_90 = round(result.rise_s * 100), round(result.rise_90_s * 100)
     assert values[at] <= 0.0 < values[at - 1]
     assert values[at_90] <= 0.1 < values[at_90 - 1]
 
 
 def test_settling_in_the_band_is_the_last_sample_outside_two_percent() -> None:
     times_s = np.arange(1000) / 100
-    found = judged(times_s, np.exp(-times_s))
-    assert found.settling_band_s == 3.91  # ln 50 = 3.912
-    assert found.rise_s is None
-    assert found.overshoot_deg is None
+    result = judged(times_s, np.exp(-times_s))
+    assert result.settling_band_s == 3.91  # ln 50 = 3.912
+    assert result.rise_s is None
+    assert result.overshoot_deg is None
 
 
-def test_the_papers_settling_is_the_sample_after_the_last_outside_of_the_last_value() -> None:
-    """The author's own code: `t(min(L, last + 1))` of samples 0:0.01:9.99."""
+def test_paper_settling_time_follows_the_last_sample_outside_the_final_band() -> None:
+    """The author's code computes `t(min(L, last + 1))` on the samples 0:0.01:9.99."""
     times_s = np.arange(1000) / 100
     assert judged(times_s, 1.0 + np.exp(-times_s)).settling_paper_s == 3.91  # 3.90 is outside
     step = np.where(times_s < 5.0, 1.5, 1.0)
@@ -98,7 +98,7 @@ def test_the_papers_settling_is_the_sample_after_the_last_outside_of_the_last_va
     assert judged(times_s, np.ones(1000)).settling_paper_s == 0.0
 
 
-def test_the_papers_settling_of_what_ends_at_zero_is_the_last_sample_whatever_the_motion() -> None:
+def test_paper_settling_time_is_the_last_sample_if_the_final_value_is_zero() -> None:
     times_s = np.arange(1000) / 100
     for rate in (0.5, 3.0, 30.0):
         approach = np.exp(-rate * times_s)
@@ -106,21 +106,21 @@ def test_the_papers_settling_of_what_ends_at_zero_is_the_last_sample_whatever_th
     assert judged(times_s, np.exp(-3.0 * times_s)).settling_paper_s == 9.99
 
 
-def test_what_ends_outside_the_band_has_not_settled() -> None:
+def test_variable_that_ends_outside_the_band_has_no_settling_time() -> None:
     times_s = np.arange(100) / 100
     assert judged(times_s, 1.0 - 0.5 * times_s).settling_band_s is None
 
 
 @pytest.mark.parametrize("reference_rad", [0.0, 0.2])
-def test_a_start_at_the_reference_has_no_side_to_overshoot(reference_rad: float) -> None:
+def test_a_start_at_the_reference_has_no_overshoot(reference_rad: float) -> None:
     times_s = np.arange(100) / 100
-    found = judged(times_s, reference_rad + 0.1 * np.sin(times_s), reference_rad)
-    assert (found.overshoot_deg, found.rise_s, found.rise_90_s) == (None, 0.0, 0.0)
+    result = judged(times_s, reference_rad + 0.1 * np.sin(times_s), reference_rad)
+    assert (result.overshoot_deg, result.rise_s, result.rise_90_s) == (None, 0.0, 0.0)
 
 
 def test_standing_still_at_the_reference_is_settled() -> None:
-    found = judged(np.arange(100) / 100, np.zeros(100))
-    assert found == Indices(None, 0.0, 0.0, 0.0, 0.0)
+    result = judged(np.arange(100) / 100, np.zeros(100))
+    assert result == Indices(None, 0.0, 0.0, 0.0, 0.0)
 
 
 def test_indices_do_not_change_with_the_mirror_image(second: Trajectory) -> None:
@@ -135,27 +135,27 @@ def test_indices_do_not_change_with_the_mirror_image(second: Trajectory) -> None
 
 
 @pytest.mark.parametrize("offset_rad", [-0.5, 0.25])
-def test_indices_but_the_papers_settling_do_not_change_with_the_reference(
+def test_indices_except_paper_settling_are_invariant_under_an_offset(
     offset_rad: float,
 ) -> None:
     times_s, values = damped_cosine(0.2, 3.0, 10.0)
-    here, there = judged(times_s, values), judged(times_s, values + offset_rad, offset_rad)
-    assert there.overshoot_deg == pytest.approx(here.overshoot_deg)
-    assert there[1:3] == here[1:3]
-    assert there.settling_band_s == here.settling_band_s
+    original, shifted = judged(times_s, values), judged(times_s, values + offset_rad, offset_rad)
+    assert shifted.overshoot_deg == pytest.approx(original.overshoot_deg)
+    assert shifted[1:3] == original[1:3]
+    assert shifted.settling_band_s == original.settling_band_s
 
 
 def test_s21_samples_are_every_tenth_state_without_the_last(second: Trajectory) -> None:
-    found = samples(second)
-    assert found.states.tolist() == list(range(0, 1000, 10))
-    assert found.times_s[-1] == 0.99
+    sampled = samples(second)
+    assert sampled.states.tolist() == list(range(0, 1000, 10))
+    assert sampled.times_s[-1] == 0.99
 
 
 @pytest.mark.parametrize("tick_ms", [0.5, 4.0, 20.0])
-def test_s21_samples_stay_at_100_hz_whatever_the_tick(tick_ms: float) -> None:
-    found = samples(run("paper", *with_tick(tick_ms)))
-    assert len(found.times_s) == 20
-    assert np.abs(found.states * tick_ms / 1e3 - found.times_s).max() <= tick_ms / 2e3 + 1e-12
+def test_s21_sampling_rate_is_100_hz_for_any_tick_length(tick_ms: float) -> None:
+    sampled = samples(run("paper", *with_tick(tick_ms)))
+    assert len(sampled.times_s) == 20
+    assert np.abs(sampled.states * tick_ms / 1e3 - sampled.times_s).max() <= tick_ms / 2e3 + 1e-12
 
 
 def with_tick(tick_ms: float) -> list[str]:
@@ -164,16 +164,16 @@ def with_tick(tick_ms: float) -> list[str]:
     return ["run.duration_s=0.2", *tick, "election.period_s=0.2", *delays]
 
 
-def test_variables_are_what_the_boards_themselves_control(second: Trajectory) -> None:
-    """The servo's own variable is the same, one lumped delay of 10 ticks later."""
-    found = controlled_variables(second)
-    assert [variable.name for variable in found] == ["TS", "KNEE", "BS"]
-    for variable, board in zip(found, (2, 1, 0), strict=True):
-        boards_own_rad = second.controlled_rad[10::10, board]
-        np.testing.assert_allclose(variable.values_rad[:-1], boards_own_rad, atol=1e-14)
+def test_controlled_variables_match_those_of_the_boards(second: Trajectory) -> None:
+    """The servo reports the same variable one lumped delay of 10 ticks later."""
+    variables = controlled_variables(second)
+    assert [variable.name for variable in variables] == ["TS", "KNEE", "BS"]
+    for variable, board in zip(variables, (2, 1, 0), strict=True):
+        reported_rad = second.controlled_rad[10::10, board]
+        np.testing.assert_allclose(variable.values_rad[:-1], reported_rad, atol=1e-14)
 
 
-def test_an_upright_body_has_its_centre_of_mass_where_the_masses_say() -> None:
+def test_centre_of_mass_of_a_straight_body() -> None:
     boards = load("paper").boards
     upright = np.zeros((1, 3))
     # (10 x 0.25 + 10 x 0.75 + 30 x 1.25) / 50
@@ -191,26 +191,26 @@ def test_an_upright_body_has_its_centre_of_mass_where_the_masses_say() -> None:
         ("link-orientation", "trunk", "TS"),
     ],
 )
-def test_a_chain_of_one_link_has_one_variable(
+def test_a_single_segment_has_one_variable(
     tmp_path: Path, controls: str, link: str, name: str
 ) -> None:
     path = tmp_path / "pendulum.toml"
     path.write_text(PENDULUM.format(controls=controls, link=link), encoding="utf-8")
-    found = run(str(path), "run.duration_s=0.3")
-    assert list(all_indices(found)) == [name]
-    agreed = elections(found)
-    assert agreed is not None
-    assert agreed.rounds_to_agreement == {"0": 3, "never": 0}
+    pendulum = run(str(path), "run.duration_s=0.3")
+    assert list(all_indices(pendulum)) == [name]
+    stats = elections(pendulum)
+    assert stats is not None
+    assert stats.rounds_to_agreement == {"0": 3, "never": 0}
 
 
-def test_equal_names_stay_apart(second: Trajectory) -> None:
+def test_duplicate_variable_names_are_made_unique(second: Trajectory) -> None:
     same = tuple(
         structs.replace(board, controls=Controls.LINK_ORIENTATION)
         for board in second.scenario.boards
     )
     scenario = structs.replace(second.scenario, boards=same, link_names=("trunk",) * 3)
-    found = controlled_variables(replace(second, scenario=scenario))
-    assert [variable.name for variable in found] == [
+    variables = controlled_variables(replace(second, scenario=scenario))
+    assert [variable.name for variable in variables] == [
         "TS",
         "knee/link-orientation",
         "ankle/link-orientation",
@@ -218,29 +218,29 @@ def test_equal_names_stay_apart(second: Trajectory) -> None:
 
 
 def test_energy_of_a_known_motion(second: Trajectory) -> None:
-    """2 Nm over +0.3 rad and back over -0.1 rad, on one joint."""
-    way_rad = np.concatenate([np.linspace(0.0, 0.3, 501), np.linspace(0.3, 0.2, 501)[1:]])
+    """One joint applies 2 N m while it moves by +0.3 rad and then by -0.1 rad."""
+    path_rad = np.concatenate([np.linspace(0.0, 0.3, 501), np.linspace(0.3, 0.2, 501)[1:]])
     angles_rad = np.zeros((1001, 3))
-    angles_rad[:, 1] = way_rad
+    angles_rad[:, 1] = path_rad
     torques_nm = np.full((1000, 3), 2.0)
-    found = energy(replace(second, angles_rad=angles_rad, torques_nm=torques_nm))
-    assert found == pytest.approx(Energy(positive=0.6, absolute=0.8, net=0.4))
+    work = energy(replace(second, angles_rad=angles_rad, torques_nm=torques_nm))
+    assert work == pytest.approx(Energy(positive=0.6, absolute=0.8, net=0.4))
 
 
-def test_net_energy_is_what_the_body_gained(second: Trajectory) -> None:
-    """What the joints gave is in the body: potential and kinetic, friction there is none."""
-    upright, bow = second.orientations_rad[-1:], second.orientations_rad[:1]
+def test_net_work_equals_the_gain_in_mechanical_energy(second: Trajectory) -> None:
+    """Without friction, the work of the joints becomes potential and kinetic energy."""
+    upright, initial = second.orientations_rad[-1:], second.orientations_rad[:1]
     boards = second.scenario.boards
-    height_m = com_m(boards, upright)[0, 1] - com_m(boards, bow)[0, 1]
+    height_m = com_m(boards, upright)[0, 1] - com_m(boards, initial)[0, 1]
     gained_j = 50.0 * 9.81 * height_m + kinetic_j(second)
-    # The step of the integrator, held torques included, conserves energy to its fourth order.
+    # With torques held during a tick, the integrator conserves energy to fourth order.
     assert energy(second).net == pytest.approx(gained_j, rel=1e-4)
 
 
 def kinetic_j(trajectory_: Trajectory) -> float:
-    """Kinetic energy at the end, by finite difference of each link's centre of mass."""
+    """Return the final kinetic energy, using finite differences of each segment's centre."""
     boards, step_s = trajectory_.scenario.boards, 1e-6
-    now = trajectory_.orientations_rad[-1:]
+    final_rad = trajectory_.orientations_rad[-1:]
     rates = np.cumsum(trajectory_.rates_rad_s[-1:], axis=1)
     energy_j = 0.0
     for i, board in enumerate(boards):
@@ -251,13 +251,13 @@ def kinetic_j(trajectory_: Trajectory) -> float:
             lower: Floats = joint_positions_m(boards, angles)[0, i] + link.com_m * direction
             return lower
 
-        speed = (centre(now + step_s * rates) - centre(now)) / step_s
+        speed = (centre(final_rad + step_s * rates) - centre(final_rad)) / step_s
         energy_j += 0.5 * link.mass_kg * float(speed @ speed)
         energy_j += 0.5 * link.inertia_kg_m2 * float(rates[0, i]) ** 2
     return energy_j
 
 
-def test_a_last_state_that_is_no_number_does_not_count(second: Trajectory) -> None:
+def test_non_finite_final_state_is_ignored(second: Trajectory) -> None:
     angles_rad = second.angles_rad.copy()
     angles_rad[-1] = [np.inf, -np.inf, np.nan]
     broken = replace(second, angles_rad=angles_rad)
@@ -267,7 +267,7 @@ def test_a_last_state_that_is_no_number_does_not_count(second: Trajectory) -> No
     assert lost_j == pytest.approx(last_j, abs=1e-12)
 
 
-def test_a_fallen_body_is_judged_up_to_its_fall() -> None:
+def test_a_fallen_body_is_measured_up_to_its_fall() -> None:
     gains = ("kp_nm_rad", "kd_nm_s_rad", "gravity_weight")
     limp = [f"board.{i}.servo.{gain}=0" for i in range(3) for gain in gains]
     fallen = run("paper", "run.duration_s=1", *limp)
@@ -277,14 +277,14 @@ def test_a_fallen_body_is_judged_up_to_its_fall() -> None:
 
 
 @pytest.mark.parametrize(("ticks", "epochs"), [(2, 0), (3, 1), (102, 1), (103, 2), (1000, 10)])
-def test_an_epoch_counts_once_its_last_round_was_played(
+def test_an_epoch_counts_once_its_last_round_has_run(
     second: Trajectory, ticks: int, epochs: int
 ) -> None:
-    found = elections(cut(second, ticks))
-    assert found is not None
-    assert found.epochs == epochs
-    assert sum(found.rounds_to_agreement.values()) == epochs
-    assert found.enabled_0 + found.enabled_1 + found.enabled_2_or_more == epochs
+    stats = elections(cut(second, ticks))
+    assert stats is not None
+    assert stats.epochs == epochs
+    assert sum(stats.rounds_to_agreement.values()) == epochs
+    assert stats.enabled_0 + stats.enabled_1 + stats.enabled_2_or_more == epochs
 
 
 def cut(whole: Trajectory, ticks: int) -> Trajectory:
@@ -303,18 +303,18 @@ def cut(whole: Trajectory, ticks: int) -> Trajectory:
     )
 
 
-def test_eq_achieved_max_cons_in_a_healthy_network(second: Trajectory) -> None:
-    """Maximum in the middle: one round; at an end of the line of three: two. Never more."""
-    found = elections(second)
-    assert found is not None
-    assert set(found.rounds_to_agreement) <= {"1", "2", "never"}
-    assert found.rounds_to_agreement["never"] == 0
-    assert found.enabled_1 == found.epochs == 10
+def test_max_consensus_is_reached_in_a_healthy_network(second: Trajectory) -> None:
+    """On a line of three boards, a maximum in the middle takes one round and one at an end two."""
+    stats = elections(second)
+    assert stats is not None
+    assert set(stats.rounds_to_agreement) <= {"1", "2", "never"}
+    assert stats.rounds_to_agreement["never"] == 0
+    assert stats.enabled_1 == stats.epochs == 10
 
 
-def test_rounds_and_enabled_boards_of_hand_made_epochs(second: Trajectory) -> None:
-    """Four epochs of four ticks: agreed at once, after one round, after two, never."""
-    played = [
+def test_rounds_and_enabled_boards_of_synthetic_epochs(second: Trajectory) -> None:
+    """Four epochs of four ticks agree at once, after one round, after two rounds, and never."""
+    cases = [
         ([[3, 3, 3]] * 3, [[2, 2, 2]] * 3, [0, 0, 1]),
         ([[1, 5, 2], [5, 5, 5], [5, 5, 5]], [[0, 1, 2], [1, 1, 1], [1, 1, 1]], [0, 1, 0]),
         ([[9, 5, 2], [9, 9, 5], [9, 9, 9]], [[0, 1, 2], [0, 0, 1], [0, 0, 0]], [0, 0, 0]),
@@ -322,32 +322,32 @@ def test_rounds_and_enabled_boards_of_hand_made_epochs(second: Trajectory) -> No
     ]
     election = structs.replace(second.scenario.election, enabled=True, period_ticks=4, rounds=2)
     scenario = structs.replace(second.scenario, election=election)
-    found = elections(
+    stats = elections(
         replace(
             cut(second, 16),
             scenario=scenario,
             epoch=np.repeat(np.arange(4), 4)[:, None] * np.ones((1, 3), dtype=np.int64),
             round=np.tile([0, 1, 2, 2], 4)[:, None] * np.ones((1, 3), dtype=np.int64),
-            urgency=np.array([row for u, _, _ in played for row in (*u, u[-1])], dtype=float),
-            candidate=np.array([row for _, c, _ in played for row in (*c, c[-1])]),
-            enabled=np.array([y for _, _, y in played for _ in range(4)]),
+            urgency=np.array([row for u, _, _ in cases for row in (*u, u[-1])], dtype=float),
+            candidate=np.array([row for _, c, _ in cases for row in (*c, c[-1])]),
+            enabled=np.array([y for _, _, y in cases for _ in range(4)]),
         )
     )
-    assert found is not None
-    # In the first epoch all know the maximum from the start; they were told by nobody.
-    assert found.rounds_to_agreement == {"0": 1, "1": 1, "2": 1, "never": 1}
-    assert (found.epochs, found.enabled_0, found.enabled_1, found.enabled_2_or_more) == (4, 1, 2, 1)
+    assert stats is not None
+    # In the first epoch all boards hold the maximum from the start, without a message.
+    assert stats.rounds_to_agreement == {"0": 1, "1": 1, "2": 1, "never": 1}
+    assert (stats.epochs, stats.enabled_0, stats.enabled_1, stats.enabled_2_or_more) == (4, 1, 2, 1)
 
 
-def test_a_board_that_is_not_in_an_epoch_has_no_say_in_it(second: Trajectory) -> None:
+def test_a_board_outside_an_epoch_does_not_count_in_it(second: Trajectory) -> None:
     absent = second.epoch.copy()
     absent[:, 2] = -1
-    found = elections(replace(cut(second, 100), epoch=absent[:100]))
-    assert found is not None
-    # The others talk of the absent board's urgency, which none of them began with.
-    assert found.rounds_to_agreement == {"never": 1}
-    assert found.enabled_0 == 1
+    stats = elections(replace(cut(second, 100), epoch=absent[:100]))
+    assert stats is not None
+    # The others forward the absent board's urgency, which no member started with.
+    assert stats.rounds_to_agreement == {"never": 1}
+    assert stats.enabled_0 == 1
 
 
-def test_nobody_is_elected_without_elections() -> None:
+def test_no_election_statistics_without_elections() -> None:
     assert elections(run("paper", "run.duration_s=0.1", "election.enabled=false")) is None

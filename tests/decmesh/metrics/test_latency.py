@@ -22,73 +22,77 @@ def hotplug() -> Trajectory:
 
 
 @pytest.mark.parametrize("size", [2, 3, 10, 101, 5000])
-def test_a_percentile_is_the_least_value_that_so_many_do_not_exceed(size: int) -> None:
+def test_percentiles_use_the_nearest_rank(size: int) -> None:
     values = np.random.default_rng(size).integers(0, 60, size).astype(np.float64)
-    found = spread(np.concatenate([values, [np.nan, np.nan]]))
-    assert found is not None
-    assert (found.known, found.most) == (size, max(values))
-    for percent, value in zip((50, 90, 99), found[1:4], strict=True):
+    distribution = spread(np.concatenate([values, [np.nan, np.nan]]))
+    assert distribution is not None
+    assert (distribution.known, distribution.most) == (size, max(values))
+    for percent, value in zip((50, 90, 99), distribution[1:4], strict=True):
         assert value in values
         assert 100 * (values <= value).sum() >= percent * size
         assert 100 * (values < value).sum() < percent * size
 
 
-def test_what_is_not_known_is_in_no_statistic() -> None:
+def test_nan_values_are_excluded() -> None:
     assert spread(np.array([np.nan, np.nan])) is None
     assert spread(np.array([])) is None
     assert spread(np.array([3.0, np.nan])) == (1, 3.0, 3.0, 3.0, 3.0)
 
 
 @pytest.mark.slow
-def test_a_decision_takes_from_the_epochs_opening_to_the_last_rounds_thought(
+def test_decision_time_runs_from_epoch_start_until_the_latch_is_computed(
     hotplug: Trajectory,
 ) -> None:
-    of, found = recording(hotplug), epochs(hotplug)
-    assert found is not None
-    took_ns = decisions_ns(of, found)
-    for row, (first, latch) in enumerate(zip(found.first_tick, found.latch_tick, strict=True)):
+    recorded, elections = recording(hotplug), epochs(hotplug)
+    assert elections is not None
+    elapsed_ns = decisions_ns(recorded, elections)
+    for row, (first, latch) in enumerate(
+        zip(elections.first_tick, elections.latch_tick, strict=True)
+    ):
         for board in range(3):
-            if found.members[row, board]:
-                expected = of.decided_ns[latch, board] - of.opened_ns[first]
-                assert took_ns[row, board] == expected
+            if elections.members[row, board]:
+                expected = recorded.decided_ns[latch, board] - recorded.opened_ns[first]
+                assert elapsed_ns[row, board] == expected
             else:
-                assert np.isnan(took_ns[row, board])
-    assert not found.members.all()
+                assert np.isnan(elapsed_ns[row, board])
+    assert not elections.members.all()
 
 
 @pytest.mark.slow
-def test_clocks_that_are_not_one_are_not_subtracted(hotplug: Trajectory) -> None:
-    shared, found = recording(hotplug), epochs(hotplug)
-    assert found is not None
-    apart = replace(
+def test_timestamps_of_different_clocks_are_not_subtracted(hotplug: Trajectory) -> None:
+    shared, elections = recording(hotplug), epochs(hotplug)
+    assert elections is not None
+    separate = replace(
         shared, clocks_shared=False, decided_ns=shared.decided_ns + 10**15, said_ns=shared.said_ns
     )
-    took_ns = decisions_ns(apart, found)
-    expected_ns = shared.answered_ns[found.latch_tick] - shared.opened_ns[found.first_tick, None]
-    assert np.array_equal(took_ns[found.members], expected_ns[found.members])
+    elapsed_ns = decisions_ns(separate, elections)
+    expected_ns = (
+        shared.answered_ns[elections.latch_tick] - shared.opened_ns[elections.first_tick, None]
+    )
+    assert np.array_equal(elapsed_ns[elections.members], expected_ns[elections.members])
 
 
 @pytest.mark.slow
-def test_a_twin_has_no_wall_time(hotplug: Trajectory) -> None:
-    of, found = recording(hotplug, timed=False), epochs(hotplug)
-    assert found is not None
-    for values in (decisions_ns(of, found), ticks_ns(of), gaps_ns(of)):
+def test_an_in_process_run_has_no_wall_times(hotplug: Trajectory) -> None:
+    recorded, elections = recording(hotplug, timed=False), epochs(hotplug)
+    assert elections is not None
+    for values in (decisions_ns(recorded, elections), ticks_ns(recorded), gaps_ns(recorded)):
         assert spread(values) is None
-    assert all(spread(ways_ns(link)) is None for link in of.links.values())
-    assert waits(of).ticks == 0
+    assert all(spread(ways_ns(link)) is None for link in recorded.links.values())
+    assert waits(recorded).ticks == 0
 
 
-def test_the_board_that_answers_last_is_the_one_that_was_waited_for(hotplug: Trajectory) -> None:
-    of = recording(hotplug)
-    found = waits(of)
-    assert found.ticks == hotplug.ticks == found.last.sum()
+def test_waits_identify_the_last_board_and_its_lag(hotplug: Trajectory) -> None:
+    recorded = recording(hotplug)
+    counts = waits(recorded)
+    assert counts.ticks == hotplug.ticks == counts.last.sum()
     for tick in (0, 1, 3500, 9999):
-        answered = sorted(of.answered_ns[tick][of.answered_ns[tick] > 0])
-        assert of.answered_ns[tick, found.whose[tick]] == answered[-1]
-        assert found.alone_ns[tick] == answered[-1] - answered[-2]
-    assert 2 not in found.whose[3000:5000]  # Its board was pulled.
+        answered = sorted(recorded.answered_ns[tick][recorded.answered_ns[tick] > 0])
+        assert recorded.answered_ns[tick, counts.whose[tick]] == answered[-1]
+        assert counts.alone_ns[tick] == answered[-1] - answered[-2]
+    assert 2 not in counts.whose[3000:5000]  # The hip's board is unplugged.
 
 
-def test_a_tick_and_the_gap_after_it_are_the_time_to_the_next_tick(hotplug: Trajectory) -> None:
-    of = recording(hotplug)
-    assert np.array_equal(ticks_ns(of)[:-1] + gaps_ns(of), np.diff(of.opened_ns))
+def test_tick_duration_and_gap_add_up_to_the_tick_interval(hotplug: Trajectory) -> None:
+    recorded = recording(hotplug)
+    assert np.array_equal(ticks_ns(recorded)[:-1] + gaps_ns(recorded), np.diff(recorded.opened_ns))

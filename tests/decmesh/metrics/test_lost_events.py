@@ -36,7 +36,7 @@ def cut(duration_s):
 
 
 def messages(run, kind="lost-event"):
-    return [one.message for one in verdicts(RunEvidence(run, None)) if one.kind == kind]
+    return [verdict.message for verdict in verdicts(RunEvidence(run, None)) if verdict.kind == kind]
 
 
 @pytest.mark.parametrize(
@@ -95,9 +95,11 @@ def test_an_early_ending_explains_the_events_after_it():
 
 
 def test_check_lists_a_lost_event_among_its_warnings(capsys):
-    given = list(settings(knee("plug", 0.1)))
-    check("paper", given, as_json=True)
-    assert any("already plugged" in one for one in json.loads(capsys.readouterr().out)["warnings"])
+    overrides = list(settings(knee("plug", 0.1)))
+    check("paper", overrides, as_json=True)
+    assert any(
+        "already plugged" in warning for warning in json.loads(capsys.readouterr().out)["warnings"]
+    )
 
 
 def test_a_shortened_verification_loses_no_events():

@@ -69,7 +69,7 @@ def test_a_soft_stop_in_mujoco_counts():
     assert found(recordings.run("paper", *settings)) == {STOPPED}
 
 
-def test_a_module_is_judged_by_its_own_reference_and_limit():
+def test_a_module_is_checked_against_its_own_reference_and_limit():
     def with_module(limit_nm):
         module = (
             'controls="joint-angle", reference_deg=30.0,'
@@ -123,7 +123,7 @@ STEPS = [(tick, ReferenceChange(2, 0.01 * (tick % 1000 > 0))) for tick in range(
         pytest.param(lambda t: 60.0 * (t > 9.5), always, [], True, id="collapses at the end"),
     ],
 )
-def test_a_board_that_holds_is_judged_against_its_held_value(trunk_deg, enabled, events, lost):
+def test_a_holding_board_is_checked_against_its_held_value(trunk_deg, enabled, events, lost):
     assert found(with_trunk(trunk_deg, enabled, events)) == ({OFF} if lost else set())
 
 
@@ -134,7 +134,7 @@ def test_the_result_does_not_depend_on_the_block_size(monkeypatch):
     assert list(posture_verdicts(run)) == expected
 
 
-def test_a_time_range_is_judged_in_absolute_time():
+def test_a_time_range_reports_absolute_times():
     part = recordings.run("paper", SHORT, *WEAK_HIP).rows(slice(1500, 4000))
     assert all("from 1.50 s" in verdict.message for verdict in posture_verdicts(part))
     assert found(part) == {OFF, SATURATED}

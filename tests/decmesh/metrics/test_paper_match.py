@@ -1,4 +1,4 @@
-"""What counts as the paper's experiment."""
+"""Recognition of the paper's experiment."""
 
 from dataclasses import replace
 
@@ -18,16 +18,18 @@ def whole() -> Trajectory:
 
 
 @pytest.mark.slow
-def test_it_is_the_scenarios_that_read_the_paper_and_no_other() -> None:
-    found = {name: experiment_sha256(load(name)) for name in available()}
-    known = PAPERS_SHA256.values()
-    assert {name: digest for name, digest in found.items() if digest in known} == PAPERS_SHA256
+def test_only_the_paper_scenarios_have_the_known_digests() -> None:
+    digests = {name: experiment_sha256(load(name)) for name in available()}
+    paper_digests = PAPERS_SHA256.values()
+    assert {
+        name: digest for name, digest in digests.items() if digest in paper_digests
+    } == PAPERS_SHA256
 
 
 @pytest.mark.parametrize(
     "setting", ["run.seed=7", "run.pace=1", "election.enabled=false", "rig.name=other"]
 )
-def test_it_stays_so_whoever_is_elected_and_wherever_it_runs(setting: str) -> None:
+def test_digest_ignores_seed_pace_controller_and_rig(setting: str) -> None:
     assert experiment_sha256(load("paper", [setting])) == PAPERS_SHA256["paper"]
 
 
@@ -40,12 +42,12 @@ def test_it_stays_so_whoever_is_elected_and_wherever_it_runs(setting: str) -> No
         "run.mode=realtime",
     ],
 )
-def test_another_value_is_another_experiment(setting: str) -> None:
+def test_other_settings_change_the_digest(setting: str) -> None:
     assert experiment_sha256(load("paper", [setting])) not in PAPERS_SHA256.values()
 
 
 @pytest.mark.slow
-def test_a_run_is_the_papers_only_as_a_whole_and_undisturbed(whole: Trajectory) -> None:
+def test_only_a_complete_run_without_interventions_matches(whole: Trajectory) -> None:
     assert is_papers(whole)
     assert not is_papers(replace(whole, ending="stopped"))
     pushed = (500, Push(link=2, force_n=10.0, ticks=100))

@@ -1,4 +1,4 @@
-"""The inverse dynamics agree with the plant's force plate, whatever holds the ankle."""
+"""The inverse dynamics agree with the plant's force plate, however the ankle is held."""
 
 import numpy as np
 import pytest
@@ -51,9 +51,9 @@ def test_the_needed_sole_is_the_smallest_that_leaves_the_motion_unchanged(factor
     bolted = recordings.run("paper", SHORT, PUSH)
     ahead_m, behind_m, _ = (factor * length for length in sole_needed(bolted))
     sole = f"board.ankle.foot={{ahead_m={ahead_m}, behind_m={behind_m}}}"
-    shod = recordings.run("paper", SHORT, PUSH, sole)
-    assert (shod.state_sha256 == bolted.state_sha256) == same_motion
-    assert (sole_needed(shod).behind_m <= behind_m) == same_motion
+    with_sole = recordings.run("paper", SHORT, PUSH, sole)
+    assert (with_sole.state_sha256 == bolted.state_sha256) == same_motion
+    assert (sole_needed(with_sole).behind_m <= behind_m) == same_motion
 
 
 def test_a_time_range_includes_a_push_that_began_before_it():

@@ -30,37 +30,37 @@ def run(*overrides: str) -> Trajectory:
 
 
 @pytest.mark.slow
-def test_it_says_what_was_run_and_what_came_out(second: Trajectory) -> None:
-    found = summary(second, mode="twin", logical_sha256="4711")
-    assert set(found) == KEYS
-    assert (found["scenario"], found["seed"], found["mode"]) == ("paper", 7, "twin")
-    assert (found["controller"], found["ending"]) == ("distributed", "complete")
-    assert (found["ticks"], found["simulated_s"]) == (1000, 1.0)
-    assert (found["state_sha256"], found["logical_sha256"]) == (second.state_sha256, "4711")
-    assert set(found["indices"]) == {"TS", "KNEE", "BS"}
-    assert set(found["energy_j"]) == {"positive", "absolute", "net"}
-    assert found["consensus"]["epochs"] == 10
-    assert found["deaths"] == found["faults"] == found["degraded"] == []
-    assert found["foot"] is None
-    assert None not in found["versions"].values()
+def test_summary_contains_the_settings_and_results(second: Trajectory) -> None:
+    values = summary(second, mode="twin", logical_sha256="4711")
+    assert set(values) == KEYS
+    assert (values["scenario"], values["seed"], values["mode"]) == ("paper", 7, "twin")
+    assert (values["controller"], values["ending"]) == ("distributed", "complete")
+    assert (values["ticks"], values["simulated_s"]) == (1000, 1.0)
+    assert (values["state_sha256"], values["logical_sha256"]) == (second.state_sha256, "4711")
+    assert set(values["indices"]) == {"TS", "KNEE", "BS"}
+    assert set(values["energy_j"]) == {"positive", "absolute", "net"}
+    assert values["consensus"]["epochs"] == 10
+    assert values["deaths"] == values["faults"] == values["degraded"] == []
+    assert values["foot"] is None
+    assert None not in values["versions"].values()
 
 
-def test_a_torque_that_is_no_number_degrades_a_run(second: Trajectory) -> None:
-    """It is said of the run afterwards, not only counted while it goes on."""
+def test_non_finite_torques_are_listed_as_degraded(second: Trajectory) -> None:
+    """The summary reports it after the run, in addition to the live counter."""
     asked_nm = second.asked_nm.copy()
     asked_nm[300:340:2, 1] = nan
     asked_nm[7, 2] = inf
-    found = summary(replace(second, asked_nm=asked_nm), mode="processes")
-    assert found["degraded"] == [
+    values = summary(replace(second, asked_nm=asked_nm), mode="processes")
+    assert values["degraded"] == [
         {"joint": "knee", "tick": 300, "ticks": 20},
         {"joint": "hip", "tick": 7, "ticks": 1},
     ]
 
 
 @pytest.mark.slow
-def test_without_elections_it_is_the_original_controller() -> None:
-    found = summary(run("election.enabled=false"), mode="processes")
-    assert (found["controller"], found["consensus"]) == ("original", None)
+def test_controller_is_original_without_elections() -> None:
+    values = summary(run("election.enabled=false"), mode="processes")
+    assert (values["controller"], values["consensus"]) == ("original", None)
 
 
 def test_two_runs_differ_in_their_wall_time_only(second: Trajectory) -> None:
@@ -69,10 +69,10 @@ def test_two_runs_differ_in_their_wall_time_only(second: Trajectory) -> None:
 
 
 @pytest.mark.parametrize("wall_s", [0.0, nan, inf])
-def test_what_is_no_number_is_null(second: Trajectory, wall_s: float) -> None:
-    found = summary(replace(second, wall_s=wall_s), mode="twin")
-    assert found["ticks_per_s"] in (None, 0.0)
-    assert parsed(json.dumps(found, allow_nan=False)) == found
+def test_non_finite_values_become_null(second: Trajectory, wall_s: float) -> None:
+    values = summary(replace(second, wall_s=wall_s), mode="twin")
+    assert values["ticks_per_s"] in (None, 0.0)
+    assert parsed(json.dumps(values, allow_nan=False)) == values
 
 
 def test_a_written_summary_reads_back(second: Trajectory, tmp_path: Path) -> None:
@@ -83,10 +83,10 @@ def test_a_written_summary_reads_back(second: Trajectory, tmp_path: Path) -> Non
     assert list(tmp_path.iterdir()) == [path]
 
 
-def test_a_summary_is_on_the_disk_before_it_takes_the_place_of_the_old_one(
+def test_summary_is_synced_before_it_replaces_the_old_one(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Whole: a power cut leaves the one or the other, never half of one."""
+    """A power cut must leave the old or the new summary, never a partial one."""
     path, steps = tmp_path / "summary.json", []
     replace_, fsync = Path.replace, os.fsync
 
@@ -105,8 +105,8 @@ def test_a_summary_is_on_the_disk_before_it_takes_the_place_of_the_old_one(
     assert steps == [("synced", size), ("replaced", size)]
 
 
-def test_a_summary_is_for_all_to_read_and_for_people_too(tmp_path: Path) -> None:
-    """A result like any other file; a key on each line, letters as they are, a line's end."""
+def test_summary_file_is_world_readable_and_indented(tmp_path: Path) -> None:
+    """It has ordinary permissions, one key per line, unescaped letters and a final newline."""
     path = tmp_path / "summary.json"
     write_summary(path, {"scenario": "H\u00fcfte", "seed": 7})
     assert stat.S_IMODE(path.stat().st_mode) == 0o644
@@ -129,7 +129,7 @@ def test_a_summary_that_cannot_be_written_leaves_the_old_one(tmp_path: Path) -> 
     with pytest.raises(OSError, match="directory"):
         write_summary(path.with_name("folder"), {"new": True})
     assert parsed(path.read_text(encoding="utf-8")) == {"old": True}
-    assert sorted(found.name for found in tmp_path.iterdir()) == ["folder", "summary.json"]
+    assert sorted(entry.name for entry in tmp_path.iterdir()) == ["folder", "summary.json"]
 
 
 def parsed(text: str) -> Any:

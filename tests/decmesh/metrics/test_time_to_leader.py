@@ -37,22 +37,22 @@ def first_agreeing_tick(run):
 
 
 def test_without_failures_it_is_the_time_to_decision():
-    found = samples("election.rounds=7")
-    assert found.time_ms.tolist() == [7.0] * 5
-    assert not found.lower_bound.any()
+    leader = samples("election.rounds=7")
+    assert leader.time_ms.tolist() == [7.0] * 5
+    assert not leader.lower_bound.any()
 
 
 def test_a_failed_election_lasts_until_the_next_correct_one():
-    found = samples(CUT)
-    assert found.time_ms.tolist() == [2.0, 202.0, 102.0, 2.0, 2.0]
-    assert not found.lower_bound.any()
+    leader = samples(CUT)
+    assert leader.time_ms.tolist() == [2.0, 202.0, 102.0, 2.0, 2.0]
+    assert not leader.lower_bound.any()
 
 
 def test_without_a_later_correct_decision_it_is_a_lower_bound():
-    found = samples('event=[{at_s=0.3, do="cut", link="all"}]')
-    assert found.time_ms.tolist() == [2.0, 2.0, 2.0, 200.0, 100.0]
-    assert found.lower_bound.tolist() == [False, False, False, True, True]
-    assert leader_summary(found) == (
+    leader = samples('event=[{at_s=0.3, do="cut", link="all"}]')
+    assert leader.time_ms.tolist() == [2.0, 2.0, 2.0, 200.0, 100.0]
+    assert leader.lower_bound.tolist() == [False, False, False, True, True]
+    assert leader_summary(leader) == (
         {"p50": 2.0, "p99": 200.0, "max": 200.0},
         {"p50": False, "p99": True, "max": True},
         5,
@@ -63,9 +63,9 @@ def test_without_a_later_correct_decision_it_is_a_lower_bound():
 def test_a_figure_is_a_lower_bound_if_a_longer_run_could_raise_it():
     """The lower bound is neither the median nor the maximum, but could displace both."""
     time_ms = np.array([302.0, 202.0, 102.0, 2.0, 100.0])
-    found = TimeToLeader(epoch=np.arange(5), time_ms=time_ms, lower_bound=np.arange(5) == 4)
-    assert leader_summary(found).time_to_leader_ms == {"p50": 102.0, "p99": 302.0, "max": 302.0}
-    assert all(leader_summary(found).time_to_leader_lower_bound.values())
+    leader = TimeToLeader(epoch=np.arange(5), time_ms=time_ms, lower_bound=np.arange(5) == 4)
+    assert leader_summary(leader).time_to_leader_ms == {"p50": 102.0, "p99": 302.0, "max": 302.0}
+    assert all(leader_summary(leader).time_to_leader_lower_bound.values())
 
 
 def test_more_rounds_improve_a_lossy_robot():
@@ -115,10 +115,10 @@ def test_an_epoch_without_any_board_has_no_leader():
 def test_a_fall_ends_the_lower_bounds():
     events = 'event=[{at_s=0.0, do="unplug", joint="knee"}]'
     run = recordings.run("hotplug-limp", events)
-    found = time_to_leader(run, epochs(run))
+    leader = time_to_leader(run, epochs(run))
     assert run.ending == "fell"
-    assert found.lower_bound[-1]
-    assert found.time_ms[-1] == run.ticks - 100 * found.epoch[-1]
+    assert leader.lower_bound[-1]
+    assert leader.time_ms[-1] == run.ticks - 100 * leader.epoch[-1]
 
 
 def test_a_run_shorter_than_one_election_has_no_samples():

@@ -46,7 +46,7 @@ def test_the_verdicts_of_the_shipped_scenarios(name):
 
 
 @pytest.mark.parametrize(("elections", "expected"), [("true", {"growing-sway"}), ("false", set())])
-def test_sway_that_only_elections_make_grow(elections, expected):
+def test_growing_sway_caused_by_elections_is_reported(elections, expected):
     run = recordings.run("paper", *GROWS, "run.duration_s=4", f"election.enabled={elections}")
     assert kinds(run) == expected
 
@@ -74,15 +74,15 @@ SINE = Tilt(0.01, Sines((0.7,), (), 10.0, 0.5, 0))
         (lambda t: 5.0 * (t > 5.0), [], True),
     ],
 )
-def test_sway_grows_only_without_a_cause(amplitude_deg, events, grows):
+def test_growing_sway_is_reported_only_without_an_external_cause(amplitude_deg, events, grows):
     assert (growing_sway(swaying(amplitude_deg, events)) is not None) == grows
 
 
 def test_a_death_and_a_divergence_are_verdicts():
     run = recordings.run("paper", "run.duration_s=0.2")
     run = replace(run, ending="diverged", events=[(12, Departure(1, "silent"))])
-    found = summary(run, mode="twin")["verdicts"]
-    assert [(one["kind"], one["joint"]) for one in found] == [
+    verdicts = summary(run, mode="twin")["verdicts"]
+    assert [(verdict["kind"], verdict["joint"]) for verdict in verdicts] == [
         ("divergence", None),
         ("board-death", "knee"),
     ]
@@ -93,11 +93,11 @@ def test_a_fall_is_at_the_top_of_the_report_and_has_no_settling_time():
     fall = reported.summary["verdicts"][0]
     assert fall["kind"] == "fall"
     assert fall["message"] in compose([reported])[0].openings[0].warnings
-    for found in reported.summary["indices"].values():
-        assert (found["settling_paper_s"], found["settling_band_s"]) == (None, None)
+    for indices in reported.summary["indices"].values():
+        assert (indices["settling_paper_s"], indices["settling_band_s"]) == (None, None)
 
 
-def test_a_crashed_election_rule_is_no_agreement(tmp_path):
+def test_a_crashed_election_rule_prevents_agreement(tmp_path):
     (tmp_path / "crashing_rule.py").write_text(
         "class Rule:\n    def __init__(self, config): pass\n    def vote(self, now): 1 / 0\n"
     )
@@ -105,7 +105,7 @@ def test_a_crashed_election_rule_is_no_agreement(tmp_path):
     file.write_text('extends = "paper"\nelection = "crashing_rule:Rule"\n')
     result = run_script(file, set={"run.duration_s": 0.3})
     assert result.summary["consensus"]["rounds_to_agreement"] == {"never": 3}
-    faults = [one for one in result.verdicts if one.kind == "controller-fault"]
-    assert {one.joint for one in faults} == {"ankle", "knee", "hip"}
+    faults = [verdict for verdict in result.verdicts if verdict.kind == "controller-fault"]
+    assert {verdict.joint for verdict in faults} == {"ankle", "knee", "hip"}
     assert "ZeroDivisionError" in faults[0].message
     assert "failed-elections" in repr(result)
