@@ -1,9 +1,9 @@
-"""A recording as arrays: the trajectory, what became of every frame, and when it all happened.
+"""A recording as arrays: the trajectory, the delivery status of each frame, and timestamps.
 
-Rule 1: ticks are those since the release, 0 ... T-1, as in `Trajectory`; warm-up is left out.
-Rule 2: a time is a monotonic one, in nanoseconds, and 0 where it is not known: the twin has none.
-        Times of two processes may be subtracted only where `clocks_shared` is true.
-Rule 3: the history of a link follows the frame, by the tick in which it was said.
+- Ticks count from the release, 0 ... T-1, as in `Trajectory`; warm-up is excluded.
+- Timestamps are monotonic, in nanoseconds, and 0 if unknown, as in an in-process run. Timestamps of
+  two processes may be subtracted only if `clocks_shared` is true.
+- The history of a link is indexed by the tick in which each frame was sent.
 """
 
 from dataclasses import dataclass
@@ -18,71 +18,75 @@ from decmesh.tabular.columns import Flags, Integers
 __all__ = ["DeliveryStatus", "LinkHistory", "Recording"]
 
 NOT_HEARD = -1
-"""In arrays, in place of the tick in which a frame was heard."""
+"""Value of `LinkHistory.heard_tick` for a frame that was never consumed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LinkHistory:
-    """One directed link, frame by frame; each array has one entry for the tick it was said in."""
+    """The frames of one directed link. Each array is indexed by the sending tick."""
 
     sent: Flags
-    """Whether a frame was sent, as far as the plant got to know: its sender answered, (T,)."""
+    """Whether a frame was sent, inferred from the plant receiving the sender's torque, (T,)."""
     fate: Integers
-    """`DeliveryStatus`, (T,)."""
+    """`DeliveryStatus` of the frame, (T,)."""
     heard_tick: Integers
-    """The tick in which it was first used, or `NOT_HEARD`, (T,)."""
+    """Tick in which the frame was first consumed, or `NOT_HEARD`, (T,)."""
     frame_bytes: Integers
-    """Size of the frame; 0 where it is not known, as the board at that end is not ours, (T,)."""
+    """Size of the frame; 0 if unknown, as for some frames of an external board, (T,)."""
     sent_ns: Integers
-    """When its sender began to speak, on the sender's clock; 0: not known, (T,)."""
+    """Time at which the sender began to send, on the sender's clock; 0 if unknown, (T,)."""
     arrived_ns: Integers
-    """When it arrived at its receiver, on the receiver's clock; 0: not known, (T,)."""
+    """Time of arrival, on the receiver's clock; 0 if unknown, (T,)."""
     refused: dict[str, int]
-    """How many frames the receiver refused, by `frames.Reason`, had the network brought
-    everything once: those that the link model damaged, and those that were void. Warm-up too."""
+    """Number of frames that the receiver rejected, by `frames.Reason`, including warm-up. It
+    assumes a network that delivers each frame once, and so counts only void frames and those that
+    the link model corrupted.
+    """
 
     @property
     def bytes_sent(self) -> int:
-        """Size of all frames sent."""
+        """Total size of all frames sent."""
         return int(self.frame_bytes.sum())
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Recording:
-    """A run of T ticks with N joints, and all that is known of how it went."""
+    """All recorded data of a run of T ticks with N joints."""
 
     trajectory: Trajectory
     facts: dict[str, Any]
-    """Facts of the run that are not its scenario's: versions, machine, numeric fingerprint."""
+    """Metadata outside the scenario: versions, machine and numeric fingerprint."""
     complete: bool
-    """Whether the run said how it ended; else the end is missing."""
+    """Whether the outcome was recorded. If not, the end of the run is missing."""
     logical_sha256: str
-    """Digest of all that must be the same in processes and twin (S20)."""
+    """Hash of everything that is identical in multi-process and in-process runs (S20)."""
     opened_ns: Integers
-    """When the plant opened each tick, on its clock, (T,)."""
+    """Time at which the plant opened each tick, on its clock, (T,)."""
     answered_ns: Integers
-    """When each board's answer was taken, on the plant's clock, (T, N)."""
+    """Time at which the plant received each board's torque, on the plant's clock, (T, N)."""
     closed_ns: Integers
-    """When the last answer had been taken, before the body moved on, (T,)."""
+    """Time at which the plant closed each tick, before the integration step, (T,)."""
     taken_up_ns: Integers
-    """When each board took up its observation, on its own clock, (T, N)."""
+    """Time at which each board began to process its observation, on its own clock, (T, N)."""
     decided_ns: Integers
-    """When each board had thought the tick through, and began to speak, (T, N)."""
+    """Time at which each board had computed the tick and began to send, (T, N)."""
     said_ns: Integers
-    """When each board had said everything, on its own clock, (T, N)."""
+    """Time at which each board had sent all its frames, on its own clock, (T, N)."""
     epochs: Epochs | None
-    """None where nobody is elected."""
+    """The elections; None if they are disabled."""
     links: dict[tuple[int, int], LinkHistory]
-    """By (sender, receiver), indices of boards."""
+    """History of each link, by the board indices (sender, receiver)."""
     refused_by_network: list[dict[str, int]]
-    """For each board, how many frames it refused that no link model had touched, by `Reason`."""
+    """For each board, the number of rejections not caused by the link model, by `Reason`."""
     processes: dict[str, tuple[float, float]]
-    """CPU seconds and peak memory in MB of "plant" and of each joint's process; empty in the
-    twin. Of a joint that had several boards: seconds of all, memory of the largest."""
+    """CPU seconds and peak memory in MB of "plant" and each joint's process, or of "twin". For a
+    joint with several successive boards, the total time and the largest peak.
+    """
     clocks_shared: bool
-    """Whether all processes read one clock, so that a frame's way can be timed."""
+    """Whether all processes share a clock, so that transit times can be measured."""
     next_tick: int = 0
     """The tick after the last one that was read; negative if the run ended during warm-up."""
     realtime: RealtimeTimes | None = None
-    """How boards kept their time, of a run in realtime. Then `links` is empty: frames have no
-    tick in which they ought to be heard, and so no fate; and boards tell of turns, not of ticks."""
+    """Timing of the boards in a realtime run. `links` is then empty: a frame is not due in a fixed
+    tick and so has no delivery status, and boards report loop iterations instead of ticks.
+    """

@@ -66,13 +66,13 @@ def saved_scenario(path: Path) -> SavedScenario:
     if run.ending not in BY_ITSELF:
         scenario = replace(scenario, run=replace(scenario.run, ticks=run.end_tick), events=())
     schedule = schedule_of(run.events, scenario, run.end_tick)
-    tables, wording = scenario_tables(scenario), EventFormatter.of(scenario)
+    tables, formatter = scenario_tables(scenario), EventFormatter.of(scenario)
     if any(named.sha256 in shipped_files() for named in named_controllers(scenario)):
         tables = {EXTENDS: "paper"} | tables  # The built-in controllers are in its folder.
     body = toml(tables)
     for table, command in event_tables(schedule.commands, scenario):
-        remark = _comment(wording.event(command)) if table["do"] == "command" else ""
-        body += f"\n{remark}{toml({'event': [table]})}"
+        comment = _comment(formatter.event(command)) if table["do"] == "command" else ""
+        body += f"\n{comment}{toml({'event': [table]})}"
     deviations = [schedule.deviation] if schedule.deviation else []
     fixes = Origin(recording.facts).fixes(run.scenario, [event for _, event in run.events])
     deviations += [f"a later correction can change the motion: {fix}" for fix in fixes]
@@ -121,8 +121,8 @@ def _needs(scenario: Scenario) -> Iterator[str]:
             yield f"{named} existed only in a Python process; put it in a module and name that"
         elif named.sha256 not in shipped_files():
             yield f"running the file executes {named}; put its module beside the file"
-    for joint, words in scenario.rig.commands.items():
-        yield one_line(f"running the file starts {' '.join(words)!r} for {joint}; check its paths")
+    for joint, argv in scenario.rig.commands.items():
+        yield one_line(f"running the file starts {' '.join(argv)!r} for {joint}; check its paths")
     for joint, elf in scenario.rig.firmware.items():
         yield one_line(f"{joint} needs the firmware {elf}; put it beside the file")
 
@@ -143,7 +143,7 @@ def _without_custom_code(text: str) -> Scenario:
 
 
 def _differences(loaded: Scenario, recorded: Scenario) -> Iterator[str]:
-    """Name the settings that did not survive the conversion."""
+    """Yield a line for each setting that the conversion did not preserve."""
     election = recorded.election
     pairs: dict[str, tuple[object, object]] = {
         "run": (loaded.run, replace(recorded.run, pace=None)),
@@ -154,9 +154,12 @@ def _differences(loaded: Scenario, recorded: Scenario) -> Iterator[str]:
         "bus": (loaded.bus, recorded.bus),
         "link": (loaded.standing_links, recorded.standing_links),
     }
-    for ours, theirs in zip(loaded.boards, recorded.boards, strict=True):
-        mcu = theirs.mcu and replace(theirs.mcu, elf_sha256=None)
-        pairs[f"board.{ours.joint}"] = ours, replace(theirs, controller=None, params={}, mcu=mcu)
-    for key, (one, other) in pairs.items():
-        if one != other:
+    for loaded_board, recorded_board in zip(loaded.boards, recorded.boards, strict=True):
+        mcu = recorded_board.mcu and replace(recorded_board.mcu, elf_sha256=None)
+        pairs[f"board.{loaded_board.joint}"] = (
+            loaded_board,
+            replace(recorded_board, controller=None, params={}, mcu=mcu),
+        )
+    for key, (actual, expected) in pairs.items():
+        if actual != expected:
             yield f"not exact: a scenario file cannot express the recorded values of {key}"

@@ -15,7 +15,7 @@ from plant_server.bus.scheduler import Link
 from protocol.robot.scenario import Scenario
 
 BACKGROUND = -1
-"""In place of a link's index and a sending tick."""
+"""Placeholder for the link index and sending tick of background traffic."""
 START_NS, END_NS, LINK, SENT_TICK = range(4)
 """The columns of `BusHistory.transmissions`."""
 
@@ -26,13 +26,15 @@ class BusHistory:
 
     layout: BusLayout
     tallies: dict[Link, LinkTally]
-    """In order of priority."""
+    """Counters of each link, in order of priority."""
     busy_s: float
     """Busy time of the busiest line."""
     load: Floats
     """Share of each tick in which the busiest line was busy, (T,)."""
     transmissions: Integers
-    """Start and end since the release, index into `tallies`, and sending tick; by start, (M, 4)."""
+    """Start and end since the release, index into `tallies`, and sending tick, (M, 4). Rows are
+    sorted by start.
+    """
 
 
 class BusHistoryBuilder:
@@ -44,16 +46,18 @@ class BusHistoryBuilder:
         self._load, self._transmissions = ColumnBuffer(float), ColumnBuffer(np.int64, 4)
 
     def add(self, chunk: RecordChunk) -> None:
-        """Take the next chunk. Raises ValueError for a wrong number of receipts."""
+        """Process the next chunk. Raises ValueError for a wrong number of receipts."""
         if (bus := self._bus) is None:
             return
         index = {link: i for i, link in enumerate(bus.tallies)}
         rows, loads, sent = chunk.rows(self._ticks.start, self._ticks.stop), [], []
         for record, frames in zip(chunk.records.ticks[rows], chunk.answers[rows], strict=True):
             answers = [None if frame is NO_FRAME else frame for frame in frames]
-            for answer, near in zip(answers, bus.layout.near, strict=True):
-                if answer and len(answer.links) != len(near):
-                    raise ValueError(f"expected {len(near)} receipts, got {len(answer.links)}")
+            for answer, neighbours in zip(answers, bus.layout.near, strict=True):
+                if answer and len(answer.links) != len(neighbours):
+                    raise ValueError(
+                        f"expected {len(neighbours)} receipts, got {len(answer.links)}"
+                    )
             _, transmissions, load = bus.step(record.tick, answers)
             loads.append(load)
             for _, start_ns, end_ns, frame in transmissions:

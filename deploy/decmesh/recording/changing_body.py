@@ -1,6 +1,6 @@
-"""A body as it was at each time of a run: loads may have come and gone, and links been exchanged.
+"""The body at each time of a run, as loads are added or removed and segments are replaced.
 
-The links of a tick are those with which the plant has integrated it.
+The segments of a tick are those with which the plant integrated it.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -14,8 +14,7 @@ from protocol.robot.scenario import BoardSettings
 
 Boards = Sequence[BoardSettings]
 Measure = Callable[[Boards, Floats], Floats]
-"""Of boards, and of orientations of their links in some states, (P, N): a value of each, (P, ...).
-"""
+"""A function from boards and segment orientations, (P, N), to a value per state, (P, ...)."""
 
 
 def bodies(run: Trajectory) -> Iterator[tuple[int, Boards]]:
@@ -26,8 +25,8 @@ def bodies(run: Trajectory) -> Iterator[tuple[int, Boards]]:
             if tick - run.start_tick > since:
                 yield since, tuple(boards)
                 since = tick - run.start_tick
-            link = heard_of(event.sheet, run.scenario.boards[event.link].link)
-            boards[event.link] = replace(boards[event.link], link=link)
+            segment = heard_of(event.sheet, run.scenario.boards[event.link].link)
+            boards[event.link] = replace(boards[event.link], link=segment)
     yield since, tuple(boards)
 
 
@@ -40,11 +39,11 @@ def as_it_was(
     """Measure the body in the rows `states`, (S,), with the segments that it had in each."""
     (_, first), *later = bodies(run)
 
-    def measured(block: slice) -> Floats:
+    def measure_block(block: slice) -> Floats:
         values = measure(first, orientations_rad[block])
         for since, boards in later:
-            then = states[block] >= since
-            values[then] = measure(boards, orientations_rad[block][then])
+            changed = states[block] >= since
+            values[changed] = measure(boards, orientations_rad[block][changed])
         return values
 
-    return blockwise(len(states), measured)
+    return blockwise(len(states), measure_block)

@@ -15,11 +15,13 @@ from protocol.wire.trace import HeardFrame, Trace
 from protocol.wire.trace_differences import decode_account
 
 FRAMES_PER_CHUNK = 768
-"""Torque frames; about 1 MB of messages."""
+"""Torque frames per chunk, which gives about 1 MB of messages."""
 AHEAD_TICKS_MAX = 10_000
-"""A value for a tick further beyond those read so far is ignored, so it cannot inflate a column."""
+"""A value for a tick more than this far beyond the last one read is ignored, so that it cannot
+inflate a column.
+"""
 NO_FRAME = TorqueFrame(0, 0, NO_TICK, 0.0, 0, 0, 0.0, NO_EPOCH, 0, 0.0, -1, 0, 0, ())
-"""Stands for the torque frame of a joint without a board."""
+"""Placeholder for the torque frame of a joint without a board."""
 
 
 @dataclass
@@ -57,12 +59,14 @@ class RecordChunk:
     @cached_property
     def events(self) -> list[tuple[int, Event]]:
         """All events with their ticks, in order."""
-        own = [(record.tick, event) for record in self.records.ticks for event in record.events]
-        return sorted([*self.other_events, *own], key=lambda entry: entry[0])
+        in_chunk = [
+            (record.tick, event) for record in self.records.ticks for event in record.events
+        ]
+        return sorted([*self.other_events, *in_chunk], key=lambda entry: entry[0])
 
 
 def chunked(parts: Iterable[Spool]) -> Iterator[RecordChunk]:
-    """Cut the parts of a spool into chunks of equal length. No report precedes its tick."""
+    """Split the parts of a spool into chunks of equal length. No report precedes its tick."""
     ticks: deque[TickRecord] = deque()
     walls: deque[TickWallTimes | None] = deque()
     reports: deque[tuple[int, Report]] = deque()

@@ -1,4 +1,4 @@
-"""What can become of a link frame."""
+"""The delivery status of link frames."""
 
 from enum import IntEnum
 
@@ -7,29 +7,30 @@ from msgspec import Struct
 from protocol.wire.frames import NO_TICK
 
 NEVER = NO_TICK
-"""In place of the tick in which a frame was heard; -1 is one of the warm-up."""
+"""The consumption tick of a frame that was never consumed. -1 is a valid warm-up tick."""
 
 
 class DeliveryStatus(IntEnum):
-    """What became of a link frame in the end."""
+    """The final status of a link frame. The member names are written to recordings."""
 
     HEARD = 0
-    """Used in the tick after it was said."""
+    """Consumed in the tick after it was sent."""
     LATE = 1
-    """Used later, by a delay or a reordering of the link model."""
+    """Consumed later, because the link model or the bus delayed or reordered it."""
     LOST = 2
     """Dropped by the link model: random or burst loss."""
     CORRUPT = 3
-    """A bit was flipped by the link model, and the receiver refused it."""
+    """Rejected by the receiver because the link model flipped a bit."""
     CUT = 4
     """The link was cut."""
     NOBODY = 5
-    """There was no board at the other end when it would have been heard, or a new one."""
+    """The receiver was absent or had just been admitted when the frame was due."""
     VOID = 6
-    """Not to be used: its sender did not complete the tick, or was gone when it would have been
-    heard, or the receiver had orders to go on without it (S5, S6)."""
+    """Not to be consumed: the sender did not complete the tick or had left when the frame was due,
+    or the plant instructed the receiver to continue without it (S5, S6).
+    """
     UNSAID = 7
-    """There was no board to say it."""
+    """Never sent, because the joint had no board."""
     PENDING = 8
     """The recording ends before it was due."""
     DROPPED = 9
@@ -39,10 +40,10 @@ class DeliveryStatus(IntEnum):
 
 
 class FrameOutcome(Struct, frozen=True, gc=False):
-    """A frame whose fate is known."""
+    """A frame whose delivery status is known."""
 
     link: tuple[int, int]
     said_tick: int
     fate: DeliveryStatus
     heard_tick: int
-    """When it was used first, or `NEVER`."""
+    """Tick in which the frame was first consumed, or `NEVER`."""

@@ -2,9 +2,9 @@
 
 A message is a link frame that carries a vote of rounds 0 to R - 1 to a neighbour that is present;
 the vote of round R has no round left to be consumed in. Lost frames count, because they were sent.
-The frame of a silent board is no message, nor is one that a bus skips. The size of a message is
-that of the whole frame, which also carries the body data; a compact frame counts with all the body
-data that it has room for.
+Frames of a silent board and frames that a bus skips do not. The size of a message is that of the
+whole frame, which also carries the body data; a compact frame counts with all the body data that it
+has room for.
 
 A wireless election is analogue: each broadcast is one message, and it has no size.
 """
@@ -36,7 +36,7 @@ class ElectionTrafficBuilder:
         self._previous = [NO_FRAME] * len(scenario.boards)
 
     def add(self, chunk: RecordChunk) -> None:
-        """Take the next chunk."""
+        """Process the next chunk."""
         election = self._scenario.election
         rows = chunk.rows(self._ticks.start, self._ticks.stop)
         if not election.enabled or not (records := chunk.records.ticks[rows]):
@@ -86,7 +86,7 @@ class ElectionTrafficBuilder:
 
 
 def _broadcasts(frame: TorqueFrame, previous: TorqueFrame) -> bool:
-    """A board broadcasts once per round, unless the previous round raised its level."""
+    """Return whether a board broadcasts: once per round, unless the last one raised its level."""
     if (frame.epoch, frame.round) == (previous.epoch, previous.round):
         return False
     raised = (frame.urgency, frame.candidate) != (previous.urgency, previous.candidate)

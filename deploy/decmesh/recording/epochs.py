@@ -1,13 +1,13 @@
 """The elections of a run: each board's initial urgency, the time to agreement and the outcome.
 
-Rule 1: an epoch counts if its last round ran before the run ended.
-Rule 2: the members of an epoch are the boards that began it, or would have without an overrun.
-Rule 3: a member knows the maximum when it holds the largest initial urgency of all members and its
-        board index (eq. 6); ties go to the higher index. All agree when all know it.
-Rule 4: if a member reports an estimate in an epoch, `own_agreement` replaces rule 3 for that epoch.
-Rule 5: realtime has no barrier, so there is no tick in which all boards have finished a round.
-        They are compared at the end of the epoch. Its members are the boards that are in it then,
-        and the maximum is the largest that any of them held.
+1. An epoch counts if its last round ran before the run ended.
+2. The members of an epoch are the boards that began it, or would have without an overrun.
+3. A member knows the maximum when it holds the largest initial urgency of all members and its board
+   index (eq. 6); ties go to the higher index. All agree when all know it.
+4. If a member reports an estimate in an epoch, `estimate_agreement` replaces rule 3 for that epoch.
+5. Realtime has no barrier, so there is no tick in which all boards have finished a round. They are
+   compared at the end of the epoch. Its members are the boards that are in it then, and the maximum
+   is the largest that any of them held.
 """
 
 from dataclasses import dataclass, fields, replace
@@ -26,7 +26,7 @@ from protocol.robot.states import FaultCode
 
 ELECTION_FAULTS = (FaultCode.ELECTION_RAISED, FaultCode.ELECTION_NO_VOTE)
 NOT_KNOWN = -1
-"""In place of a number of rounds: not within the epoch's rounds."""
+"""A number of rounds that means: not within the epoch's rounds."""
 ALL = slice(None)
 
 
@@ -49,7 +49,7 @@ class Epochs:
     agreed_after: Integers
     """Rounds until all members agreed, even if only by forwarding; -1: never, (E,)."""
     enabled: NDArray[np.bool_]
-    """Which members were enabled after the last round, (E, N)."""
+    """Whether each member was enabled after the last round, (E, N)."""
     crashed: NDArray[np.bool_]
     """Whether the election rule of a member had failed, so that it only forwarded votes, (E,)."""
 
@@ -60,7 +60,7 @@ class Epochs:
 
     @property
     def enabled_boards(self) -> Integers:
-        """How many members were enabled after the last round, (E,)."""
+        """Number of members enabled after the last round, (E,)."""
         boards: Integers = self.enabled.sum(axis=1, dtype=np.int64)
         return boards
 
@@ -88,7 +88,7 @@ class Epochs:
 
 
 def epochs(trajectory: Trajectory) -> Epochs | None:
-    """Find the epochs of a run; None when nobody is elected."""
+    """Find the epochs of a run; None if elections are disabled."""
     election = trajectory.scenario.election
     if not election.enabled:
         return None
@@ -113,37 +113,39 @@ def epoch_numbers(trajectory: Trajectory) -> range:
     return range(-(-trajectory.start_tick // period), (trajectory.end_tick - needed) // period + 1)
 
 
-def _by_estimates(trajectory: Trajectory, found: Epochs) -> Epochs:
+def _by_estimates(trajectory: Trajectory, elections: Epochs) -> Epochs:
     """Apply the protocol's own definition of agreement to the epochs that have estimates."""
     if trajectory.estimate is None or trajectory.tolerance is None:
-        return found
-    rows, boards = _round_rows(trajectory, found), np.arange(len(trajectory.joints))
-    in_epoch = trajectory.epoch[rows, boards] == found.number[:, None, None]
+        return elections
+    rows, boards = _round_rows(trajectory, elections), np.arange(len(trajectory.joints))
+    in_epoch = trajectory.epoch[rows, boards] == elections.number[:, None, None]
     estimate = np.where(in_epoch, trajectory.estimate[rows, boards], np.nan)
-    own = np.asarray((~np.isnan(estimate) & found.members[:, None]).any(axis=(1, 2)))
-    known, agreed = rounds_to_agree(estimate, trajectory.tolerance[rows, boards], found.members)
+    has_estimates = np.asarray((~np.isnan(estimate) & elections.members[:, None]).any(axis=(1, 2)))
+    settled, agreed = rounds_to_agree(
+        estimate, trajectory.tolerance[rows, boards], elections.members
+    )
     return replace(
-        found,
-        known_after=np.where(own[:, None], known, found.known_after),
-        agreed_after=np.where(own, agreed, found.agreed_after),
+        elections,
+        known_after=np.where(has_estimates[:, None], settled, elections.known_after),
+        agreed_after=np.where(has_estimates, agreed, elections.agreed_after),
     )
 
 
-def _round_rows(trajectory: Trajectory, found: Epochs) -> Integers:
+def _round_rows(trajectory: Trajectory, elections: Epochs) -> Integers:
     """Return the row that holds each board's state after each round, (E, R + 1, N)."""
     realtime = trajectory.scenario.realtime
     if realtime is None:
-        return round_rows(trajectory, found.number)
+        return round_rows(trajectory, elections.number)
     rounds = np.arange(trajectory.scenario.election.rounds + 1)[:, None]
-    first = found.first_tick - trajectory.start_tick
+    first = elections.first_tick - trajectory.start_tick
     rows = np.zeros((len(first), len(rounds), len(trajectory.joints)), np.int64)
-    for i, epoch in enumerate(found.number):
+    for i, epoch in enumerate(elections.number):
         begin = max(0, first[i] - realtime.ticks_per_round // 2)
-        window = slice(begin, found.latch_tick[i] - trajectory.start_tick + 1)
+        window = slice(begin, elections.latch_tick[i] - trajectory.start_tick + 1)
         current = np.where(trajectory.epoch[window] == epoch, trajectory.round[window], np.inf)
-        so_far = current[::-1, None] <= rounds
-        rows[i] = window.stop - 1 - so_far.argmax(axis=0)
-        rows[i][~so_far.any(axis=0)] = begin
+        reached = current[::-1, None] <= rounds
+        rows[i] = window.stop - 1 - reached.argmax(axis=0)
+        rows[i][~reached.any(axis=0)] = begin
     return rows
 
 
@@ -152,18 +154,23 @@ def _in_lockstep(trajectory: Trajectory, number: Integers) -> Epochs:
     rounds, first = election.rounds, number * election.period_ticks - start
     begun = (trajectory.epoch[first] == number[:, None]) & (trajectory.round[first] == 0)
     members = begun | due_boards(trajectory, first)
-    held = members.any(axis=1)
-    number, first, members, begun = number[held], first[held], members[held], begun[held]
+    has_members = members.any(axis=1)
+    number, first, members, begun = (
+        number[has_members],
+        first[has_members],
+        members[has_members],
+        begun[has_members],
+    )
     rows, boards = round_rows(trajectory, number), np.arange(len(trajectory.joints))
-    known = _known(trajectory, number, rows, members)
+    knows_maximum = _known(trajectory, number, rows, members)
     return Epochs(
         number=number,
         first_tick=start + first,
         latch_tick=start + first + rounds,
         members=members,
         w_rad=np.where(begun, trajectory.urgency[first], np.nan),
-        known_after=np.where(members, _first(known), NOT_KNOWN),
-        agreed_after=_first((known | ~members[:, None]).all(axis=2)),
+        known_after=np.where(members, _first(knows_maximum), NOT_KNOWN),
+        agreed_after=_first((knows_maximum | ~members[:, None]).all(axis=2)),
         enabled=members & (trajectory.enabled[rows[:, -1], boards] > 0),
         crashed=_crashed(trajectory, start + first + rounds, members),
     )
@@ -185,41 +192,46 @@ def _crashed(
 def _known(
     trajectory: Trajectory, number: Integers, rows: Integers, members: NDArray[np.bool_]
 ) -> NDArray[np.bool_]:
-    """Whether each board knew the maximum after each round, (E, R + 1, N) like `rows`."""
+    """Return whether each board knew the maximum after each round, (E, R + 1, N) like `rows`."""
     ticks = rows, np.arange(len(trajectory.joints))
     urgency, candidate = trajectory.urgency[ticks], trajectory.candidate[ticks]
     same_epoch = trajectory.epoch[ticks] == number[:, None, None]
     opening = same_epoch.argmax(axis=1)[:, None]  # After round 0 for a late board.
-    entered, named = (np.take_along_axis(of, opening, axis=1)[:, 0] for of in (urgency, candidate))
-    began = np.where(members & same_epoch.any(axis=1), entered, -np.inf)
-    most = began.max(axis=1, keepdims=True)
-    whose = np.where(began == most, named, -1).max(axis=1, keepdims=True)
-    knows = (urgency == most[:, None]) & (candidate == whose[:, None])
-    known: NDArray[np.bool_] = knows & same_epoch
-    return known
+    first_urgency, first_candidate = (
+        np.take_along_axis(column, opening, axis=1)[:, 0] for column in (urgency, candidate)
+    )
+    initial = np.where(members & same_epoch.any(axis=1), first_urgency, -np.inf)
+    maximum = initial.max(axis=1, keepdims=True)
+    winner = np.where(initial == maximum, first_candidate, -1).max(axis=1, keepdims=True)
+    knows = (urgency == maximum[:, None]) & (candidate == winner[:, None])
+    knows_maximum: NDArray[np.bool_] = knows & same_epoch
+    return knows_maximum
 
 
-def _first(known: NDArray[np.bool_]) -> Integers:
-    """Along axis 1, the first that is so, or `NOT_KNOWN`."""
-    return np.where(known.any(axis=1), known.argmax(axis=1), NOT_KNOWN)
+def _first(flags: NDArray[np.bool_]) -> Integers:
+    """Return the index of the first true value along axis 1, or `NOT_KNOWN`."""
+    return np.where(flags.any(axis=1), flags.argmax(axis=1), NOT_KNOWN)
 
 
 def _without_barrier(trajectory: Trajectory, number: Integers) -> Epochs:
-    """Boards reckon the plant's tick, so one may begin an epoch, and leave it, some ticks early."""
+    """Find the epochs of a realtime run.
+
+    Boards estimate the plant's tick, so they may begin and leave an epoch a few ticks early.
+    """
     period = trajectory.scenario.election.period_ticks
     cadence = cadence_of(trajectory.scenario)
     assert cadence is not None
     early, start = cadence.ticks_per_round // 2, trajectory.start_tick
     latch = np.minimum((number + 1) * period - start, trajectory.ticks) - 1 - early
     members = trajectory.epoch[latch] == number[:, None]
-    held = members.any(axis=1)
-    number, latch, members = number[held], latch[held], members[held]
+    has_members = members.any(axis=1)
+    number, latch, members = number[has_members], latch[has_members], members[has_members]
     w_rad = np.full(members.shape, np.nan)
     known_after = np.full(members.shape, NOT_KNOWN, np.int64)
     for row, (epoch, last) in enumerate(zip(number, latch, strict=True)):
         window = slice(max(0, int(epoch) * period - start - early), int(last) + 1)
         w_rad[row], known_after[row] = _heard(trajectory, window, int(epoch), members[row])
-    everybody = (known_after != NOT_KNOWN) | ~members
+    settled = (known_after != NOT_KNOWN) | ~members
     return Epochs(
         number=number,
         first_tick=number * period,
@@ -227,7 +239,7 @@ def _without_barrier(trajectory: Trajectory, number: Integers) -> Epochs:
         members=members,
         w_rad=w_rad,
         known_after=known_after,
-        agreed_after=np.where(everybody.all(axis=1), known_after.max(axis=1), NOT_KNOWN),
+        agreed_after=np.where(settled.all(axis=1), known_after.max(axis=1), NOT_KNOWN),
         enabled=members & (trajectory.enabled[latch] > 0),
         crashed=_crashed(trajectory, start + latch, members),
     )
@@ -236,16 +248,19 @@ def _without_barrier(trajectory: Trajectory, number: Integers) -> Epochs:
 def _heard(
     trajectory: Trajectory, window: slice, epoch: int, members: NDArray[np.bool_]
 ) -> tuple[Floats, Integers]:
-    """Each member's own w, NaN if nobody heard of it, and after which round it knew the maximum."""
-    spoke = (trajectory.epoch[window] == epoch) & members
-    urgency = np.where(spoke, trajectory.urgency[window], -np.inf)
+    """Return each member's initial urgency and the rounds until it knew the maximum.
+
+    The urgency is NaN if the plant did not receive it.
+    """
+    in_epoch = (trajectory.epoch[window] == epoch) & members
+    urgency = np.where(in_epoch, trajectory.urgency[window], -np.inf)
     candidate, rounds = trajectory.candidate[window], trajectory.round[window]
-    most = urgency.max()
-    whose = candidate[urgency == most].max()
-    knows = spoke & (urgency == most) & (candidate == whose)
-    began = spoke & (rounds == 0) & (candidate == np.arange(len(members)))
+    maximum = urgency.max()
+    winner = candidate[urgency == maximum].max()
+    knows = in_epoch & (urgency == maximum) & (candidate == winner)
+    began = in_epoch & (rounds == 0) & (candidate == np.arange(len(members)))
     first = began.argmax(axis=0), np.arange(len(members))
     w_rad: Floats = np.where(began.any(axis=0), trajectory.urgency[window][first], np.nan)
-    when = knows.argmax(axis=0), np.arange(len(members))
-    after: Integers = np.where(knows.any(axis=0), rounds[when], NOT_KNOWN)
-    return w_rad, after
+    first_knows = knows.argmax(axis=0), np.arange(len(members))
+    known_after: Integers = np.where(knows.any(axis=0), rounds[first_knows], NOT_KNOWN)
+    return w_rad, known_after

@@ -32,7 +32,7 @@ def rounds_to_agree(
 
 
 def _lasting(holds: Flags) -> Flags:
-    """Whether a condition holds in a round and in all later ones (axis 1)."""
+    """Return whether a condition holds in a round and in all later ones (axis 1)."""
     return np.logical_and.accumulate(holds[:, ::-1], axis=1)[:, ::-1]
 
 

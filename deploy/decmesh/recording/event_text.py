@@ -49,7 +49,7 @@ from protocol.robot.structure import all_pairs
 ALL_LINKS, APART, NO_BOARD = "all links", "partitioned", "no board"
 Pair = tuple[int, int]
 Trouble = BoardFault | Departure | MidwayDeparture | FrameWaived | StaleTorque | ModuleRejection
-"""What nobody has ordered, and somebody should know of."""
+"""Uncommanded events that deserve a warning."""
 OfBoard = (
     Ready
     | Admission
@@ -61,7 +61,7 @@ OfBoard = (
     | FreshTorque
     | ModuleRejection
 )
-"""What happens to one board, but for commands."""
+"""Events that concern one board, except commands."""
 
 
 class EventFormatter:
@@ -78,26 +78,26 @@ class EventFormatter:
         self.segments = segments
         self.tick_s = tick_s
         self.links = links or {}
-        """How each is from the start."""
+        """Initial parameters of each directed link."""
 
     @classmethod
     def of(cls, scenario: Scenario) -> Self:
-        """With the names that a scenario gives."""
+        """Create a formatter with the names and links of a scenario."""
         links = {pair: scenario.standing_link(*pair) for pair in all_pairs(scenario.near)}
         return cls(scenario.joints, scenario.link_names, scenario.run.tick_s, links)
 
     def standing(self) -> Iterator[str]:
-        """What the scenario has for bad links from the start, a clause for each kind of bad."""
+        """Yield a description of each distinct link fault that is present from the start."""
         for parameters in dict.fromkeys(self.links.values()):
             if parameters == PERFECT:
                 continue
-            bad = [pair for pair, those in self.links.items() if those == parameters]
-            named = [] if len(bad) == len(self.links) else bad
-            words = faults_in_words(parameters._asdict(), self.tick_s)
-            yield f"{self._links(tuple(named))}, from the start: {words}"
+            faulty = [pair for pair, initial in self.links.items() if initial == parameters]
+            named = [] if len(faulty) == len(self.links) else faulty
+            text = faults_in_words(parameters._asdict(), self.tick_s)
+            yield f"{self._links(tuple(named))}, from the start: {text}"
 
     def event(self, event: Event) -> str:
-        """One event as a clause."""
+        """Describe an event in one clause."""
         if isinstance(event, LinkCommand):
             return f"{self._links(event.pairs)}: {self._of_links(event)}"
         if isinstance(event, Disturbance | BodyCommand | Refit):
@@ -111,12 +111,12 @@ class EventFormatter:
         return f"{self.joints[event.board]}: {_of_board(event)}"
 
     def label(self, event: Disturbance) -> str:
-        """What acts on the body, in a few letters for a timeline."""
+        """Return a short label for a disturbance, for use in a timeline."""
         match event:
-            case Push(link, force_n, _):
-                return f"{self.segments[link]} {force_n:+g} N"
-            case Wrench(link):
-                return f"{self.segments[link]} {_wrench(event)}"
+            case Push(segment, force_n, _):
+                return f"{self.segments[segment]} {force_n:+g} N"
+            case Wrench(segment):
+                return f"{self.segments[segment]} {_wrench(event)}"
             case _:
                 assert_never(event)
 
@@ -134,23 +134,23 @@ class EventFormatter:
             case Push(_, force_n, ticks):
                 return f"pushed with {force_n:+g} N{self._during(ticks)}"
             case Wrench(_, at_m):
-                where = f"wrench applied {at_m:g} m from its joint"
-                return f"{where}, {_wrench(event)}, {in_words(event.stimulus)}"
+                point = f"wrench applied {at_m:g} m from its joint"
+                return f"{point}, {_wrench(event)}, {in_words(event.stimulus)}"
             case Load(_, mass_kg, at_m):
-                done = "added" if mass_kg >= 0.0 else "removed"
-                return f"{abs(mass_kg):g} kg {done}, {at_m:g} m from its joint"
+                action = "added" if mass_kg >= 0.0 else "removed"
+                return f"{abs(mass_kg):g} kg {action}, {at_m:g} m from its joint"
             case Swap(_, mass_kg):
                 return f"replaced by a segment of {mass_kg:g} kg"
             case Refit() if event.sheet == PLACEHOLDER:
                 return f"module detached; energy change {event.energy_j:+.3g} J"
             case Refit(_, mass_kg, _, com_m, _, energy_j):
-                now = f"now {mass_kg:.4g} kg, centre of mass {com_m:.3g} m from its joint"
-                return f"{now}; energy change {energy_j:+.3g} J"
+                segment = f"now {mass_kg:.4g} kg, centre of mass {com_m:.3g} m from its joint"
+                return f"{segment}; energy change {energy_j:+.3g} J"
             case _:
                 assert_never(event)
 
     def moved(self, event: SupportCommand) -> str:
-        """What the support does, by how much and how."""
+        """Describe the kind, amplitude and waveform of a support motion."""
         match event:
             case Tilt(size_rad, stimulus):
                 return f"tilt, {math.degrees(size_rad):g}°, {in_words(stimulus)}"
@@ -166,8 +166,8 @@ class EventFormatter:
                     f"{self.joints[receiver]}: continues without a frame from {self.joints[sender]}"
                 )
             case Sides(sides):
-                how = APART if len(sides) > 1 else "connected"
-                return f"{how}: {sides_in_words(sides, self.joints) or NO_BOARD}"
+                status = APART if len(sides) > 1 else "connected"
+                return f"{status}: {sides_in_words(sides, self.joints) or NO_BOARD}"
             case Tipping(begins):
                 return "the foot begins to tip" if begins else "the foot is flat again"
             case _:
@@ -177,9 +177,9 @@ class EventFormatter:
         match event:
             case ReferenceChange(_, reference_rad):
                 return f"reference {math.degrees(reference_rad):g}°"
-            case SensorFault(_, which, fault, _, ticks):
-                is_now = "restored" if fault == OK else fault + self._during(ticks)
-                return f"{'all sensors are' if which == ALL else f'sensor {which} is'} {is_now}"
+            case SensorFault(_, sensor, fault, _, ticks):
+                status = "restored" if fault == OK else fault + self._during(ticks)
+                return f"{'all sensors are' if sensor == ALL else f'sensor {sensor} is'} {status}"
             case Unplug():
                 return "unplug requested"
             case Plug():
@@ -191,7 +191,7 @@ class EventFormatter:
                 assert_never(event)
 
     def _during(self, ticks: int) -> str:
-        """For how long; of 0, nothing: for good."""
+        """Describe a duration; empty for 0, which means permanent."""
         return f" for {1e3 * ticks * self.tick_s:g} ms" if ticks else ""
 
     def _links(self, pairs: Pairs) -> str:
@@ -201,61 +201,61 @@ class EventFormatter:
 def _of_board(event: OfBoard) -> str:
     match event:
         case Ready():
-            words = "start-up complete"
+            description = "start-up complete"
         case Admission(_, incarnation):
-            words = f"admitted, incarnation {incarnation}"
-        case Departure(_, why):
-            words = f"disconnected: {why}"
-        case MidwayDeparture(_, why):
-            words = f"disconnected during the tick: {why}"
+            description = f"admitted, incarnation {incarnation}"
+        case Departure(_, reason):
+            description = f"disconnected: {reason}"
+        case MidwayDeparture(_, reason):
+            description = f"disconnected during the tick: {reason}"
         case EnergyLoss(_, energy_j):
-            words = f"joint stopped, dissipating {round(energy_j, 3):.3g} J"
+            description = f"joint stopped, dissipating {round(energy_j, 3):.3g} J"
         case BoardFault(_, code, text):
-            words = f"fault {code} ({code.title}): {'; '.join(text.splitlines())}"
+            description = f"fault {code} ({code.title}): {'; '.join(text.splitlines())}"
         case ModuleRejection(_, text):
-            words = f"module rejected: {text}"
+            description = f"module rejected: {text}"
         case StaleTorque():
-            words = "torque command expired; applying 0 N m"
+            description = "torque command expired; applying 0 N m"
         case FreshTorque():
-            words = "torque commands resumed"
+            description = "torque commands resumed"
         case _:
             assert_never(event)
-    return words
+    return description
 
 
 def faults_in_words(faults: dict[str, float], tick_s: float) -> str:
-    """Name parameters that are bad; or, of a change, those that are bad no longer."""
+    """List the faulty parameters or, if a change has none, the parameters that it clears."""
     if faults.get("cut"):
         return "cut"
-    bad = [
+    faulty = [
         f"{name.removesuffix('_ticks').replace('_', ' ')} "
         + (f"{1e3 * value * tick_s:g} ms" if name in IN_TICKS else f"{value:g}")
         for name, value in faults.items()
         if value != getattr(PERFECT, name)
     ]
-    over = [name.removesuffix("_ticks").replace("_", " ") for name in faults]
-    return ", ".join(bad) or f"{', '.join(over)} cleared"
+    cleared = [name.removesuffix("_ticks").replace("_", " ") for name in faults]
+    return ", ".join(faulty) or f"{', '.join(cleared)} cleared"
 
 
 def election_in_words(epoch: int, elected: Sequence[str]) -> str:
     """Describe a failed election by the boards that it enabled."""
     if len(elected) == 1:
         return f"epoch {epoch}: {elected[0]} enabled without agreement"
-    who = f"several boards enabled ({', '.join(elected)})" if elected else "no board enabled"
-    return f"epoch {epoch}: {who}"
+    winners = f"several boards enabled ({', '.join(elected)})" if elected else "no board enabled"
+    return f"epoch {epoch}: {winners}"
 
 
 def sides_in_words(sides: Sequence[Sequence[int]], joints: Sequence[str]) -> str:
-    """Name the boards on each side of a gap."""
+    """List the boards on each side of a partition."""
     return " | ".join(", ".join(joints[board] for board in side) for side in sides)
 
 
-def lanes_in_words(bad: Sequence[Pair], joints: Sequence[str]) -> dict[str, int]:
-    """Name links, both directions as one where both are meant; with their order."""
+def lanes_in_words(pairs: Sequence[Pair], joints: Sequence[str]) -> dict[str, int]:
+    """Return link names with their sort order. Opposite directions of a link share one name."""
     lanes = {}
-    for sender, receiver in bad:
+    for sender, receiver in pairs:
         order = 2 * max(sender, receiver)
-        if (receiver, sender) in bad:
+        if (receiver, sender) in pairs:
             lower, upper = sorted((sender, receiver))
             lanes[f"{joints[lower]}-{joints[upper]}"] = order
         else:
@@ -264,11 +264,11 @@ def lanes_in_words(bad: Sequence[Pair], joints: Sequence[str]) -> dict[str, int]
 
 
 def in_words(stimulus: Stimulus) -> str:
-    """How something moves in time."""
+    """Describe the waveform of a stimulus."""
     match stimulus:
         case Prts(states, _, cycles):
-            how = f"{cycles} cycles" if cycles > 1 else "a cycle"
-            return f"{how} of a PRTS of {states} states in {stimulus.period_s:g} s"
+            repetitions = f"{cycles} cycles" if cycles > 1 else "a cycle"
+            return f"{repetitions} of a PRTS of {states} states in {stimulus.period_s:g} s"
         case RaisedCosine(out_s):
             return f"as a raised cosine of {out_s:g} s"
         case Ramp(ramp_s):
@@ -285,6 +285,6 @@ def in_words(stimulus: Stimulus) -> str:
 
 
 def _wrench(event: Wrench) -> str:
-    """Its largest force and moment; of each what there is."""
+    """List the non-zero peak forces and moment of a wrench."""
     parts = [(event.forward_n, "N forward"), (event.up_n, "N up"), (event.moment_nm, "N m")]
     return ", ".join(f"{size:+g} {unit}" for size, unit in parts if size) or "0 N"

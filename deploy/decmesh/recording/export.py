@@ -29,24 +29,24 @@ from protocol.robot.states import State
 CELLS_PER_BLOCK = 24_576
 """Rows times joints."""
 CHANGES = "changes"
-"""The one field of events that has a column for each of its parts."""
+"""The only event field that is expanded into one column per entry."""
 NOTHING: dict[str, Any] = {"boolean": -1, "integer": -1, "number": nan}
-"""What stands for nothing in numpy's file, by type of a field; of all others an empty text."""
+"""Fill value for missing cells in npz, by field type. Other types use the empty string."""
 EVENT_COLUMNS = {
     name: NOTHING.get(schema["type"], "")
     for name, schema in EVENT.fields.items()
     if name not in ("tick", "what", CHANGES)
 } | dict.fromkeys(LinkParameters._fields, nan)
-"""Columns of events, each with what stands there for nothing."""
+"""The event columns, each with its fill value."""
 ABSENT = "absent"
-"""The state of a board that is not there."""
+"""The state of a joint without a board."""
 
 
 def tables(
     recording: Recording, on_tick: Callable[[int], None] = lambda _tick: None
 ) -> dict[str, Iterator[Table]]:
     """Return the tables `ticks`, `epochs` and `events`, each as an iterator over blocks of rows."""
-    run, found = recording.trajectory, recording.epochs
+    run, elections = recording.trajectory, recording.epochs
     size = max(1, CELLS_PER_BLOCK // len(run.joints))
 
     def ticks() -> Iterator[Table]:
@@ -55,9 +55,9 @@ def tables(
             on_tick(run.start_tick + rows.stop)
 
     def epochs() -> Iterator[Table]:
-        if found is not None:
-            for rows in blocks(len(found.number), size):
-                yield dict(_epochs(found, run.joints, rows))
+        if elections is not None:
+            for rows in blocks(len(elections.number), size):
+                yield dict(_epochs(elections, run.joints, rows))
 
     return {"ticks": ticks(), "epochs": epochs(), "events": iter([_events(recording)])}
 
@@ -104,21 +104,21 @@ def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
         yield f"{link_name}_arrived_ns", frames.arrived_ns[rows]
 
 
-def _epochs(found: Epochs, joints: list[str], rows: slice) -> Iterator[tuple[str, Column]]:
-    yield "epoch", found.number[rows]
-    yield "first_tick", found.first_tick[rows]
-    yield "latch_tick", found.latch_tick[rows]
-    yield "agreed_after_rounds", found.agreed_after[rows]
-    yield "enabled_boards", found.enabled[rows].sum(axis=1)
+def _epochs(epochs: Epochs, joints: list[str], rows: slice) -> Iterator[tuple[str, Column]]:
+    yield "epoch", epochs.number[rows]
+    yield "first_tick", epochs.first_tick[rows]
+    yield "latch_tick", epochs.latch_tick[rows]
+    yield "agreed_after_rounds", epochs.agreed_after[rows]
+    yield "enabled_boards", epochs.enabled[rows].sum(axis=1)
     for board, joint in enumerate(joints):
-        yield f"{joint}_member", found.members[rows, board].astype(np.int64)
-        yield f"{joint}_w_rad", found.w_rad[rows, board]
-        yield f"{joint}_known_after_rounds", found.known_after[rows, board]
-        yield f"{joint}_enabled", found.enabled[rows, board].astype(np.int64)
+        yield f"{joint}_member", epochs.members[rows, board].astype(np.int64)
+        yield f"{joint}_w_rad", epochs.w_rad[rows, board]
+        yield f"{joint}_known_after_rounds", epochs.known_after[rows, board]
+        yield f"{joint}_enabled", epochs.enabled[rows, board].astype(np.int64)
 
 
 def _events(recording: Recording) -> Table:
-    """A column for each field that an event can have, empty where this one has none."""
+    """Return a table with a column for every event field, empty where an event lacks it."""
     run = recording.trajectory
     events = [entry for entry in run.events if max(entry[0], 0) >= run.start_tick]
     ticks = np.array([tick for tick, _ in events], np.int64)
@@ -136,7 +136,7 @@ def _events(recording: Recording) -> Table:
 
 
 def _flat(fields: dict[str, Any]) -> dict[str, Any]:
-    """Fields of an event with a value for each column."""
+    """Flatten the fields of an event to one scalar per column."""
     changes = fields.pop(CHANGES, {})
     if PAIRS in fields:
         fields[PAIRS] = " ".join("_to_".join(pair.values()) for pair in fields[PAIRS])
@@ -149,6 +149,6 @@ def _flat(fields: dict[str, Any]) -> dict[str, Any]:
 
 
 def _words(numbers: Integers, kind: type[IntEnum]) -> Column:
-    """In place of numbers, what they stand for."""
-    words = {0: ABSENT, **{member.value: member.name.lower() for member in kind}}
-    return np.array([words[number] for number in range(len(words))], np.str_)[numbers]
+    """Convert enum values to their lower-case names."""
+    names = {0: ABSENT, **{member.value: member.name.lower() for member in kind}}
+    return np.array([names[number] for number in range(len(names))], np.str_)[numbers]

@@ -1,4 +1,4 @@
-"""Where a recording is: a run's folder, its `run.mcap`, or a spool."""
+"""Locating a recording, given a run folder, its `run.mcap` or a spool."""
 
 from pathlib import Path
 
@@ -8,19 +8,19 @@ from protocol.process.exit_codes import ExitCode
 
 MCAP = "run.mcap"
 HINTS_MAX = 3
-"""How many folders are named that hold what was looked for."""
+"""Maximum number of subfolders with recordings that an error message suggests."""
 MCAP_MAGIC = b"\x89MCAP0\r\n"
 
 
 class UnreadableError(FailedError):
-    """A file that is no recording, not whole, or not of this version."""
+    """A file that is not a recording, is damaged, or has an unsupported version."""
 
     def __init__(self, line: str) -> None:
         super().__init__(ExitCode.BAD_INPUT, line)
 
 
 def recording_file(path: Path) -> Path:
-    """The recording that a user means by a file or a run's folder; raises `UnreadableError`."""
+    """Return the recording file for a file or run folder. Raises `UnreadableError`."""
     if not path.is_dir():
         return path
     for name in (MCAP, SPOOL):
@@ -35,6 +35,6 @@ def recording_file(path: Path) -> Path:
 
 
 def is_mcap(file: Path) -> bool:
-    """Whether a file is MCAP. Raises OSError."""
+    """Return whether a file is in MCAP format. Raises OSError."""
     with file.open("rb") as opened:
         return opened.read(len(MCAP_MAGIC)) == MCAP_MAGIC

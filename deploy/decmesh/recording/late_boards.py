@@ -1,8 +1,8 @@
-"""Late boards in a lockstep election: their membership, and when their decision shows.
+"""Membership and decision ticks of late boards in a lockstep election.
 
 A board that overruns a tick repeats its last output. If it is late when an epoch opens, it still
-reports the previous epoch; if it is always late, it reports that it is syncing for ever. A
-board that drives its joint without ever reporting an epoch implements no election and is no member.
+reports the previous epoch; if it is always late, it reports that it is syncing for ever. A board
+that drives its joint without ever reporting an epoch implements no election and is not a member.
 """
 
 import numpy as np

@@ -14,7 +14,7 @@ class Arrivals(NamedTuple):
 
     tick: Integers
     newest_tick: Integers
-    """Of the newest frame that had arrived, before modelled faults."""
+    """Tick of the newest frame that had arrived, before modelled faults."""
     present: Flags
     """Whether the sender was on the roster."""
 

@@ -1,16 +1,16 @@
-"""`logical_sha256`: one digest of all that is the same in processes and twin (S20).
+"""`logical_sha256`: a hash of all that multi-process and in-process runs have in common (S20).
 
-What is digested, in order, each as one msgpack array:
+It covers the following, in order, each as one msgpack array:
 
     scenario   the resolved scenario without its rig, as canonical JSON
-    ticks      of each, warm-up included: tick, angles, rates, applied torques, torque frames as
-               lists of their fields (nil: none), events
+    ticks      for each tick, including warm-up: tick, angles, rates, applied torques, torque
+               frames as lists of their fields (nil: none), events
     foot       after each tick and within the outcome, only if the foot is free
     outcome    ticks, last angles, last rates, ending, 0.0, undriven joints; nil if cut off
 
-Rule 1: no wall time, no fact of a machine, and no count of refused frames, which is what a network
-        happened to bring. It stands as 0.
-Rule 2: observations and link frames follow from these: a link frame is there as its CRC-32.
+Wall times and host details are excluded. Counts of rejected frames depend on the network and are
+hashed as 0. Observations and link frames follow from the hashed values, which include the CRC-32 of
+each link frame.
 """
 
 from hashlib import sha256
@@ -53,5 +53,5 @@ def _frame(frame: TorqueFrame) -> tuple[Any, ...] | None:
     if frame is NO_FRAME:
         return None
     counted = 0 if frame.counter in REFUSED else frame.counted
-    receipts: Any = [one if one.sent_bytes else one[:-1] for one in frame.links]
+    receipts: Any = [receipt if receipt.sent_bytes else receipt[:-1] for receipt in frame.links]
     return frame._replace(counted=counted, links=receipts).sent_fields()

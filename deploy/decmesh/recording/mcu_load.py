@@ -1,4 +1,4 @@
-"""Processor load and memory use of emulated boards, summed up from their reports."""
+"""Processor load and memory use of emulated boards, aggregated from their reports."""
 
 from collections import Counter
 from typing import NamedTuple
@@ -14,7 +14,8 @@ from protocol.robot.scenario import Scenario
 from protocol.wire.mcu import SHARE_WHOLE, FunctionShare, Mcu
 
 SIGNIFICANT_BITS = 11
-"""Of an instruction count in the histogram, which bounds its size; the error is below 0.1 %."""
+"""Precision of instruction counts in the histogram. It bounds the size; the error is below 0.1 %.
+"""
 
 
 class McuLoad(NamedTuple):
@@ -66,7 +67,7 @@ class McuLoadBuilder:
         self._last_tick = ticks.start
 
     def add(self, chunk: RecordChunk) -> None:
-        """Take the next chunk. Raises ValueError for a report of a board that is not emulated."""
+        """Process the next chunk. Raises ValueError if a reporting board is not emulated."""
         if chunk.records.ticks:
             self._last_tick = chunk.records.ticks[-1].tick
         for board, report in chunk.records.reports:
@@ -89,13 +90,15 @@ class McuLoadBuilder:
 
     def finish(self) -> dict[str, McuLoad]:
         """Return the load of each emulated joint that has reported a tick."""
-        return {self._joints[i]: one.finish() for i, one in self._boards.items() if one.histogram}
+        return {
+            self._joints[i]: load.finish() for i, load in self._boards.items() if load.histogram
+        }
 
 
 class _BoardLoad:
-    def __init__(self, sheet: McuSpec, tick_s: float) -> None:
+    def __init__(self, spec: McuSpec, tick_s: float) -> None:
         self.histogram: Counter[int] = Counter()
-        self._sheet, self.budget = sheet, sheet.budget(tick_s)
+        self._sheet, self.budget = spec, spec.budget(tick_s)
         self._most = self._overruns = self._stack_bytes = self._flash_bytes = self._ram_bytes = 0
         self._first_overrun_tick: int | None = None
         self._profile: dict[int, FunctionShare] = {}
@@ -124,13 +127,13 @@ class _BoardLoad:
                 self._first_overrun_tick = tick
 
     def finish(self) -> McuLoad:
-        sheet = self._sheet
+        spec = self._sheet
         profile = max(self._profile, self._previous_profile, key=len)  # The last may be partial.
         return McuLoad(
-            core=sheet.core,
-            clock_mhz=sheet.clock_mhz,
-            cycles_per_instruction=sheet.cycles_per_instruction,
-            elf_sha256=sheet.elf_sha256,
+            core=spec.core,
+            clock_mhz=spec.clock_mhz,
+            cycles_per_instruction=spec.cycles_per_instruction,
+            elf_sha256=spec.elf_sha256,
             ticks=self.histogram.total(),
             overruns=self._overruns,
             first_overrun_tick=self._first_overrun_tick,
@@ -141,7 +144,10 @@ class _BoardLoad:
             stack_bytes=self._stack_bytes,
             flash_bytes=self._flash_bytes,
             ram_bytes=self._ram_bytes,
-            functions={one_line(one.name): one.share / SHARE_WHOLE for one in profile.values()},
+            functions={
+                one_line(function.name): function.share / SHARE_WHOLE
+                for function in profile.values()
+            },
         )
 
     def _percentile(self, percent: int) -> int:

@@ -1,4 +1,4 @@
-"""Where a body is in space: joints and centre of mass, from the orientations of its links."""
+"""Positions of the joints and the centre of mass, computed from the segment orientations."""
 
 from collections.abc import Sequence
 
@@ -10,28 +10,28 @@ from protocol.robot.scenario import BoardSettings, structure_of
 
 
 def joint_positions_m(boards: Sequence[BoardSettings], orientations_rad: Floats) -> Floats:
-    """The lowest joint, then the upper end of each link, on which the next ones stand.
+    """Return the positions of the lowest joint and of each segment's upper end, (S, N + 1, 2).
 
-    (S, N + 1, 2), forward and up from that joint.
+    Coordinates are forward and up from the lowest joint. Child segments start at the upper end.
     """
     lengths_m = np.array([board.link.length_m for board in boards])
     steps_m = lengths_m[:, None] * _directions(orientations_rad)
-    ends_m = structure_of(boards).in_space([steps_m[:, link] for link in range(len(boards))])
+    ends_m = structure_of(boards).in_space([steps_m[:, segment] for segment in range(len(boards))])
     return np.stack([np.zeros_like(ends_m[0]), *ends_m], axis=1)
 
 
 def com_m(boards: Sequence[BoardSettings], orientations_rad: Floats, joint: int = 0) -> Floats:
-    """Centre of mass of all that a joint carries, seen from it, (S, 2)."""
+    """Return the centre of mass that a joint supports, relative to that joint, (S, 2)."""
     structure = structure_of(boards)
     carried = structure.carried(joint)
-    masses_kg = np.array([boards[link].link.mass_kg for link in carried])
-    coms_m = np.array([boards[link].link.com_m for link in carried])
+    masses_kg = np.array([boards[segment].link.mass_kg for segment in carried])
+    coms_m = np.array([boards[segment].link.com_m for segment in carried])
     ends_m = joint_positions_m(boards, orientations_rad)
-    lower_m = ends_m[:, [structure.parents[link] + 1 for link in carried]]
+    lower_m = ends_m[:, [structure.parents[segment] + 1 for segment in carried]]
     if joint:
         lower_m = lower_m - lower_m[:, :1]
     centres_m = lower_m + coms_m[:, None] * _directions(orientations_rad[:, carried])
-    ahead_m = np.array([boards[link].link.com_forward_m for link in carried])
+    ahead_m = np.array([boards[segment].link.com_forward_m for segment in carried])
     if ahead_m.any():
         across = _directions(orientations_rad[:, carried])[..., ::-1] * [1.0, -1.0]
         centres_m = centres_m + ahead_m[:, None] * across

@@ -1,4 +1,4 @@
-"""Chunks to columns: builds the `Recording` that summaries, reports and exports use.
+"""Conversion of chunks to the columns of a `Recording`, for summaries, reports and exports.
 
 An MCAP file is read without simulation; `replay` verifies that its messages are consistent.
 """
@@ -27,7 +27,7 @@ from decmesh.tabular.columns import ColumnBuffer, Integers, blockwise
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario
 
-FATES = {fate.name.lower(): int(fate) for fate in DeliveryStatus}
+FATES = {status.name.lower(): int(status) for status in DeliveryStatus}
 UNUSED = frozenset(
     kind.name for kind in (channels.OBSERVATION, channels.EPOCH, *viewer_schema.CHANNELS.values())
 )
@@ -93,7 +93,7 @@ class RecordingBuilder:
         self._whole = ticks == ALL_TICKS
 
     def add(self, chunk: RecordChunk) -> None:
-        """Take the next chunk."""
+        """Process the next chunk."""
         for part in (self._motion, self._times, self._digest, self._links, self._realtime):
             if part is not None:
                 part.add(chunk)
@@ -123,7 +123,11 @@ class RecordingBuilder:
             epochs=epochs(run),
             links=self._links.finish(run, boards_ns, rejections) if self._links else {},
             refused_by_network=[
-                {one.reason: one.frames for one in rejections.by_network if one.joint == joint}
+                {
+                    entry.reason: entry.frames
+                    for entry in rejections.by_network
+                    if entry.joint == joint
+                }
                 for joint in run.joints
             ],
             processes=efforts(run.joints, last.records.facts, self._times.latest),
@@ -138,7 +142,9 @@ class _LinkBuilder:
 
     def __init__(self, scenario: Scenario, ticks: range) -> None:
         self._joints, self._ticks = scenario.joints, ticks
-        self._pairs = [(other, board) for board, near in enumerate(scenario.near) for other in near]
+        self._pairs = [
+            (other, board) for board, neighbours in enumerate(scenario.near) for other in neighbours
+        ]
         self._columns = [
             ColumnBuffer(np.int64, len(self._pairs), fill=fill)
             for fill in (DeliveryStatus.UNSAID, NOT_HEARD, 0)
@@ -146,37 +152,39 @@ class _LinkBuilder:
 
     def add(self, chunk: RecordChunk) -> None:
         first, rows = self._ticks.start, []
-        ticks = {one.tick for one in chunk.records.ticks[chunk.rows(first, self._ticks.stop)]}
+        ticks = {record.tick for record in chunk.records.ticks[chunk.rows(first, self._ticks.stop)]}
         for link, (sender, receiver) in enumerate(self._pairs):
             stored = chunk.stored.get(topics.link(self._joints[sender], self._joints[receiver]), [])
             rows += [
-                (one.tick - first, link, FATES[one.fate], one.heard_tick, one.frame_bytes)
-                for one in channels.LINK.decode(stored, "tick", "fate", "heard_tick", "frame_bytes")
-                if one.tick in ticks
+                (frame.tick - first, link, FATES[frame.fate], frame.heard_tick, frame.frame_bytes)
+                for frame in channels.LINK.decode(
+                    stored, "tick", "fate", "heard_tick", "frame_bytes"
+                )
+                if frame.tick in ticks
             ]
         if rows:
-            row, links, fate, heard_tick, size = np.array(rows, np.int64).T
-            heard_tick[heard_tick == NEVER] = NOT_HEARD
-            for column, values in zip(self._columns, (fate, heard_tick, size), strict=True):
+            row, links, delivery, consumed_tick, size = np.array(rows, np.int64).T
+            consumed_tick[consumed_tick == NEVER] = NOT_HEARD
+            for column, values in zip(self._columns, (delivery, consumed_tick, size), strict=True):
                 column.put(row, links, values)
 
     def finish(
         self, run: Trajectory, boards_ns: Integers, rejections: channels.RejectionsMessage
     ) -> dict[tuple[int, int], LinkHistory]:
-        fate, heard_tick, size = (column.finish(run.ticks) for column in self._columns)
+        delivery, consumed_tick, size = (column.finish(run.ticks) for column in self._columns)
         present, joints = blockwise(run.ticks, lambda rows: run.state[rows] > 0), run.joints
         return {
             (sender, receiver): LinkHistory(
                 sent=present[:, sender],
-                fate=fate[:, link],
-                heard_tick=heard_tick[:, link],
+                fate=delivery[:, link],
+                heard_tick=consumed_tick[:, link],
                 frame_bytes=size[:, link],
                 sent_ns=boards_ns[:-1, sender, 1],
                 arrived_ns=boards_ns[1:, receiver, 3 + run.scenario.near[receiver].index(sender)],
                 refused={
-                    one.reason: one.frames
-                    for one in rejections.by_link
-                    if (one.sender, one.receiver) == (joints[sender], joints[receiver])
+                    entry.reason: entry.frames
+                    for entry in rejections.by_link
+                    if (entry.sender, entry.receiver) == (joints[sender], joints[receiver])
                 },
             )
             for link, (sender, receiver) in enumerate(self._pairs)

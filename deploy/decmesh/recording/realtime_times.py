@@ -1,9 +1,9 @@
-"""How boards in realtime kept their time: turn by turn, as arrays.
+"""The timing of realtime boards, as arrays with one entry per loop iteration.
 
-Rule 1: everything comes from what was recorded: the traces of the boards, the ticks of the plant.
-Rule 2: ages are in the plant's time, as each board knew it. So no clocks need to be shared, and a
-        figure is as good as the boards' estimates: about the time that a frame takes.
-Rule 3: only what was after the release counts.
+- All values are derived from the recorded board traces and plant ticks.
+- Ages use each board's estimate of the plant's time, so clocks need not be shared. They are as
+  accurate as these estimates: to about the transit time of a frame.
+- Warm-up is excluded.
 """
 
 from collections import defaultdict
@@ -34,34 +34,36 @@ TURN_FIELDS = ("incarnation", *TickTrace._fields[:-1])
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RealtimeBoardTimes:
-    """One board: its K turns, the T ticks of the plant, and E epochs."""
+    """Timing of one board over K loop iterations, T plant ticks and E epochs."""
 
     rate_hz: float
     due_s: Floats
-    """When the period began that each turn is for, in the body's time, (K,)."""
+    """Start of the period that each iteration belongs to, in simulated time, (K,)."""
     late: NDArray[np.bool_]
-    """Whether the torque came after the period's end, (K,)."""
+    """Whether the torque was sent after the end of the period, (K,)."""
     skipped: Integers
-    """Periods left out before each turn, (K,)."""
+    """Periods skipped before each iteration, (K,)."""
     period_ms: Floats
-    """From one turn to the next of the same incarnation; turns that made up for missed ones begin
-    at once, and are not in it."""
+    """Time between consecutive iterations of one incarnation. Catch-up iterations start immediately
+    and are excluded.
+    """
     wake_late_ms: Floats
-    """From when the turn was due, or the first period skipped for it, (K,)."""
+    """Wake-up latency, from the start of the period or of the first skipped one, (K,)."""
     busy_ms: Floats
-    """From then until the torque was on the way, interruptions included, (K,)."""
+    """Time from wake-up until the torque was sent, including preemption, (K,)."""
     observation_age_ms: Floats
     """Age of the observation that was used, (K,)."""
     neighbour_age_ms: dict[int, Floats]
     """For each neighbour, while it was on the roster: the age of the newest frame in use.
     Frames dropped by modelled loss do not count."""
     torque_age_ms: Floats
-    """How long ago the torque in force had been said, in each tick that has one."""
+    """Age of the torque command in force, in each tick that has one."""
     torque_stale_ticks: int
-    """Ticks in which it was too old to be applied."""
+    """Ticks in which the torque command was too old to be applied."""
     decision_ms: Floats
-    """From the beginning of each epoch to the decision, by the board's own reckoning; NaN: the
-    board did not get to decide, (E,)."""
+    """Time from the start of each epoch to the decision, on the board's clock; NaN if the board did
+    not decide, (E,).
+    """
 
     @property
     def traced(self) -> bool:
@@ -70,12 +72,12 @@ class RealtimeBoardTimes:
 
     @property
     def periods(self) -> int:
-        """How many there were."""
+        """Number of periods, including skipped ones."""
         return len(self.late) + int(self.skipped.sum())
 
     @property
     def missed(self) -> int:
-        """Periods whose torque was late, or never came."""
+        """Number of periods that were late or skipped."""
         return int(self.late.sum() + self.skipped.sum())
 
 
@@ -92,19 +94,19 @@ class SilentLink(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RealtimeTimes:
-    """A run."""
+    """Timing of a realtime run."""
 
     boards: list[RealtimeBoardTimes]
     policy: str
-    """What boards do about a missed deadline."""
+    """Policy for missed deadlines."""
     round_ms: float
-    """How long a round of an election takes."""
+    """Duration of a consensus round."""
     epochs: int | None
-    """How many there was time for; None: nobody is elected."""
+    """Number of epochs that had time for all their rounds; None if elections are disabled."""
     behind_ms_max: float | None
-    """How late the plant was for a tick, at worst; None: it did not get to say so."""
+    """Maximum lag of the plant behind the wall clock; None if the recording lacks it."""
     slipped_s: float | None
-    """Wall time that it gave up because it was too late."""
+    """Wall time that the plant skipped because it lagged too far."""
     silent_links: tuple[SilentLink, ...] = ()
 
 
@@ -115,7 +117,7 @@ class RealtimeBuilder:
         self._scenario, self._ticks, boards = scenario, ticks, len(scenario.boards)
         self._turns = [ColumnBuffer(np.int64, len(TURN_FIELDS) + len(n)) for n in scenario.near]
         self._sent_ms = ColumnBuffer(float, boards, fill=np.nan)
-        """When each board sent the frames that carry each tick."""
+        """Time at which each board sent the frames that carry each tick."""
         self._torque_tick = ColumnBuffer(np.int64, boards)
         """The tick of the torque frame in force at each tick."""
         self._unused = ColumnBuffer(np.int64, boards)
@@ -123,7 +125,7 @@ class RealtimeBuilder:
         self._pace: dict[str, float] = {}
 
     def add(self, chunk: RecordChunk) -> None:
-        """Take the next chunk."""
+        """Process the next chunk."""
         first, stop = self._ticks.start, self._ticks.stop
         answers = chunk.answers[chunk.rows(first, stop)]
         self._torque_tick.append([[frame.tick for frame in frames] for frames in answers])
@@ -132,15 +134,15 @@ class RealtimeBuilder:
                 self._pace = {name: float(value) for name, value in pace.items()}
         rows = defaultdict(list)
         for board, trace in chunk.traces:
-            for turn in trace.lived if isinstance(trace, Trace) else ():
-                newest = [taken.newest_tick for taken in turn.taken]
-                rows[board].append((trace.incarnation, *turn[:-1], *newest))
+            for iteration in trace.lived if isinstance(trace, Trace) else ():
+                newest = [taken.newest_tick for taken in iteration.taken]
+                rows[board].append((trace.incarnation, *iteration[:-1], *newest))
         stop = min(stop, first + self._torque_tick.rows + AHEAD_TICKS_MAX)
         for board, entries in rows.items():
-            turns = _Turns(np.array(entries, np.int64), self._scenario, board)
-            kept = (turns.tick >= first) & (turns.tick < stop)
-            self._turns[board].append(turns.table[kept])
-            self._sent_ms.put(turns.tick[kept] - first, board, turns.sent_ms[kept])
+            iterations = _Turns(np.array(entries, np.int64), self._scenario, board)
+            kept = (iterations.tick >= first) & (iterations.tick < stop)
+            self._turns[board].append(iterations.table[kept])
+            self._sent_ms.put(iterations.tick[kept] - first, board, iterations.sent_ms[kept])
         for board, frames in enumerate(zip(*answers, strict=True)):
             unused = {
                 frame.tick - first: sum(
@@ -157,11 +159,13 @@ class RealtimeBuilder:
         assert settings is not None
         sent_ms = self._sent_ms.finish(self._sent_ms.rows + 1)
         unused = self._unused.finish(len(sent_ms))
-        tables = [turns.finish() for turns in self._turns]
+        tables = [iterations.finish() for iterations in self._turns]
         traced = [len(table) > 0 for table in tables]
         torque_tick = self._torque_tick.finish(run.ticks)
         analysis = _TimingAnalysis(run, sent_ms, torque_tick, unused, traced)
-        silent = [one for i, table in enumerate(tables) for one in analysis.silent_links(i, table)]
+        silent = [
+            outage for i, table in enumerate(tables) for outage in analysis.silent_links(i, table)
+        ]
         return RealtimeTimes(
             boards=[analysis.board(i, table) for i, table in enumerate(tables)],
             policy=settings.missed,
@@ -169,7 +173,7 @@ class RealtimeBuilder:
             epochs=len(analysis.epochs) if run.scenario.election.enabled else None,
             behind_ms_max=self._pace.get("behind_ms_max"),
             slipped_s=self._pace.get("slipped_s"),
-            silent_links=tuple(sorted(silent, key=lambda one: one.from_s)),
+            silent_links=tuple(sorted(silent, key=lambda outage: outage.from_s)),
         )
 
 
@@ -216,14 +220,16 @@ class _TimingAnalysis:
 
         return RealtimeBoardTimes(
             rate_hz=1e3 / period_ms,
-            due_s=column(lambda turns: turns["slot"] * period_ms / 1e3),
-            late=column(lambda turns: turns["marks"] & Mark.LATE > 0),
-            skipped=column(lambda turns: turns["skipped"]),
+            due_s=column(lambda iterations: iterations["slot"] * period_ms / 1e3),
+            late=column(lambda iterations: iterations["marks"] & Mark.LATE > 0),
+            skipped=column(lambda iterations: iterations["skipped"]),
             period_ms=column(_periods_ms, overlap=1),
-            wake_late_ms=column(lambda turns: turns["late_us"] / US_PER_MS),
-            busy_ms=column(lambda turns: turns["busy_us"] / US_PER_MS),
+            wake_late_ms=column(lambda iterations: iterations["late_us"] / US_PER_MS),
+            busy_ms=column(lambda iterations: iterations["busy_us"] / US_PER_MS),
             observation_age_ms=column(
-                lambda turns: np.maximum(turns.woke_ms - turns["seen_tick"] * tick_ms, 0.0)
+                lambda iterations: np.maximum(
+                    iterations.woke_ms - iterations["seen_tick"] * tick_ms, 0.0
+                )
             ),
             neighbour_age_ms={
                 other: column(self._neighbour_ages_ms(board, link))
@@ -239,11 +245,15 @@ class _TimingAnalysis:
     def silent_links(self, board: int, table: Integers) -> Iterator[SilentLink]:
         """Yield the gaps in a board's links, except those that a stalled board explains."""
         run, scenario = self._run, self._run.scenario
-        periods = [one.ticks_per_period or 1 for one in scenario.boards]
+        periods = [settings.ticks_per_period or 1 for settings in scenario.boards]
         for link, other in enumerate(scenario.near[board]):
             arrivals = (
-                Arrivals(turns.tick, turns.newest_tick(link), self._present(other, turns))
-                for turns in (_Turns(table[rows], scenario, board) for rows in blocks(len(table)))
+                Arrivals(
+                    iterations.tick, iterations.newest_tick(link), self._present(other, iterations)
+                )
+                for iterations in (
+                    _Turns(table[rows], scenario, board) for rows in blocks(len(table))
+                )
             )
             sender, receiver = run.joints[other], run.joints[board]
             for gap in gaps(arrivals, silent_after_ticks(periods, run.tick_s)):
@@ -256,9 +266,9 @@ class _TimingAnalysis:
                     yield SilentLink(name, sender, receiver, from_s, until_s, gap.recovered)
 
     def _ages_ms(self, now_ms: Any, sender: int, ticks: Integers) -> Floats:
-        """Return the ages of a board's frames; none if the board sends no traces.
+        """Return the ages of a board's frames; empty if the board sends no traces.
 
-        A frame whose trace was lost dates from its tick.
+        A frame whose trace was lost is dated by its tick.
         """
         if not self._traced[sender]:
             return np.empty(0)
@@ -268,28 +278,28 @@ class _TimingAnalysis:
         ages: Floats = now_ms - np.where(np.isnan(sent_ms), ticks * self.tick_ms, sent_ms)
         return np.maximum(ages, 0.0)  # Two estimates of one clock can differ slightly.
 
-    def _present(self, other: int, turns: _Turns) -> Flags:
-        present = np.zeros(len(turns.table), bool)
+    def _present(self, other: int, iterations: _Turns) -> Flags:
+        present = np.zeros(len(iterations.table), bool)
         for tick, event in self._run.events:
             if isinstance(event, Admission | Departure) and event.board == other:
-                present[turns["seen_tick"] >= tick] = isinstance(event, Admission)
+                present[iterations["seen_tick"] >= tick] = isinstance(event, Admission)
         return present
 
     def _neighbour_ages_ms(self, board: int, link: int) -> Callable[[_Turns], Floats]:
         """Return a function that gives the frame ages of consecutive blocks of iterations."""
         other, carried = self._run.scenario.near[board][link], NO_TICK
 
-        def ages_ms(turns: _Turns) -> Floats:
+        def ages_ms(iterations: _Turns) -> Floats:
             nonlocal carried
             # The trace has the newest frame that arrived; the receipt shows whether it was used.
             # The frames of a board that has left do not age into its successor's time.
-            present = self._present(other, turns)
-            newest = np.r_[carried, np.where(present, turns.newest_tick(link), NO_TICK)]
-            unused = self._unused[turns.tick - self._run.start_tick, board] >> link & 1
+            present = self._present(other, iterations)
+            newest = np.r_[carried, np.where(present, iterations.newest_tick(link), NO_TICK)]
+            unused = self._unused[iterations.tick - self._run.start_tick, board] >> link & 1
             updated = np.r_[True, (unused == 0) | (newest[1:] == NO_TICK)]
             in_use = newest[np.maximum.accumulate(np.arange(len(newest)) * updated)]
             carried = int(in_use[-1])
-            return self._ages_ms(turns.woke_ms[present], other, in_use[1:][present])
+            return self._ages_ms(iterations.woke_ms[present], other, in_use[1:][present])
 
         return ages_ms
 
@@ -301,10 +311,10 @@ class _TimingAnalysis:
         period, epochs = self._run.scenario.election.period_ticks, self.epochs
         number = latches.tick // period
         kept = (number >= epochs.start) & (number < epochs.stop)
-        found = np.full(len(epochs), np.nan)
-        took_ms = latches.sent_ms - number * period * self.tick_ms
-        found[number[kept] - epochs.start] = took_ms[kept]
-        return found
+        decisions_ms = np.full(len(epochs), np.nan)
+        elapsed_ms = latches.sent_ms - number * period * self.tick_ms
+        decisions_ms[number[kept] - epochs.start] = elapsed_ms[kept]
+        return decisions_ms
 
     def _stale_ticks(self, board: int) -> int:
         """Count the ticks in which a board's torque was too old to be applied."""
@@ -317,8 +327,8 @@ class _TimingAnalysis:
         return ticks if since is None else ticks + run.end_tick - since
 
 
-def _periods_ms(turns: _Turns) -> Floats:
+def _periods_ms(iterations: _Turns) -> Floats:
     """Return the intervals within an incarnation, without those of catch-up iterations."""
-    between_us = np.diff(turns["woke_us"].astype(np.float64))
-    kept: Floats = between_us[(between_us > 0.0) & (np.diff(turns["incarnation"]) == 0)]
+    between_us = np.diff(iterations["woke_us"].astype(np.float64))
+    kept: Floats = between_us[(between_us > 0.0) & (np.diff(iterations["incarnation"]) == 0)]
     return kept / US_PER_MS

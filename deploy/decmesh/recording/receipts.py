@@ -1,4 +1,4 @@
-"""Columns of a realtime run that show when each board answered, and from whom it had frames."""
+"""Realtime columns that show when each board responded and which neighbours it received from."""
 
 from collections.abc import Sequence
 

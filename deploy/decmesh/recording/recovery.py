@@ -10,13 +10,14 @@ from protocol.process.exit_codes import ExitCode
 
 ENDING = ".mcap"
 RECOVERED_ENDING = ".recovered.mcap"
-"""A damaged file is not written over."""
+"""Used for a damaged MCAP file, so that the original is not overwritten."""
 
 
 def places(path: Path, folder: Path | None = None) -> tuple[Path, Path]:
-    """What to recover, and where to: beside it, or into a folder, which is then a run's.
+    """Return the file to recover and the output file.
 
-    Raises `UnreadableError`, or `FailedError` if that folder is one already.
+    The output is placed beside the input, or in `folder`, which becomes a run folder. Raises
+    `UnreadableError`, or `FailedError` if `folder` already contains a recording.
     """
     spool = path / SPOOL
     source = spool if spool.exists() else recording_file(path)

@@ -1,8 +1,8 @@
-"""The scheduled commands that repeat what happened in a lockstep run.
+"""The scheduled commands that reproduce the events of a lockstep run.
 
 A board that exited becomes an `Unplug`, one that arrived by itself a `Plug`, and a `Plug` that
 failed is dropped. The plant applies one command per tick and schedules the end of each start-up
-itself, so the result is played through its agenda and compared with the recording.
+itself, so the result is run through its command queue and compared with the recording.
 """
 
 from collections.abc import Iterator, Sequence
@@ -49,18 +49,20 @@ def schedule_of(events: Sequence[tuple[int, Event]], scenario: Scenario, end_tic
     ]
     commands = [(max(tick, 0), command) for tick, command in _commands(events, scenario)]
     recorded = [(tick, event) for tick, event in events if _effect(event)]
-    found = [
-        (tick, event, why) for tick, event in events if (why := _unschedulable(event, scenario))
+    deviations = [
+        (tick, event, reason)
+        for tick, event in events
+        if (reason := _unschedulable(event, scenario))
     ]
-    for wanted, played in zip_longest(recorded, _played(commands, scenario, end_tick)):
-        if wanted is None or (wanted[0], _effect(wanted[1])) != played:
-            found.append((*(wanted or played), ONE_PER_TICK))
+    for expected, actual in zip_longest(recorded, _played(commands, scenario, end_tick)):
+        if expected is None or (expected[0], _effect(expected[1])) != actual:
+            deviations.append((*(expected or actual), ONE_PER_TICK))
             break
-    if not found:
+    if not deviations:
         return Schedule(commands, None)
-    tick, event, why = min(found, key=lambda entry: entry[0])
-    at_s, words = tick * scenario.run.tick_s, EventFormatter.of(scenario).event(event)
-    return Schedule(commands, f"not exact from {at_s:.10g} s ({words}): {why}")
+    tick, event, reason = min(deviations, key=lambda entry: entry[0])
+    at_s, text = tick * scenario.run.tick_s, EventFormatter.of(scenario).event(event)
+    return Schedule(commands, f"not exact from {at_s:.10g} s ({text}): {reason}")
 
 
 def _unschedulable(event: Event, scenario: Scenario) -> str | None:
@@ -78,10 +80,10 @@ def _commands(events: Sequence[tuple[int, Event]], scenario: Scenario) -> list[T
     commands: list[Timed] = []
     present, ready_ticks = set(scenario.built_in), dict[int, int]()
     for tick, group in groupby(events, key=lambda entry: entry[0]):
-        happened = [event for _, event in group]
-        admitted = {event.board for event in happened if isinstance(event, Admission)}
-        rejected = any(isinstance(event, ModuleRejection) for event in happened)
-        for event in happened:
+        tick_events = [event for _, event in group]
+        admitted = {event.board for event in tick_events if isinstance(event, Admission)}
+        rejected = any(isinstance(event, ModuleRejection) for event in tick_events)
+        for event in tick_events:
             if isinstance(event, Plug) and event.board not in present | admitted:
                 if wait := _start_up_ticks(scenario, event.board, tick):
                     ready_ticks.setdefault(event.board, tick + wait)
@@ -94,34 +96,36 @@ def _commands(events: Sequence[tuple[int, Event]], scenario: Scenario) -> list[T
                     ready_ticks.pop(event.board, None)
             elif isinstance(event, Admission | Departure | MidwayDeparture):
                 (present.add if isinstance(event, Admission) else present.discard)(event.board)
-                commands += ((tick, command) for command in _uncommanded(event, happened))
+                commands += ((tick, command) for command in _uncommanded(event, tick_events))
     return commands
 
 
 def _uncommanded(
     event: Admission | Departure | MidwayDeparture, same_tick: Sequence[Event]
 ) -> Iterator[Command]:
-    """Yield the command for a board that came or went without one."""
+    """Yield the command for a board that joined or left without one."""
     if not isinstance(event, Admission):
         if Unplug(event.board) not in same_tick:
             yield Unplug(event.board)
     elif all(
-        one.board != event.board for one in same_tick if isinstance(one, Plug | Ready | Attach)
+        other.board != event.board
+        for other in same_tick
+        if isinstance(other, Plug | Ready | Attach)
     ):
         yield Plug(event.board)
 
 
 def _start_up_ticks(scenario: Scenario, board: int, tick: int) -> int:
-    run, sheet = scenario.run, scenario.boards[board].clock
-    return Clock(sheet, seed=run.seed, board=board, tick_s=run.tick_s).start_up_ticks(tick)
+    run, spec = scenario.run, scenario.boards[board].clock
+    return Clock(spec, seed=run.seed, board=board, tick_s=run.tick_s).start_up_ticks(tick)
 
 
 def _bring_forward(commands: list[Timed], ready_tick: int) -> None:
-    """Make the commands that delayed the end of a start-up due with it, so that they precede it."""
-    for place in reversed(range(len(commands))):
-        if commands[place][0] <= ready_tick:
+    """Move the commands that delayed the end of a start-up to its due tick, so they precede it."""
+    for index in reversed(range(len(commands))):
+        if commands[index][0] <= ready_tick:
             return
-        commands[place] = ready_tick, commands[place][1]
+        commands[index] = ready_tick, commands[index][1]
 
 
 def _effect(event: Event) -> Event | None:
@@ -139,10 +143,10 @@ def _played(
     commands: list[Timed], scenario: Scenario, end_tick: int
 ) -> Iterator[tuple[int, Event]]:
     """Yield the effects of a schedule as the plant would apply it."""
-    agenda = CommandQueue(list(commands))
-    start_up, present = StartUp(plant_config(scenario), agenda), set(scenario.built_in)
+    queue = CommandQueue(list(commands))
+    start_up, present = StartUp(plant_config(scenario), queue), set(scenario.built_in)
     for tick in range(end_tick):
-        if (command := agenda.due(tick)) is None:
+        if (command := queue.due(tick)) is None:
             continue
         if not isinstance(command, Plugging | Ready | Attach):
             yield tick, command

@@ -28,7 +28,8 @@ INVALID = (
 )
 """The exceptions that invalid content can cause."""
 MARGIN_TICKS = 500
-"""Read on both sides of a time range, because a report or trace covers several ticks."""
+"""Extra ticks read on both sides of a time range, because a report or trace covers several ticks.
+"""
 
 
 class RecordSource:
@@ -69,8 +70,10 @@ class RecordSource:
                 yield from _validated(chunked(read_parts(self._origin, upgrade_records)), 0)
             else:
                 span_ns = self._span_ns(ticks)
-                found = read_batches(self.mcap, skipped=skipped, span_ns=span_ns, whole=self._whole)
-                yield from _validated(decode_chunks(found), ticks.start)
+                batches = read_batches(
+                    self.mcap, skipped=skipped, span_ns=span_ns, whole=self._whole
+                )
+                yield from _validated(decode_chunks(batches), ticks.start)
 
     @contextmanager
     def validating(self) -> Iterator[None]:
@@ -139,11 +142,11 @@ def _check_facts(facts: dict[str, Any]) -> None:
 
 
 def _check_traces(chunk: RecordChunk) -> None:
-    near = chunk.records.scenario.near
+    adjacency = chunk.records.scenario.near
     for board, frame in chunk.traces:
-        if not 0 <= board < len(near):
+        if not 0 <= board < len(adjacency):
             raise ValueError(f"invalid trace: there is no board {board}")
         if isinstance(frame, HeardFrame):
             decode(LinkFrame, frame.frame)
-        elif len(frame.lived[0].taken) != (links := len(near[board])):
+        elif len(frame.lived[0].taken) != (links := len(adjacency[board])):
             raise ValueError(f"invalid trace: expected {links} neighbour entries per iteration")

@@ -1,4 +1,4 @@
-"""How the support moved in a run: nobody records it, for it follows from the commands."""
+"""The motion of the support, recomputed from the commands because a spool does not store it."""
 
 from collections import deque
 from collections.abc import Sequence
@@ -37,12 +37,12 @@ def support_motion(
     platform, values = Platform(tick_s, arithmetic), attrgetter(*SupportState._fields)
 
     def states(rows: slice) -> Floats:
-        found = np.zeros((rows.stop - rows.start, len(SupportState._fields)))
+        block = np.zeros((rows.stop - rows.start, len(SupportState._fields)))
         for row, tick in enumerate(range(start_tick + rows.start, start_tick + rows.stop)):
             while commands and commands[0][0] < tick:  # A command takes effect in the next tick.
                 platform.begin(*commands.popleft())
             if platform.moves:
-                found[row] = values(platform.at(tick))
-        return found
+                block[row] = values(platform.at(tick))
+        return block
 
     return blockwise(ticks + 1, states)

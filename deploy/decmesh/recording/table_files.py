@@ -1,4 +1,4 @@
-"""Writes tables as CSV, NumPy npz or Parquet, block by block. Numbers keep every bit."""
+"""Block-wise, lossless writing of tables as CSV, NumPy npz or Parquet."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain

@@ -9,7 +9,7 @@ from protocol.wire.frames import TICK_MAX
 
 ALL_TICKS = range(TICK_MAX)
 EXCERPT = "excerpt"
-"""The ending of a time range that stops before the run does."""
+"""The termination reason of a time range that ends before the run does."""
 
 
 class TimeRange(NamedTuple):

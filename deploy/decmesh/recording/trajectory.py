@@ -165,7 +165,7 @@ class Trajectory:
         return self.foot[:, FootState._fields.index(name)]
 
     def _in_space(self, joints: Floats) -> Floats:
-        """Of each link, the sum over the joints below it, (T + 1, N)."""
+        """Sum a joint quantity over the joints below each segment, (T + 1, N)."""
         return np.stack(self.scenario.structure.in_space([*joints.T]), axis=1)
 
     @property
@@ -175,7 +175,7 @@ class Trajectory:
 
     @property
     def state_sha256(self) -> str:
-        """Digest of the motion: per tick angles, rates, torques; then the last state (S20)."""
+        """Hash of the angles, rates and torques of each tick, then of the final state (S20)."""
         digest = hashlib.sha256()
         for part in self.blocks():
             ticks = np.hstack([part.angles_rad[:-1], part.rates_rad_s[:-1], part.torques_nm])
@@ -212,7 +212,7 @@ class TrajectoryBuilder:
         """The final state. Without an outcome it is that at the start of the last known tick."""
 
     def add(self, chunk: RecordChunk) -> None:
-        """Take the next chunk. Raises ValueError or `ProtocolError` for an invalid frame."""
+        """Process the next chunk. Raises ValueError or `ProtocolError` for an invalid frame."""
         records, first, stop = chunk.records, self._ticks.start, self._ticks.stop
         self._events += [entry for entry in chunk.events if entry[0] < stop]
         self._mcu.add(chunk)
@@ -224,10 +224,10 @@ class TrajectoryBuilder:
         rows = chunk.rows(first, stop + 1)
         if ticks := records.ticks[rows]:
             self._append(ticks, chunk.answers[rows])
-        if known := records.ticks[: rows.stop]:
+        if so_far := records.ticks[: rows.stop]:
             opened_ns = [walls.opened_ns for walls in records.walls[rows] if walls] or [0]
             self._opened_ns = self._opened_ns or opened_ns[0]
-            last, wall_s = known[-1], max(0, opened_ns[-1] - self._opened_ns) / 1e9
+            last, wall_s = so_far[-1], max(0, opened_ns[-1] - self._opened_ns) / 1e9
             ending = EXCERPT if last.tick == stop else CUT_OFF
             state = last.angles_rad, last.rates_rad_s
             self.end = Outcome(last.tick, *state, ending, wall_s, foot=last.foot)
@@ -295,7 +295,7 @@ def frame_columns(
         raise ValueError(f"candidate {candidate} is not a board of this robot")
     if "estimate" in sources:
         values["estimate"] = tuple(
-            one.estimate if one.tolerance >= 0.0 else np.nan for one in chain(*answers)
+            frame.estimate if frame.tolerance >= 0.0 else np.nan for frame in chain(*answers)
         )
     return {name: np.reshape(values[field], (len(answers), -1)) for name, field in sources.items()}
 
@@ -326,7 +326,7 @@ def simulated(scenario: Scenario) -> Trajectory:
     return trajectory(scenario, *run_twin(scenario, reports), reports)
 
 
-def spans(true: NDArray[np.bool_]) -> Iterator[tuple[int, int]]:
-    """Find where a condition holds of ticks, (T,): from each first tick to each last and one."""
-    edges = np.flatnonzero(np.diff(true.astype(np.int8), prepend=0, append=0))
+def spans(flags: NDArray[np.bool_]) -> Iterator[tuple[int, int]]:
+    """Yield the first row and the exclusive end of each run of true values in `flags`, (T,)."""
+    edges = np.flatnonzero(np.diff(flags.astype(np.int8), prepend=0, append=0))
     yield from zip(edges[::2].tolist(), edges[1::2].tolist(), strict=True)

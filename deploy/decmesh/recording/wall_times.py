@@ -26,14 +26,16 @@ class WallTimeBuilder:
         self._links = max(map(len, scenario.near))
         self._known_tick = 0
         self.plant = ColumnBuffer(np.int64, 2 + boards)
-        """Opened, closed, and the arrival of each torque."""
+        """Per tick: the times of opening and closing, and the arrival of each torque."""
         self.boards = ColumnBuffer(np.int64, boards, 3 + self._links)
-        """Observed, computed, sent, and the arrival of each neighbour's previous frame."""
+        """Per tick and board: the times at which it had observed, computed and sent, and the
+        arrival of each neighbour's previous frame.
+        """
         self.latest: dict[tuple[int, int], Timing] = {}
         """The last report of each board and incarnation."""
 
     def add(self, chunk: RecordChunk) -> None:
-        """Take the next chunk."""
+        """Process the next chunk."""
         records, first, stop = chunk.records, self._ticks.start, self._ticks.stop
         timed = {
             record.tick - first: (walls.opened_ns, walls.closed_ns, *walls.answered_ns)
@@ -57,13 +59,13 @@ class WallTimeBuilder:
 
 
 def _of_links(entry: TickTiming, links: int) -> list[int]:
-    """The times of a tick, with arrivals of so many links, however many a board told of."""
-    *told, arrived = entry
-    return [*told, *arrived[:links], *[NOT_HEARD] * (links - len(arrived))]
+    """Return the times of a tick, with its arrival times cut or padded to `links` entries."""
+    *times, arrived = entry
+    return [*times, *arrived[:links], *[NOT_HEARD] * (links - len(arrived))]
 
 
 def clocks_shared(facts: dict[str, Any], latest: Mapping[tuple[int, int], Timing]) -> bool:
-    """Whether all processes of a run said that they read one clock."""
+    """Return whether all processes of a run reported the same clock."""
     clocks = {facts.get("clock", 0), *(timing.clock for timing in latest.values())}
     return bool(latest) and len(clocks) == 1 and 0 not in clocks
 
@@ -71,16 +73,17 @@ def clocks_shared(facts: dict[str, Any], latest: Mapping[tuple[int, int], Timing
 def efforts(
     joints: Sequence[str], facts: dict[str, Any], latest: Mapping[tuple[int, int], Timing]
 ) -> dict[str, tuple[float, float]]:
-    """CPU seconds and peak memory in MB of each process, by "plant" or "twin", or its joint.
+    """Return the CPU seconds and peak memory in MB of each process.
 
-    Of a joint that had several boards, one after the other: seconds of all, memory of the largest.
+    The keys are "plant" or "twin", and the joint names. A joint with several successive boards gets
+    their total time and their largest peak.
     """
-    found: dict[str, tuple[float, float]] = {}
+    usage: dict[str, tuple[float, float]] = {}
     if "cpu_s" in facts:
         name = TWIN if facts.get("mode") == TWIN else PLANT
-        found[name] = (facts["cpu_s"], facts["memory_kb"] / KB_PER_MB)
+        usage[name] = (facts["cpu_s"], facts["memory_kb"] / KB_PER_MB)
     for (board, _), timing in sorted(latest.items(), key=lambda entry: entry[0]):
-        cpu_s, memory_mb = found.get(joints[board], (0.0, 0.0))
+        cpu_s, memory_mb = usage.get(joints[board], (0.0, 0.0))
         seconds, megabytes = timing.cpu_us / 1e6, timing.memory_kb / KB_PER_MB
-        found[joints[board]] = (cpu_s + seconds, max(memory_mb, megabytes))
-    return found
+        usage[joints[board]] = (cpu_s + seconds, max(memory_mb, megabytes))
+    return usage

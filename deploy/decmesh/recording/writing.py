@@ -1,4 +1,4 @@
-"""Chunks to `run.mcap`. The file holds everything that the spool held and appears atomically.
+"""Atomic writing of chunks to `run.mcap`, which holds everything that the spool held.
 
 The metadata precede the messages but depend on the whole run, so the caller first reads the source
 into a `Recording`; writing is the second pass.
@@ -80,7 +80,6 @@ def description(recording: Recording) -> dict[str, str]:
 
 
 def _describe(writer: MessageWriter, recording: Recording) -> None:
-    """Write the metadata."""
     encode = msgspec.json.encode
     writer.add_metadata(METADATA, {**description(recording), "version": RELEASE})
     facts = {k: v if isinstance(v, str) else encode(v).decode() for k, v in recording.facts.items()}
@@ -152,9 +151,13 @@ def _moments(
         per_tick = *messages.of_ticks(chunk, frames), *_derived(chunk, recording, viewers)
         yield from _by_tick(per_tick)
         for topic, logged_at, data in messages.after_ticks(chunk, ticks[-1]):
-            yield from ((tick, [(topic, one)]) for tick, one in zip(logged_at, data, strict=True))
+            yield from (
+                (tick, [(topic, message)]) for tick, message in zip(logged_at, data, strict=True)
+            )
         if outcome:
-            yield from _by_tick([single(on, outcome.tick, log) for on, log in viewers.end(outcome)])
+            yield from _by_tick(
+                [single(topic, outcome.tick, log) for topic, log in viewers.end(outcome)]
+            )
         release_pages()
         on_tick(ticks[-1])
 
@@ -174,10 +177,10 @@ def _derived(chunk: RecordChunk, recording: Recording, viewers: Showing) -> Iter
             yield single(topic, election.tick, body)
 
 
-def _by_tick(every: Iterable[Series]) -> Moments:
+def _by_tick(all_series: Iterable[Series]) -> Moments:
     """Merge series by tick; within a tick they keep their order."""
     moments = defaultdict(list)
-    for topic, ticks, data in every:
+    for topic, ticks, data in all_series:
         for tick, message in zip(ticks, data, strict=True):
             moments[tick].append((topic, message))
     return iter(sorted(moments.items()))

@@ -1,4 +1,4 @@
-"""Recordings as somebody might make them who wishes no good, from a genuine one."""
+"""Builders of malformed and malicious recordings, derived from a valid one."""
 
 import json
 import struct
@@ -29,7 +29,7 @@ def record(opcode: int, content: bytes, length: int | None = None) -> bytes:
 
 
 def chunk(packed: bytes, size: int) -> bytes:
-    """A chunk that says that it unpacks to this size."""
+    """Return a chunk record that declares the given uncompressed size."""
     head = struct.pack("<QQQI", 0, 0, size, 0) + struct.pack("<I", 4) + b"zstd"
     return record(Opcode.CHUNK, head + struct.pack("<Q", len(packed)) + packed)
 
@@ -37,14 +37,14 @@ def chunk(packed: bytes, size: int) -> bytes:
 @cache
 @cache
 def bomb(size: int) -> bytes:
-    """Zeros, packed without ever being all there."""
-    packing = ZstdCompressor().compressobj(size=size)
+    """Compress `size` zero bytes without holding them all in memory."""
+    compressor = ZstdCompressor().compressobj(size=size)
     block = bytes(1 << 20)
-    return b"".join(packing.compress(block) for _ in range(size >> 20)) + packing.flush()
+    return b"".join(compressor.compress(block) for _ in range(size >> 20)) + compressor.flush()
 
 
 def containers(genuine: bytes) -> Iterator[tuple[str, bytes]]:
-    """Files whose own structure lies."""
+    """Yield MCAP files whose declared lengths are false or excessive."""
     assert genuine.startswith(MCAP_MAGIC)
     start, rest = genuine[: len(MCAP_MAGIC)], genuine[len(MCAP_MAGIC) :]
     for name, length in (("4 GiB", 4 * GIB), ("2^62", 1 << 62), ("2^64", (1 << 64) - 1)):
@@ -55,24 +55,24 @@ def containers(genuine: bytes) -> Iterator[tuple[str, bytes]]:
     yield "a map of 4 GiB", start + record(Opcode.METADATA, struct.pack("<I", 0) + texts) + rest
     for size in (GIB, 8 * GIB):
         yield f"a bomb of {size}", start + chunk(bomb(size), size) + rest
-        yield f"a bomb of {size} that says less", start + chunk(bomb(size), 1000) + rest
+        yield f"a bomb of {size} that declares less", start + chunk(bomb(size), 1000) + rest
     small = ZstdCompressor().compress(b"x")
-    yield "a chunk that says 2^62", start + chunk(small, 1 << 62) + rest
+    yield "a chunk that declares 2^62", start + chunk(small, 1 << 62) + rest
     unsized = ZstdCompressor(write_content_size=False).compress(b"x")
-    yield "a chunk that says 2^62 alone", start + chunk(unsized, 1 << 62) + rest
+    yield "a chunk that declares 2^62 only in its header", start + chunk(unsized, 1 << 62) + rest
 
 
 def scenarios() -> Iterator[tuple[str, Change]]:
-    """Resolved scenarios that no file of ours becomes."""
+    """Yield changes that make a resolved scenario invalid."""
 
     def setting(path: str, value: Any) -> tuple[str, Change]:
         *parents, last = path.split(".")
 
         def change(tables: Tables) -> None:
-            place: Any = tables
+            node: Any = tables
             for key in parents:
-                place = place[int(key) if isinstance(place, list) else key]
-            place[last] = value
+                node = node[int(key) if isinstance(node, list) else key]
+            node[last] = value
 
         return f"{path} = {value!r}", change
 
@@ -106,11 +106,11 @@ def scenarios() -> Iterator[tuple[str, Change]]:
 
 DEEP = "[" * 200_000 + "]" * 200_000
 ABYSS = "lists in lists in lists"
-"""In place of them in a body."""
+"""Placeholder in a message body, which `rewritten` replaces with `DEEP`."""
 
 
 def rewritten(source: Path, target: Path, change: Callable[[str, Tables], None]) -> None:
-    """The same messages, but for what is changed in bodies, each of a schema of this name."""
+    """Copy an MCAP file, calling `change` with the schema name and body of each message."""
     with source.open("rb") as old, target.open("wb") as new:
         reader = make_reader(old)
         writer = Writer(new, compression=CompressionType.NONE)
@@ -131,7 +131,7 @@ def rewritten(source: Path, target: Path, change: Callable[[str, Tables], None])
 
 
 def in_scenario(change: Change) -> Callable[[str, Tables], None]:
-    """Change the resolved scenario of a file."""
+    """Return a change for `rewritten` that applies to the resolved scenario."""
 
     def changed(_kind: str, body: Tables) -> None:
         if "resolved" in body:
@@ -141,7 +141,7 @@ def in_scenario(change: Change) -> Callable[[str, Tables], None]:
 
 
 def nested(field: str | None) -> Callable[[str, Tables], None]:
-    """Lists in lists in lists, in a field, or in a field of every tick."""
+    """Return a change that nests lists deeply in `field`, or in each message that has a tick."""
 
     def changed(_kind: str, body: Tables) -> None:
         if field is None and "tick" in body:
@@ -153,7 +153,7 @@ def nested(field: str | None) -> Callable[[str, Tables], None]:
 
 
 def spools(resolved: bytes, tables: Tables) -> Iterator[tuple[str, list[bytes]]]:
-    """Records of spools, from the resolved scenario of a genuine one."""
+    """Yield the records of malformed spools, based on the resolved scenario of a valid one."""
     first = packb((SCENARIO, resolved, VERSION))
     for size in (0xFFFFFFFF, 0x7FFFFFFF, 50_000_000):
         head = size.to_bytes(4, "big")
@@ -165,8 +165,8 @@ def spools(resolved: bytes, tables: Tables) -> Iterator[tuple[str, list[bytes]]]
     yield "long lists in lists", [first, b"\xdc\xff\xff" * 1000]
     yield "facts nested deep", [first, packb((FACTS, DEEP))]
     yield "a scenario nested deep", [packb((SCENARIO, DEEP.encode(), VERSION))]
-    yield "a tick of nothing", [first, packb((TICK,))]
-    yield "an outcome of nothing", [first, packb((OUTCOME, 1))]
+    yield "an empty tick", [first, packb((TICK,))]
+    yield "an empty outcome", [first, packb((OUTCOME, 1))]
     yield "another kind", [first, packb((77, 1)), packb(7), packb([])]
     for name, change in scenarios():
         changed = json.loads(json.dumps(tables))
@@ -177,6 +177,6 @@ def spools(resolved: bytes, tables: Tables) -> Iterator[tuple[str, list[bytes]]]
 
 def write_spool(path: Path, records: list[bytes]) -> None:
     writer = ChunkWriter(path, chunk_bytes=1 << 18)
-    for one in records:
-        writer.put(one)
+    for entry in records:
+        writer.put(entry)
     writer.close()

@@ -1,4 +1,4 @@
-"""Arrays of a recording stand at the ticks that they are of."""
+"""The arrays of a recording hold each value at the row of its tick."""
 
 from functools import cache
 
@@ -21,83 +21,92 @@ def storm() -> Recording:
 
 @pytest.mark.slow
 def test_the_trajectory_is_that_of_the_records() -> None:
-    of = spool("storm")
-    assert of.outcome is not None
-    expected = trajectory(of.scenario, of.ticks, of.outcome)
+    records = spool("storm")
+    assert records.outcome is not None
+    expected = trajectory(records.scenario, records.ticks, records.outcome)
     assert storm().trajectory.state_sha256 == expected.state_sha256
     assert storm().trajectory.ticks == 500
 
 
-def test_wall_times_stand_at_their_ticks() -> None:
-    """`timed` has told when: each thing some fixed time after the tick was opened."""
-    found, of = storm(), spool("storm")
+def test_wall_times_are_stored_at_their_ticks() -> None:
+    """`timed` places each timestamp at a fixed offset from the opening of its tick."""
+    recording, records = storm(), spool("storm")
     opened = np.array([opened_ns(tick) for tick in range(500)])
-    assert np.array_equal(found.opened_ns, opened)
-    assert np.array_equal(found.closed_ns, opened + 600_000)
-    answered = np.array([[bool(answer) for answer in r.answers] for r in of.ticks[10:]])
-    assert np.array_equal(found.answered_ns > 0, answered)
-    assert np.array_equal(found.taken_up_ns, opened[:, None] + [100_000] * 3)
-    assert np.array_equal(found.decided_ns, opened[:, None] + [200_000] * 3)
-    assert np.array_equal(found.said_ns, opened[:, None] + [300_000] * 3)
+    assert np.array_equal(recording.opened_ns, opened)
+    assert np.array_equal(recording.closed_ns, opened + 600_000)
+    answered = np.array([[bool(answer) for answer in r.answers] for r in records.ticks[10:]])
+    assert np.array_equal(recording.answered_ns > 0, answered)
+    assert np.array_equal(recording.taken_up_ns, opened[:, None] + [100_000] * 3)
+    assert np.array_equal(recording.decided_ns, opened[:, None] + [200_000] * 3)
+    assert np.array_equal(recording.said_ns, opened[:, None] + [300_000] * 3)
 
 
-def test_a_frame_arrives_in_the_tick_after_it_was_said_and_stands_where_it_was_said() -> None:
-    """The first neighbour's frame of the tick before was here 10 us after the tick began."""
-    found = storm()
+def test_arrival_times_are_indexed_by_the_sending_tick() -> None:
+    """The first neighbour's frame arrives 10 us after the start of the next tick."""
+    recording = storm()
     for sender, receiver in [(1, 0), (0, 1), (1, 2)]:
-        frames = found.links[sender, receiver]
-        assert np.array_equal(frames.sent_ns, found.decided_ns[:, sender])
-        assert np.array_equal(frames.arrived_ns[:-1], found.opened_ns[1:] + 10_000)
+        frames = recording.links[sender, receiver]
+        assert np.array_equal(frames.sent_ns, recording.decided_ns[:, sender])
+        assert np.array_equal(frames.arrived_ns[:-1], recording.opened_ns[1:] + 10_000)
         assert frames.arrived_ns[-1] == 0
-    assert not found.links[2, 1].arrived_ns.any(), "of the knee's second neighbour nothing is told"
+    assert not recording.links[2, 1].arrived_ns.any(), (
+        "only the first neighbour's arrivals are reported"
+    )
 
 
-def test_what_boards_did_not_get_to_tell_is_not_known() -> None:
-    of = timed(spool())
-    found = read_back(of._replace(reports=[t for t in of.timings if t[0] != 1 or t[1].tick < 50]))
-    known = (found.said_ns[:, 1] > 0).tolist()
-    last = known.index(False)
+def test_times_without_a_report_are_zero() -> None:
+    records = timed(spool())
+    recording = read_back(
+        records._replace(reports=[t for t in records.timings if t[0] != 1 or t[1].tick < 50])
+    )
+    reported = (recording.said_ns[:, 1] > 0).tolist()
+    last = reported.index(False)
     assert 40 < last < 70
-    assert not any(known[last:])
-    assert found.said_ns[:, [0, 2]].all()
+    assert not any(reported[last:])
+    assert recording.said_ns[:, [0, 2]].all()
 
 
-def test_times_of_ticks_that_the_run_did_not_have_do_no_harm() -> None:
-    """A board of another's making may tell what it likes."""
-    odd = [
+def test_times_of_ticks_outside_the_run_are_ignored() -> None:
+    """An external board may report any tick."""
+    timings = [
         Timing(1, 1, tick, 2**62, 7, 0, 0, (TickTiming(0, 2**62, 5, (-1, 2**62)),) * 40)
         for tick in (-(2**31), -5, 280, 2**31 - 1)
     ]
-    of = timed(spool())
-    found = read_back(of._replace(reports=[(0, one) for one in odd]))
-    assert np.flatnonzero(found.taken_up_ns[:, 0]).tolist() == [*range(35), *range(280, 300)]
+    records = timed(spool())
+    recording = read_back(records._replace(reports=[(0, timing) for timing in timings]))
+    assert np.flatnonzero(recording.taken_up_ns[:, 0]).tolist() == [*range(35), *range(280, 300)]
 
 
 @pytest.mark.slow
-def test_the_twin_has_no_times_but_fates() -> None:
-    found = read_back(spool("storm"))
-    for times in (found.opened_ns, found.answered_ns, found.closed_ns, found.said_ns):
+def test_in_process_run_has_delivery_statuses_but_no_wall_times() -> None:
+    recording = read_back(spool("storm"))
+    for times in (
+        recording.opened_ns,
+        recording.answered_ns,
+        recording.closed_ns,
+        recording.said_ns,
+    ):
         assert not times.any()
-    assert not found.clocks_shared
-    assert found.processes == {}
-    for link, frames in found.links.items():
+    assert not recording.clocks_shared
+    assert recording.processes == {}
+    for link, frames in recording.links.items():
         assert np.array_equal(frames.fate, storm().links[link].fate)
 
 
-def test_links_know_fates_sizes_and_refusals() -> None:
-    found = read_back(bad_link(corrupt=0.5))
-    frames = found.links[1, 2]
+def test_link_history_has_statuses_sizes_and_rejections() -> None:
+    recording = read_back(bad_link(corrupt=0.5))
+    frames = recording.links[1, 2]
     assert set(frames.fate.tolist()) == {
         DeliveryStatus.HEARD,
         DeliveryStatus.CORRUPT,
         DeliveryStatus.PENDING,
     }
-    heard = frames.fate == DeliveryStatus.HEARD
-    assert np.array_equal(frames.heard_tick, np.where(heard, np.arange(300) + 1, NOT_HEARD))
+    consumed = frames.fate == DeliveryStatus.HEARD
+    assert np.array_equal(frames.heard_tick, np.where(consumed, np.arange(300) + 1, NOT_HEARD))
     assert frames.refused == {"corrupt": int((frames.fate == DeliveryStatus.CORRUPT).sum())}
     assert frames.sent.all()
     assert 140 * 300 < frames.bytes_sent < 160 * 300
-    assert set(found.links) == {(a, b) for a in range(3) for b in in_line(3).near[a]}
+    assert set(recording.links) == {(a, b) for a in range(3) for b in in_line(3).near[a]}
 
 
 @pytest.mark.slow
@@ -109,25 +118,25 @@ def test_a_joint_without_a_board_sends_nothing() -> None:
 
 
 @pytest.mark.slow
-def test_efforts_are_of_each_process() -> None:
-    """Of a joint that had two boards: seconds of both, memory of the larger."""
-    of = timed(spool())
-    found = read_back(of)
-    assert found.clocks_shared
-    assert found.processes["plant"] == (FACTS["cpu_s"], 2.0)
-    assert found.processes["hip"] == (0.314, 30_722 / 1024)
-    second = of.timings[-1][1]._replace(incarnation=2, cpu_us=1_000_000, memory_kb=1024)
-    again = read_back(of._replace(reports=[*of.timings, (2, second)]))
+def test_resource_usage_is_reported_per_process() -> None:
+    """A joint with two successive boards has their total time and the larger peak memory."""
+    records = timed(spool())
+    recording = read_back(records)
+    assert recording.clocks_shared
+    assert recording.processes["plant"] == (FACTS["cpu_s"], 2.0)
+    assert recording.processes["hip"] == (0.314, 30_722 / 1024)
+    second = records.timings[-1][1]._replace(incarnation=2, cpu_us=1_000_000, memory_kb=1024)
+    again = read_back(records._replace(reports=[*records.timings, (2, second)]))
     assert again.processes["hip"] == (1.314, 30_722 / 1024)
     twin = read_back(spool()._replace(facts={"mode": "twin", "cpu_s": 2.0, "memory_kb": 1024}))
     assert twin.processes == {"twin": (2.0, 1.0)}
 
 
 @pytest.mark.slow
-def test_clocks_are_shared_when_all_are_one_and_known() -> None:
-    of = timed(spool())
-    board, last = of.timings[-1]
+def test_clocks_are_shared_only_if_all_are_known_and_equal() -> None:
+    records = timed(spool())
+    board, last = records.timings[-1]
     for clock in (0, 8):
         other = (board, last._replace(clock=clock))
-        assert not read_back(of._replace(reports=[*of.timings[:-1], other])).clocks_shared
-    assert not read_back(of._replace(facts={**FACTS, "clock": 0})).clocks_shared
+        assert not read_back(records._replace(reports=[*records.timings[:-1], other])).clocks_shared
+    assert not read_back(records._replace(facts={**FACTS, "clock": 0})).clocks_shared

@@ -66,22 +66,26 @@ def random_stimulus(rng):
 
 
 def random_command(rng, scenario):
-    board, some = rng.randrange(3), rng.random()
+    board, fraction = rng.randrange(3), rng.random()
     pairs = rng.choice([(), ((0, 1),), ((2, 1), (1, 2)), ((0, 1), (2, 1))])
-    changes = rng.choice([{"cut": 1.0}, {"loss": some, "delay_ticks": 2.0}, {"corrupt": some}])
-    fault = rng.choice([("stuck", 0.0), ("slow", 3.0), ("intermittent", some), ("ok", 0.0)])
+    changes = rng.choice(
+        [{"cut": 1.0}, {"loss": fraction, "delay_ticks": 2.0}, {"corrupt": fraction}]
+    )
+    fault = rng.choice([("stuck", 0.0), ("slow", 3.0), ("intermittent", fraction), ("ok", 0.0)])
     choices = [
         *[events.LinkChange(pairs, changes), events.Unplug(board), events.Plug(board)] * 2,
         events.LinkRepair(pairs),
-        events.Push(board, 20.0 * some, rng.randint(1, 30)),
-        events.Wrench(board, some, 5.0, 0.0, some, random_stimulus(rng)),
-        events.Wrench(board, 0.1, some, 0.0, 0.0, stimuli.AbsolutePoints(0.01, (3.0, 1.0, 2.0))),
-        events.Tilt(0.01 * some, random_stimulus(rng)),
-        events.Translation(0.01 * some, random_stimulus(rng)),
-        events.ReferenceChange(board, 0.1 * some),
+        events.Push(board, 20.0 * fraction, rng.randint(1, 30)),
+        events.Wrench(board, fraction, 5.0, 0.0, fraction, random_stimulus(rng)),
+        events.Wrench(
+            board, 0.1, fraction, 0.0, 0.0, stimuli.AbsolutePoints(0.01, (3.0, 1.0, 2.0))
+        ),
+        events.Tilt(0.01 * fraction, random_stimulus(rng)),
+        events.Translation(0.01 * fraction, random_stimulus(rng)),
+        events.ReferenceChange(board, 0.1 * fraction),
         events.SensorFault(board, "encoder", *fault, rng.choice([0, 9])),
-        Load(board, rng.choice([-some, some]), 0.25, 0.0),
-        Swap(board, 10.0 + some, 0.5, 0.25, 0.2),
+        Load(board, rng.choice([-fraction, fraction]), 0.25, 0.0),
+        Swap(board, 10.0 + fraction, 0.5, 0.25, 0.2),
     ]
     for socket in scenario.sockets:
         choices += [Attach(socket, read_module("head", 1.0)), events.Unplug(socket)] * 3
@@ -154,7 +158,7 @@ def test_a_board_that_dies_between_ticks_and_returns_by_itself(tmp_path):
     assert motion_of(saved, tmp_path) == saved.state_sha256
 
 
-def test_a_death_in_the_tick_of_a_command_is_named(tmp_path):
+def test_a_death_in_the_tick_of_a_command_is_reported_as_a_deviation(tmp_path):
     robot = decmesh.Robot("paper")
     robot.step(20)
     twin_of(robot).remove(1, "died")
@@ -164,7 +168,7 @@ def test_a_death_in_the_tick_of_a_command_is_named(tmp_path):
     assert "0.02 s" in deviation
 
 
-def test_a_death_in_the_middle_of_a_tick_is_named(tmp_path, monkeypatch):
+def test_a_death_in_the_middle_of_a_tick_is_reported_as_a_deviation(tmp_path, monkeypatch):
     robot = decmesh.Robot("paper", set={"unattended.how": "braked"})
     robot.step(20)
     twin = twin_of(robot)
@@ -221,11 +225,11 @@ def test_recordings_of_earlier_releases(release):
 
 
 def test_the_command_reports_another_motion_and_overwrites_nothing(tmp_path):
-    words = "save", str(RELEASES / "02fa7b8" / "motor-lag"), "--out", "old.toml"
-    done = commands.decmesh(*words, cwd=tmp_path)
+    argv = "save", str(RELEASES / "02fa7b8" / "motor-lag"), "--out", "old.toml"
+    done = commands.decmesh(*argv, cwd=tmp_path)
     assert (done.returncode, "motor lag" in done.stderr) == (ExitCode.FAILED, True)
     (tmp_path / "old.toml").write_text("mine")
-    assert commands.decmesh(*words, cwd=tmp_path).returncode == ExitCode.NO_OUTPUT
+    assert commands.decmesh(*argv, cwd=tmp_path).returncode == ExitCode.NO_OUTPUT
     assert [path.read_text() for path in tmp_path.iterdir()] == ["mine"]
 
 

@@ -1,4 +1,4 @@
-"""A recording in which somebody has written anything at all: an answer or a line, no traceback."""
+"""A recording with arbitrary invalid values gives a result or a one-line error, no traceback."""
 
 import json
 from pathlib import Path
@@ -35,27 +35,29 @@ JUNK: tuple[Any, ...] = (
     "1",
 )
 REPORTED = 2
-"""So many spoiled files are reported as well: drawing takes a second."""
+"""Number of corrupted files that also get a report, which takes a second to draw."""
 
 
-def spoil(chance: Random, where: Any) -> None:
-    """Put junk in place of one value, somewhere in an object or list; or leave a name out."""
-    key = chance.choice(list(where) if isinstance(where, dict) else range(len(where)))
-    value = where[key]
-    if isinstance(value, dict | list) and value and chance.random() < 0.7:
-        spoil(chance, value)
-    elif isinstance(where, dict) and chance.random() < 0.1:
-        del where[key]
+def spoil(rng: Random, node: Any) -> None:
+    """Replace one value within an object or list with junk, or delete one key."""
+    key = rng.choice(list(node) if isinstance(node, dict) else range(len(node)))
+    value = node[key]
+    if isinstance(value, dict | list) and value and rng.random() < 0.7:
+        spoil(rng, value)
+    elif isinstance(node, dict) and rng.random() < 0.1:
+        del node[key]
     else:
-        where[key] = chance.choice(JUNK)
+        node[key] = rng.choice(JUNK)
 
 
-def spoiled(chance: Random, source: Path, target: Path) -> None:
+def spoiled(rng: Random, source: Path, target: Path) -> None:
     with source.open("rb") as old, target.open("wb") as new:
         reader, writer = make_reader(old), Writer(new)
         messages = list(reader.iter_messages(log_time_order=False))
-        topic = chance.choice(sorted({channel.topic for _, channel, _ in messages}))
-        which = chance.choice([i for i, found in enumerate(messages) if found[1].topic == topic])
+        topic = rng.choice(sorted({channel.topic for _, channel, _ in messages}))
+        target_index = rng.choice(
+            [i for i, entry in enumerate(messages) if entry[1].topic == topic]
+        )
         writer.start()
         for metadata in reader.iter_metadata():
             writer.add_metadata(metadata.name, metadata.metadata)
@@ -66,8 +68,8 @@ def spoiled(chance: Random, source: Path, target: Path) -> None:
                 number = writer.register_schema(schema.name, schema.encoding, schema.data)
                 numbers[channel.id] = writer.register_channel(channel.topic, "json", number)
             body = json.loads(message.data)
-            if i == which:
-                spoil(chance, body)
+            if i == target_index:
+                spoil(rng, body)
             data = json.dumps(body).encode()
             writer.add_message(numbers[channel.id], message.log_time, data, message.publish_time)
         writer.finish()
@@ -77,22 +79,22 @@ def spoiled(chance: Random, source: Path, target: Path) -> None:
 def source(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     settings = ("event.0.at_s=0.01", "event.1.at_s=0.02", "run.duration_s=0.03")
     lockstep = request.param == "lockstep"
-    of = timed(spool("hotplug", *settings)) if lockstep else by_the_wall(*settings)
+    records = timed(spool("hotplug", *settings)) if lockstep else by_the_wall(*settings)
     path = tmp_path_factory.mktemp("broken") / "run.mcap"
-    write_mcap(of, path)
+    write_mcap(records, path)
     return path
 
 
-def outcome(*words: str | Path) -> tuple[int, str]:
-    """Exit code, and the line that the user is told."""
+def outcome(*argv: str | Path) -> tuple[int, str]:
+    """Run a command and return its exit code and error message."""
     try:
-        return typed(*words).exit_code, ""
+        return typed(*argv).exit_code, ""
     except FailedError as error:
         return error.code, str(error)
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_any_value_may_be_junk(tmp_path: Path, source: Path, seed: int) -> None:
+def test_commands_handle_a_corrupted_value(tmp_path: Path, source: Path, seed: int) -> None:
     path = tmp_path / "run.mcap"
     spoiled(Random(seed), source, path)
     commands = [("replay",), ("recover",), ("export", "--to", "npz")]

@@ -1,4 +1,4 @@
-"""What is measured of a run whose body changed, against the body that the plant had."""
+"""The measures of a run whose body changes agree with the plant's own body."""
 
 from functools import cache
 
@@ -22,10 +22,10 @@ EVENTS = (
 
 @cache
 def played() -> tuple[Trajectory, Floats, Floats]:
-    """A run, and for each tick the centre of mass and the centre of pressure that the plant had."""
-    beside = [f"board.{i}.link.com_forward_m={value}" for i, value in ((0, -0.02), (1, 0.03))]
+    """Return a run, and the plant's centre of mass and centre of pressure in each tick."""
+    offsets = [f"board.{i}.link.com_forward_m={value}" for i, value in ((0, -0.02), (1, 0.03))]
     foot = "board.0.foot={ahead_m=9, behind_m=9}"
-    scenario = load("paper", ["run.duration_s=0.3", EVENTS, foot, *beside])
+    scenario = load("paper", ["run.duration_s=0.3", EVENTS, foot, *offsets])
     twin = Twin(scenario)
     body = twin.lockstep.plant.body
     records, coms_m, cops_m = [], [], []
@@ -40,31 +40,33 @@ def played() -> tuple[Trajectory, Floats, Floats]:
     return run, np.array(coms_m), np.array(cops_m)
 
 
-def test_the_body_of_each_time_is_known() -> None:
+def test_bodies_lists_each_version_with_its_first_row() -> None:
     (first, before), (put_on, loaded), (taken_off, after) = bodies(played()[0])
     assert (first, put_on, taken_off) == (0, ON, OFF)
     masses_kg = [[board.link.mass_kg for board in boards] for boards in (before, loaded, after)]
     assert masses_kg == [[10.0, 10.0, 30.0], [10.0, 30.0, 30.0], [10.0, 10.0, 30.0]]
 
 
-def test_the_centre_of_mass_is_that_of_the_body_as_it_was() -> None:
+def test_centre_of_mass_follows_the_changing_body() -> None:
     run, coms_m, _ = played()
-    found_m = as_it_was(run, np.arange(run.ticks), run.orientations_rad[:-1], com_m)
-    np.testing.assert_allclose(found_m, coms_m, atol=1e-12)
-    assert np.abs(found_m - com_m(run.scenario.boards, run.orientations_rad[:-1])).max() > 0.01
+    measured_m = as_it_was(run, np.arange(run.ticks), run.orientations_rad[:-1], com_m)
+    np.testing.assert_allclose(measured_m, coms_m, atol=1e-12)
+    assert np.abs(measured_m - com_m(run.scenario.boards, run.orientations_rad[:-1])).max() > 0.01
 
 
-def test_body_sway_is_that_of_the_body_as_it_was() -> None:
+def test_body_sway_follows_the_changing_body() -> None:
     run, coms_m, _ = played()
-    (sway,) = (found for found in controlled_variables(run) if found.name == "BS")
-    there = samples(run).states
-    np.testing.assert_allclose(sway.values_rad, np.arctan2(*coms_m[there].T), atol=1e-12)
+    (sway,) = (variable for variable in controlled_variables(run) if variable.name == "BS")
+    rows = samples(run).states
+    np.testing.assert_allclose(sway.values_rad, np.arctan2(*coms_m[rows].T), atol=1e-12)
 
 
-def test_the_centre_of_pressure_is_the_one_that_the_force_plate_shows() -> None:
-    """But for the weight, which is that of the tick before: in two ticks of another body."""
+def test_centre_of_pressure_matches_the_force_plate() -> None:
+    """The exceptions are the two ticks whose force, from the previous tick, is that of the old
+    body.
+    """
     run, _, cops_m = played()
-    apart_m = np.abs(cop_m(run) - cops_m)[20:]
+    error_m = np.abs(cop_m(run) - cops_m)[20:]
     changed = [ON - 20, OFF - 20]
-    assert np.delete(apart_m, changed).max() < 1e-3
-    assert apart_m[changed].min() > 2e-3
+    assert np.delete(error_m, changed).max() < 1e-3
+    assert error_m[changed].min() > 2e-3

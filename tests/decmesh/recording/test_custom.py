@@ -1,4 +1,4 @@
-"""Opening a recording executes no code that it names; what it answered is in the recording."""
+"""Opening a recording executes no code that it names; the recorded output is used instead."""
 
 import json
 from pathlib import Path
@@ -42,19 +42,19 @@ LATE = "board.1.clock.overrun_at_s=[0.1, 0.101, 0.102, 0.15]"
 
 
 class Files:
-    """A folder with a scenario and what it names."""
+    """A folder with a scenario and the custom modules that it names."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self.executed = folder / "executed"
 
     def recorded(self, servo: str = STEERS, election: str | None = None, *settings: str) -> Spool:
-        """What is left of a run; nothing of it has been executed since."""
+        """Record a run, then delete the marker file that shows that custom code was executed."""
         scenario = load(self.scenario(servo, election), ["run.duration_s=0.3", *settings])
-        of = played(scenario)
+        records = played(scenario)
         assert self.executed.exists()
         self.executed.unlink()
-        return of
+        return records
 
     def scenario(self, servo: str, election: str | None) -> str:
         lines = ['extends = "paper"', 'controller = {knee = "evil:Mine"}']
@@ -89,64 +89,64 @@ def failing_at(tick: int) -> str:
         ("return seen.tick / 0.0", "return None", ()),
     ],
 )
-def test_a_replay_without_executing_computes_all_else_and_finds_the_same(
+def test_replay_is_identical_without_executing_custom_code(
     files: Files, servo: str, election: str | None, settings: tuple[str, ...]
 ) -> None:
-    of = files.recorded(servo, election, *settings)
-    assert first_difference(of) is None
+    records = files.recorded(servo, election, *settings)
+    assert first_difference(records) is None
     assert not files.executed.exists()
-    users = [named.user for named in RecordedParts(of).standing_in]
+    users = [named.user for named in RecordedParts(records).standing_in]
     assert users == ["knee", *([THE_ELECTION] if election else [])]
 
 
-def test_what_is_around_a_controller_is_compared_as_ever(files: Files) -> None:
-    """A torque that it never said moves the body elsewhere."""
-    of = files.recorded()
-    record = of.ticks[200]
-    ticks = list(of.ticks)
+def test_the_rest_of_the_robot_is_still_compared(files: Files) -> None:
+    """The hip's torque frame is replaced with the ankle's, which the replay must detect."""
+    records = files.recorded()
+    record = records.ticks[200]
+    ticks = list(records.ticks)
     ticks[200] = record._replace(answers=(record.answers[0], record.answers[1], record.answers[0]))
-    assert first_difference(of._replace(ticks=ticks)) is not None
+    assert first_difference(records._replace(ticks=ticks)) is not None
 
 
-def test_every_link_frame_is_known_without_executing(files: Files) -> None:
-    of = files.recorded(STEERS, BEST)
-    told = Reconstruction(of)
-    told.preview(RecordChunk(of))
-    assert all(len(told.tick(record).links) == 4 for record in of.ticks)
+def test_link_frames_are_reconstructed_without_executing_custom_code(files: Files) -> None:
+    records = files.recorded(STEERS, BEST)
+    reconstruction = Reconstruction(records)
+    reconstruction.preview(RecordChunk(records))
+    assert all(len(reconstruction.tick(record).links) == 4 for record in records.ticks)
 
 
-def test_in_realtime_too(files: Files) -> None:
-    named = files.scenario(failing_at(120), BEST)
-    scenario = load(named, ["run.duration_s=0.3", "run.mode=realtime"])
-    of = RealtimeRobot(scenario, Host()).spool()
+def test_realtime_replay_is_identical_without_executing_custom_code(files: Files) -> None:
+    path = files.scenario(failing_at(120), BEST)
+    scenario = load(path, ["run.duration_s=0.3", "run.mode=realtime"])
+    records = RealtimeRobot(scenario, Host()).spool()
     files.executed.unlink()
-    found = replay(of)
-    assert found.differences == ()
-    assert found.unplayed == 0
-    assert found.torques > 100
+    result = replay(records)
+    assert result.differences == ()
+    assert result.unplayed == 0
+    assert result.torques > 100
     assert not files.executed.exists()
 
 
-def test_controllers_of_ours_are_executed_if_they_are_the_very_same() -> None:
-    of = spool("hysteresis", "run.duration_s=0.3")
-    assert RecordedParts(of).standing_in == []
-    rule = of.scenario.election.rule
+def test_built_in_controllers_are_executed_only_if_their_hash_matches() -> None:
+    records = spool("hysteresis", "run.duration_s=0.3")
+    assert RecordedParts(records).standing_in == []
+    rule = records.scenario.election.rule
     assert rule is not None
     other = CustomClass(reference=rule.reference, sha256="0" * 64)
-    election = replace(of.scenario.election, rule=other)
-    spoiled = of._replace(scenario=replace(of.scenario, election=election))
-    assert [str(one) for one in RecordedParts(spoiled).standing_in] == [
+    election = replace(records.scenario.election, rule=other)
+    altered = records._replace(scenario=replace(records.scenario, election=election))
+    assert [str(named) for named in RecordedParts(altered).standing_in] == [
         f"hysteresis:Hysteresis of the election (sha256 {'0' * 64})"
     ]
     assert len(set(shipped_files().values())) == 2
 
 
 @pytest.mark.slow
-def test_no_command_executes_what_a_recording_names(files: Files) -> None:
-    of = files.recorded(STEERS, None, "run.duration_s=0.3")
+def test_no_command_executes_code_named_by_a_recording(files: Files) -> None:
+    records = files.recorded(STEERS, None, "run.duration_s=0.3")
     path = files.folder / "run.mcap"
-    write_mcap(of, path)
-    (named,) = named_controllers(of.scenario)
+    write_mcap(records, path)
+    (named,) = named_controllers(records.scenario)
     commands: tuple[list[str | Path], ...] = (
         ["recover", path],
         ["export", path, "--to", "npz"],
@@ -154,30 +154,30 @@ def test_no_command_executes_what_a_recording_names(files: Files) -> None:
         ["replay", path],
         ["replay", path, "--json"],
     )
-    for words in commands:
-        done = typed(*words)
-        expected = ExitCode.PARTLY_PROVED if words[0] == "replay" else ExitCode.OK
-        assert (words, done.exit_code) == (words, expected)
+    for argv in commands:
+        done = typed(*argv)
+        expected = ExitCode.PARTLY_PROVED if argv[0] == "replay" else ExitCode.OK
+        assert (argv, done.exit_code) == (argv, expected)
         assert not files.executed.exists()
     assert json.loads(done.stdout)["not_executed"] == [named._asdict()]
-    told = typed("replay", path).stdout
-    assert told.startswith("identical: 300 ticks\nnot verified: the output of evil:Mine of knee")
-    assert named.sha256 in told
-    assert "--controllers FOLDER" in told
+    output = typed("replay", path).stdout
+    assert output.startswith("identical: 300 ticks\nnot verified: the output of evil:Mine of knee")
+    assert named.sha256 in output
+    assert "--controllers FOLDER" in output
 
 
 @pytest.mark.slow
-def test_a_folder_that_the_user_names_is_executed_by_hash(files: Files) -> None:
-    of = files.recorded()
+def test_controllers_in_a_given_folder_are_matched_by_hash_and_executed(files: Files) -> None:
+    records = files.recorded()
     path = files.folder / "run.mcap"
-    write_mcap(of, path)
-    theirs = files.folder / "theirs"
-    theirs.mkdir()
+    write_mcap(records, path)
+    controllers = files.folder / "theirs"
+    controllers.mkdir()
     with pytest.raises(UnreadableError, match="no file with the hash of evil:Mine of knee"):
-        permitted_files(of.scenario, theirs)
-    (files.folder / "evil.py").rename(theirs / "other_name.py")
-    done = typed("replay", path, "--controllers", theirs)
+        permitted_files(records.scenario, controllers)
+    (files.folder / "evil.py").rename(controllers / "other_name.py")
+    done = typed("replay", path, "--controllers", controllers)
     assert (done.exit_code, done.stdout) == (ExitCode.OK, "identical: 300 ticks\n")
-    assert (theirs / "executed").exists()
+    assert (controllers / "executed").exists()
     with pytest.raises(UnreadableError, match="no such folder"):
-        permitted_files(of.scenario, files.folder / "none")
+        permitted_files(records.scenario, files.folder / "none")

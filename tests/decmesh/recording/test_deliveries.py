@@ -1,4 +1,4 @@
-"""Every frame has one fate, and it is the one that its link and its two boards gave it."""
+"""Every frame has exactly one delivery status, determined by its link and its two boards."""
 
 from collections import Counter
 from functools import cache
@@ -15,21 +15,21 @@ from tests.decmesh.spools import SHORT, bad_link, spool
 Frames = dict[tuple[int, int, int], FrameOutcome]
 
 
-def follow(of: Spool) -> Frames:
-    """By sender, receiver and tick said; each settled once."""
-    told = Reconstruction(of)
-    found: Frames = {}
+def follow(records: Spool) -> Frames:
+    """Return the frames by sender, receiver and sending tick; assert that each settles once."""
+    reconstruction = Reconstruction(records)
+    outcomes: Frames = {}
 
     def keep(settled: list[FrameOutcome]) -> None:
         for frame in settled:
             key = (*frame.link, frame.said_tick)
-            assert key not in found, "settled twice"
-            found[key] = frame
+            assert key not in outcomes, "settled twice"
+            outcomes[key] = frame
 
-    for record in of.ticks:
-        keep(told.tick(record).settled)
-    keep(told.end())
-    return found
+    for record in records.ticks:
+        keep(reconstruction.tick(record).settled)
+    keep(reconstruction.end())
+    return outcomes
 
 
 @cache
@@ -37,44 +37,50 @@ def frames(name: str, *settings: str) -> Frames:
     return follow(spool(name, *settings))
 
 
-def counts(found: Frames, link: tuple[int, int], first: int, end: int) -> Counter[DeliveryStatus]:
-    return Counter(found[*link, tick].fate for tick in range(first, end))
+def counts(
+    outcomes: Frames, link: tuple[int, int], first: int, end: int
+) -> Counter[DeliveryStatus]:
+    return Counter(outcomes[*link, tick].fate for tick in range(first, end))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SHORT)
-def test_every_frame_has_one_fate(name: str) -> None:
-    near = spool(name).scenario.near
-    links = [(sender, receiver) for sender, others in enumerate(near) for receiver in others]
+def test_every_frame_has_exactly_one_status(name: str) -> None:
+    adjacency = spool(name).scenario.near
+    links = [(sender, receiver) for sender, others in enumerate(adjacency) for receiver in others]
     expected = {(*link, record.tick) for link in links for record in spool(name).ticks}
     assert set(frames(name)) == expected
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SHORT)
-def test_a_frame_was_heard_when_its_receiver_says_so(name: str) -> None:
-    """Held against the receipts one by one: nothing heard is missed, nothing else is heard."""
-    near = spool(name).scenario.near
+def test_consumption_ticks_match_the_receipts(name: str) -> None:
+    """The consumed frames are exactly those that the receipts list."""
+    adjacency = spool(name).scenario.near
     receipts: dict[tuple[int, int, int], int] = {}
     for record in spool(name).ticks:
         for receiver, answer in enumerate(record.answers):
             if not answer:
                 continue
             uses = decode(TorqueFrame, answer).links
-            for sender, use in zip(near[receiver], uses, strict=True):
-                for ago in range(64):
-                    if use.heard_mask >> ago & 1:
-                        receipts.setdefault((sender, receiver, record.tick - 1 - ago), record.tick)
-    heard = {key: one.heard_tick for key, one in frames(name).items() if one.heard_tick != NEVER}
-    assert heard == receipts
-    for (_, _, said_tick), frame in frames(name).items():
-        assert (frame.fate is DeliveryStatus.HEARD) == (frame.heard_tick == said_tick + 1)
-        assert (frame.fate is DeliveryStatus.LATE) == (frame.heard_tick > said_tick + 1)
+            for sender, use in zip(adjacency[receiver], uses, strict=True):
+                for age in range(64):
+                    if use.heard_mask >> age & 1:
+                        receipts.setdefault((sender, receiver, record.tick - 1 - age), record.tick)
+    consumed = {
+        key: outcome.heard_tick
+        for key, outcome in frames(name).items()
+        if outcome.heard_tick != NEVER
+    }
+    assert consumed == receipts
+    for (_, _, sent_tick), frame in frames(name).items():
+        assert (frame.fate is DeliveryStatus.HEARD) == (frame.heard_tick == sent_tick + 1)
+        assert (frame.fate is DeliveryStatus.LATE) == (frame.heard_tick > sent_tick + 1)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("parameters", "fate", "late_ticks"),
+    ("parameters", "status", "late_ticks"),
     [
         ({}, DeliveryStatus.HEARD, 0),
         ({"loss": 1.0}, DeliveryStatus.LOST, None),
@@ -88,102 +94,102 @@ def test_a_frame_was_heard_when_its_receiver_says_so(name: str) -> None:
         ({"duplicate": 1.0, "delay_ticks": 31.0, "jitter_ticks": 0.0}, DeliveryStatus.LATE, 31),
     ],
 )
-def test_the_fate_is_what_the_link_does(
-    parameters: dict[str, float], fate: DeliveryStatus, late_ticks: int | None
+def test_status_follows_the_link_parameters(
+    parameters: dict[str, float], status: DeliveryStatus, late_ticks: int | None
 ) -> None:
-    found = follow(bad_link(**parameters))
+    outcomes = follow(bad_link(**parameters))
     last = 299 - (late_ticks or 0)
     for link in [(1, 2), (2, 1)]:
-        assert counts(found, link, 0, last) == Counter({fate: last})
+        assert counts(outcomes, link, 0, last) == Counter({status: last})
         for tick in range(last):
-            heard_tick = NEVER if late_ticks is None else tick + 1 + late_ticks
-            assert found[*link, tick].heard_tick == heard_tick
-    assert counts(found, (0, 1), -10, 299) == Counter({DeliveryStatus.HEARD: 309}), (
-        "the other is perfect"
+            consumed_tick = NEVER if late_ticks is None else tick + 1 + late_ticks
+            assert outcomes[*link, tick].heard_tick == consumed_tick
+    assert counts(outcomes, (0, 1), -10, 299) == Counter({DeliveryStatus.HEARD: 309}), (
+        "the other link has no faults"
     )
 
 
-def test_what_was_under_way_when_the_recording_ends_is_pending() -> None:
-    found = follow(bad_link(delay_ticks=4.0))
-    assert counts(found, (1, 2), 295, 300) == Counter({DeliveryStatus.PENDING: 5})
-    assert counts(found, (0, 1), 299, 300) == Counter({DeliveryStatus.PENDING: 1})
+def test_frames_in_transit_at_the_end_are_pending() -> None:
+    outcomes = follow(bad_link(delay_ticks=4.0))
+    assert counts(outcomes, (1, 2), 295, 300) == Counter({DeliveryStatus.PENDING: 5})
+    assert counts(outcomes, (0, 1), 299, 300) == Counter({DeliveryStatus.PENDING: 1})
 
 
-def test_warm_up_knows_no_faults() -> None:
+def test_warm_up_has_no_link_faults() -> None:
     assert counts(follow(bad_link(cut=1.0)), (1, 2), -10, -1) == Counter({DeliveryStatus.HEARD: 9})
 
 
-def test_of_two_copies_the_first_counts() -> None:
-    """One of each pair is up to 5 ticks late, the other as well: the earlier of the two."""
-    of = bad_link(duplicate=1.0, jitter_ticks=5.0)
-    kinds = counts(follow(of), (1, 2), 0, 290)
+def test_the_earlier_of_two_copies_determines_the_status() -> None:
+    """Each of the two copies is independently up to 5 ticks late."""
+    records = bad_link(duplicate=1.0, jitter_ticks=5.0)
+    kinds = counts(follow(records), (1, 2), 0, 290)
     assert set(kinds) == {DeliveryStatus.HEARD, DeliveryStatus.LATE}
     assert kinds[DeliveryStatus.HEARD] > 290 / 6, "more often than one copy alone would be"
 
 
-def test_a_pulled_board_says_nothing_and_hears_nothing() -> None:
-    """Hotplug: the hip is away from tick 100 on, and back in tick 200."""
-    found = frames("hotplug")
+def test_an_unplugged_board_neither_sends_nor_receives() -> None:
+    """In `hotplug`, the hip is unplugged in tick 100 and returns in tick 200."""
+    outcomes = frames("hotplug")
     up, down = (1, 2), (2, 1)
-    assert found[*down, 99].fate is DeliveryStatus.VOID, (
-        "said, but gone when it would have been heard"
+    assert outcomes[*down, 99].fate is DeliveryStatus.VOID, (
+        "the sender had left when the frame was due"
     )
-    assert counts(found, down, 100, 200) == Counter({DeliveryStatus.UNSAID: 100})
-    assert counts(found, down, 200, 399) == Counter({DeliveryStatus.HEARD: 199})
-    assert counts(found, up, 98, 99) == Counter({DeliveryStatus.HEARD: 1})
-    assert counts(found, up, 99, 200) == Counter({DeliveryStatus.NOBODY: 101}), (
-        "the new one did not ask"
+    assert counts(outcomes, down, 100, 200) == Counter({DeliveryStatus.UNSAID: 100})
+    assert counts(outcomes, down, 200, 399) == Counter({DeliveryStatus.HEARD: 199})
+    assert counts(outcomes, up, 98, 99) == Counter({DeliveryStatus.HEARD: 1})
+    assert counts(outcomes, up, 99, 200) == Counter({DeliveryStatus.NOBODY: 101}), (
+        "these frames were not addressed to the new board"
     )
-    assert counts(found, up, 200, 399) == Counter({DeliveryStatus.HEARD: 199})
+    assert counts(outcomes, up, 200, 399) == Counter({DeliveryStatus.HEARD: 199})
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SHORT)
-def test_s22_what_is_told_of_a_frame_has_the_crc_of_its_receipt(name: str) -> None:
-    told = Reconstruction(spool(name))
-    near = spool(name).scenario.near
+def test_s22_reconstructed_frames_have_the_crc_of_their_receipts(name: str) -> None:
+    reconstruction = Reconstruction(spool(name))
+    adjacency = spool(name).scenario.near
     for record in spool(name).ticks:
-        tick = told.tick(record)
-        for (sender, receiver), said in tick.links.items():
+        tick = reconstruction.tick(record)
+        for (sender, receiver), frame in tick.links.items():
             answer = tick.answers[sender]
             assert answer is not None
-            use = answer.links[near[sender].index(receiver)]
-            assert use.sent_crc == int.from_bytes(said[-CRC_BYTES:], "little")
+            use = answer.links[adjacency[sender].index(receiver)]
+            assert use.sent_crc == int.from_bytes(frame[-CRC_BYTES:], "little")
         assert len(tick.links) == sum(
-            len(near[board]) for board, answer in enumerate(tick.answers) if answer
+            len(adjacency[board]) for board, answer in enumerate(tick.answers) if answer
         )
 
 
-def test_s22_a_frame_that_is_not_what_its_sender_said_is_not_told() -> None:
-    """A board that is not ours says other things; what became of them is known all the same."""
-    of = spool()
+def test_s22_a_frame_with_a_different_crc_is_omitted() -> None:
+    """The knee's frames differ, as an external board's would, but their statuses are known."""
+    records = spool()
     ticks = []
-    for record in of.ticks:
+    for record in records.ticks:
         ankle, knee, hip = record.answers
         frame = decode(TorqueFrame, knee)
         links = tuple(use._replace(sent_crc=use.sent_crc ^ 1) for use in frame.links)
         ticks.append(record._replace(answers=(ankle, encode(frame._replace(links=links)), hip)))
-    told = Reconstruction(of)
+    reconstruction = Reconstruction(records)
     for record in ticks:
-        assert set(told.tick(record).links) == {(0, 1), (2, 1)}
-    assert follow(of._replace(ticks=ticks)) == frames("paper")
+        assert set(reconstruction.tick(record).links) == {(0, 1), (2, 1)}
+    assert follow(records._replace(ticks=ticks)) == frames("paper")
 
 
-def test_refusals_by_the_network_are_those_beyond_the_models() -> None:
-    """The knee says that it has refused three stale frames more than it would have by itself."""
-    of, counter = bad_link(corrupt=0.3), COUNTERS.index("refused_tick")
+def test_network_rejections_are_those_beyond_the_link_model() -> None:
+    """The knee reports three more stale frames than it rejects in the replay."""
+    records, counter = bad_link(corrupt=0.3), COUNTERS.index("refused_tick")
     ticks = []
-    for record in of.ticks:
+    for record in records.ticks:
         ankle, knee, hip = record.answers
         frame = decode(TorqueFrame, knee)
         if record.tick >= 100 and frame.counter == counter:
             frame = frame._replace(counted=frame.counted + 3)
         ticks.append(record._replace(answers=(ankle, encode(frame), hip)))
-    told = Reconstruction(of)
+    reconstruction = Reconstruction(records)
     for record in ticks:
-        told.tick(record)
-    assert [told.refused_by_network(board) for board in range(3)] == [{}, {"tick": 3}, {}]
-    damaged = Counter(frame.fate for frame in follow(of).values())[DeliveryStatus.CORRUPT]
-    refused = [told.refused(link) for link in [(1, 2), (2, 1)]]
-    assert [set(reasons) for reasons in refused] == [{"corrupt"}, {"corrupt"}]
-    assert sum(reasons["corrupt"] for reasons in refused) == damaged > 100
+        reconstruction.tick(record)
+    assert [reconstruction.refused_by_network(board) for board in range(3)] == [{}, {"tick": 3}, {}]
+    damaged = Counter(frame.fate for frame in follow(records).values())[DeliveryStatus.CORRUPT]
+    rejected = [reconstruction.refused(link) for link in [(1, 2), (2, 1)]]
+    assert [set(reasons) for reasons in rejected] == [{"corrupt"}, {"corrupt"}]
+    assert sum(reasons["corrupt"] for reasons in rejected) == damaged > 100

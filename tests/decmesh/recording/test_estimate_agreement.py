@@ -19,5 +19,5 @@ from decmesh.recording.estimate_agreement import rounds_to_agree
 def test_agreement_needs_every_member_and_must_last(rounds, settled, agreed):
     estimate = np.array([[[*row, nan] for row in rounds]], dtype=float)
     members = np.array([[True, True, False]])
-    found = rounds_to_agree(estimate, np.where(np.isnan(estimate), -1.0, 0.5), members)
-    assert (found[0].tolist(), found[1].tolist()) == ([[*settled, -1]], [agreed])
+    result = rounds_to_agree(estimate, np.where(np.isnan(estimate), -1.0, 0.5), members)
+    assert (result[0].tolist(), result[1].tolist()) == ([[*settled, -1]], [agreed])

@@ -1,4 +1,4 @@
-"""Exported tables are for programs that know nothing of us: names for numbers, a column a field."""
+"""Exported tables are self-contained: they use names for indices and one column per field."""
 
 import json
 from math import isnan
@@ -20,23 +20,23 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(scope="module")
 def events(tmp_path_factory: pytest.TempPathFactory) -> Table:
-    """Of a run in which much happens."""
+    """Return the event table of a run with many kinds of event."""
     path = tmp_path_factory.mktemp("storm") / "run.mcap"
-    of = timed(spool("storm"))
-    write_mcap(of, path)
+    records = timed(spool("storm"))
+    write_mcap(records, path)
     return tables(read_recording(path))["events"]
 
 
 def test_an_event_has_a_column_for_each_of_its_fields_and_names_boards(events: Table) -> None:
-    of = spool("storm")
-    happened = [(r.tick, event) for r in of.ticks for event in r.events]
+    records = spool("storm")
+    recorded = [(r.tick, event) for r in records.ticks for event in r.events]
     rows = zip(*(column.tolist() for column in events.values()), strict=True)
-    for (tick, event), values in zip(happened, rows, strict=True):
+    for (tick, event), values in zip(recorded, rows, strict=True):
         row = {name: value for name, value in zip(events, values, strict=True) if value is not None}
         assert (row.pop("tick"), row.pop("what")) == (tick, tag_of(event))
         assert row.pop("time_s") == pytest.approx(tick / 1000)
         assert event_of(json.loads(row.pop("event_json"))) == event
-        expected = named(event, of.scenario)
+        expected = named(event, records.scenario)
         expected.update(expected.pop("changes", {}))
         assert set(row) == set(expected)
         for name in set(row) - {"pairs", "sides"}:
@@ -47,8 +47,8 @@ def test_an_event_has_a_column_for_each_of_its_fields_and_names_boards(events: T
     assert "ankle knee | hip" in events["sides"]
 
 
-def test_nothing_is_empty_null_or_a_value_that_cannot_be(events: Table, tmp_path: Path) -> None:
-    """In CSV, in Parquet, and in numpy's file, which knows no nothing."""
+def test_missing_cells_are_empty_null_or_a_fill_value(events: Table, tmp_path: Path) -> None:
+    """Missing cells are empty in CSV and null in Parquet. npz has no null and uses fill values."""
     for ending in ("csv", "parquet", "npz"):
         write_tables({"events": events}, tmp_path, ending)
     first_line = (tmp_path / "events.csv").read_text(encoding="utf-8").splitlines()[1]

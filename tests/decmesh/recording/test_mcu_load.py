@@ -1,4 +1,4 @@
-"""Instruction counts travel in `Mcu` frames and are summed up exactly."""
+"""Instruction counts are sent in `Mcu` frames and aggregated exactly."""
 
 from types import SimpleNamespace
 
@@ -12,7 +12,7 @@ from module_agent.firmware.load_reporter import LoadReporter, MemoryUse
 from protocol.wire.frames import decode_report
 
 BUDGET = ["board.knee.mcu={clock_mhz=1.0, cycles_per_instruction=1.0}"]
-"""1,000 instructions per tick."""
+"""A budget of 1,000 instructions per tick."""
 PROFILE = {f"f{n}": 10 - n for n in range(10)}
 
 
@@ -33,17 +33,17 @@ def summed_up(counts, ticks=ALL_TICKS):
 
 
 def test_percentiles_overruns_memory_and_profile():
-    found = summed_up([500] * 97 + [1000, 1001, 2500])
-    assert (found.load_p50, found.load_p99, found.load_max) == (0.5, 1.001, 2.5)
-    assert (found.ticks, found.overruns, found.first_overrun_tick) == (100, 2, 98)
-    assert (found.flash_bytes, found.ram_bytes, found.stack_bytes) == (50_000, 40_000, 99)
-    assert list(found.functions) == list(PROFILE)[:8]
-    assert found.functions["f0"] == pytest.approx(10 / 55, abs=1e-4)
+    knee = summed_up([500] * 97 + [1000, 1001, 2500])
+    assert (knee.load_p50, knee.load_p99, knee.load_max) == (0.5, 1.001, 2.5)
+    assert (knee.ticks, knee.overruns, knee.first_overrun_tick) == (100, 2, 98)
+    assert (knee.flash_bytes, knee.ram_bytes, knee.stack_bytes) == (50_000, 40_000, 99)
+    assert list(knee.functions) == list(PROFILE)[:8]
+    assert knee.functions["f0"] == pytest.approx(10 / 55, abs=1e-4)
 
 
 def test_a_time_range_counts_only_its_ticks():
-    found = summed_up([2000] * 30 + [500] * 15 + [2000] * 30, range(30, 45))
-    assert (found.ticks, found.overruns, found.load_max) == (15, 0, 0.5)
+    knee = summed_up([2000] * 30 + [500] * 15 + [2000] * 30, range(30, 45))
+    assert (knee.ticks, knee.overruns, knee.load_max) == (15, 0, 0.5)
 
 
 def test_the_load_of_each_tick_of_a_time_range():

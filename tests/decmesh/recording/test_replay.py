@@ -1,4 +1,4 @@
-"""A replay is the run again, whatever happened to it; and one changed bit is found where it is."""
+"""A replay reproduces any run bit for bit, and locates a single changed bit."""
 
 from collections.abc import Callable
 from functools import cache
@@ -39,12 +39,12 @@ SEEDS = range(40)
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SHORT)
-def test_s19_a_replay_is_the_run_to_the_bit(name: str) -> None:
+def test_s19_replay_is_bit_identical(name: str) -> None:
     assert first_difference(spool(name)) is None
 
 
 @pytest.mark.slow
-def test_a_fall_is_replayed_to_the_ground() -> None:
+def test_a_fall_is_reproduced() -> None:
     fallen = spool("paper", "board.0.servo.torque_limit_nm=1")
     assert fallen.outcome is not None
     assert fallen.outcome.ending == FELL
@@ -52,8 +52,8 @@ def test_a_fall_is_replayed_to_the_ground() -> None:
 
 
 @pytest.mark.slow
-def test_a_joint_that_comes_to_its_stop_does_so_again() -> None:
-    """The hip of a body that straightens itself; the blow is in the recording."""
+def test_an_impact_on_an_end_stop_is_reproduced() -> None:
+    """The hip hits its stop as the body straightens, and the impact is recorded."""
     stopped = spool("paper", "board.2.stops.low_deg=35", "run.duration_s=0.4")
     assert "energy_lost_j" in {tag_of(event) for tick in stopped.ticks for event in tick.events}
     assert min(record.angles_rad[2] for record in stopped.ticks) > radians(35.0) - 1e-8
@@ -78,16 +78,17 @@ def test_a_run_that_stops_right_after_a_death_replays(how, midway):
 
 @cache
 def hunted(seed: int) -> Spool:
-    """The hunt's robot: boards die in the middle of a tick, freeze, come back unasked; frames are
-    not waited for; links do what they can; and a network brings doubles, old frames and noise.
+    """Return the recording of a randomised test run.
 
-    Blind sensors alone are left out: they are the board's, and nobody records them.
+    Boards die in the middle of a tick, freeze and return without a command. Frames are waived,
+    links have every kind of fault, and the network delivers duplicates, old frames and noise. Only
+    blind sensors are left out, because they are local to a board and not recorded.
     """
-    drawn = plan(seed)
-    robot = Robot(drawn._replace(rates=drawn.rates._replace(blindness=0.0)))
-    ticks = [robot.tick() for _ in range(drawn.faulty_ticks)]
+    fault_plan = plan(seed)
+    robot = Robot(fault_plan._replace(rates=fault_plan.rates._replace(blindness=0.0)))
+    ticks = [robot.tick() for _ in range(fault_plan.faulty_ticks)]
     return spool()._replace(
-        scenario=drawn.scenario,
+        scenario=fault_plan.scenario,
         ticks=ticks,
         walls=[None] * len(ticks),
         outcome=robot.twin.lockstep.plant.outcome(0.0, "stopped"),
@@ -96,27 +97,27 @@ def hunted(seed: int) -> Spool:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
-def test_any_death_at_any_moment_is_first_difference(seed: int) -> None:
+def test_randomised_runs_are_reproduced(seed: int) -> None:
     assert first_difference(hunted(seed)) is None
 
 
 @pytest.mark.slow
-def test_the_hunt_does_what_a_replay_has_to_cope_with() -> None:
-    """Else the test above would prove nothing."""
+def test_randomised_runs_cover_the_relevant_events() -> None:
+    """Otherwise the previous test would be vacuous."""
     seen = {tag_of(event) for seed in SEEDS for tick in hunted(seed).ticks for event in tick.events}
     commands = {"link", "heal", "reference", "push", "unplug", "plug"}
     assert seen >= commands | {"admitted", "gone", "gone_midway", "excused", "energy_lost_j"}
 
 
-def changed(of: Spool, tick: int, change: Callable[[TickRecord], TickRecord]) -> Spool:
-    ticks = list(of.ticks)
+def changed(records: Spool, tick: int, change: Callable[[TickRecord], TickRecord]) -> Spool:
+    ticks = list(records.ticks)
     index = tick - ticks[0].tick
     ticks[index] = change(ticks[index])
-    return of._replace(ticks=ticks)
+    return records._replace(ticks=ticks)
 
 
 def in_frame(**values: Any) -> Callable[[TickRecord], TickRecord]:
-    """Change fields of the knee's answer."""
+    """Return a change to fields of the knee's torque frame."""
 
     def change(record: TickRecord) -> TickRecord:
         ankle, knee, hip = record.answers
@@ -127,7 +128,7 @@ def in_frame(**values: Any) -> Callable[[TickRecord], TickRecord]:
 
 
 @pytest.mark.parametrize(
-    ("change", "what"),
+    ("change", "name"),
     [
         (lambda r: r._replace(angles_rad=(*r.angles_rad[:2], 0.5)), "angles_rad of hip"),
         (lambda r: r._replace(rates_rad_s=(-0.0, *r.rates_rad_s[1:])), "rates_rad_s of ankle"),
@@ -142,34 +143,34 @@ def in_frame(**values: Any) -> Callable[[TickRecord], TickRecord]:
         (in_frame(links=()), "links[0] of the torque frame of knee"),
     ],
 )
-def test_a_changed_value_is_found_in_its_tick(
-    change: Callable[[TickRecord], TickRecord], what: str
+def test_a_changed_value_is_detected_in_its_tick(
+    change: Callable[[TickRecord], TickRecord], name: str
 ) -> None:
-    found = first_difference(changed(spool(), 0, change))
-    assert found is not None
-    assert found.tick == 0
-    assert found.what.startswith(what)
-    assert repr(found.recorded) != repr(found.replayed)
-    assert str(found).startswith(f"tick 0: {what}")
+    difference = first_difference(changed(spool(), 0, change))
+    assert difference is not None
+    assert difference.tick == 0
+    assert difference.what.startswith(name)
+    assert repr(difference.recorded) != repr(difference.replayed)
+    assert str(difference).startswith(f"tick 0: {name}")
 
 
-def test_one_last_bit_is_enough() -> None:
+def test_a_change_in_the_last_bit_is_detected() -> None:
     def change(record: TickRecord) -> TickRecord:
         angle_rad = record.angles_rad[1]
         assert angle_rad * (1.0 + 2.0**-52) != angle_rad
         angles = (record.angles_rad[0], angle_rad * (1.0 + 2.0**-52), record.angles_rad[2])
         return record._replace(angles_rad=angles)
 
-    found = first_difference(changed(spool(), 123, change))
-    assert found is not None
-    assert (found.tick, found.what) == (123, "angles_rad of knee")
+    difference = first_difference(changed(spool(), 123, change))
+    assert difference is not None
+    assert (difference.tick, difference.what) == (123, "angles_rad of knee")
 
 
-def test_a_tick_that_is_missing_is_found() -> None:
+def test_a_missing_tick_is_detected() -> None:
     whole = spool()
-    found = first_difference(whole._replace(ticks=whole.ticks[:50] + whole.ticks[51:]))
-    assert found is not None
-    assert (found.what, found.recorded, found.replayed) == ("tick", 41, 40)
+    difference = first_difference(whole._replace(ticks=whole.ticks[:50] + whole.ticks[51:]))
+    assert difference is not None
+    assert (difference.what, difference.recorded, difference.replayed) == ("tick", 41, 40)
 
 
 @pytest.mark.parametrize(
@@ -186,30 +187,34 @@ def test_a_tick_that_is_missing_is_found() -> None:
         ReferenceChange(1, 4.0),
     ],
 )
-def test_an_event_that_cannot_have_been_is_named(event: Event) -> None:
-    found = first_difference(changed(spool(), 20, lambda record: record._replace(events=(event,))))
-    assert found is not None
-    assert (found.tick, found.replayed) == (20, NOTHING)
-    assert found.what.startswith("event")
+def test_an_impossible_event_is_reported(event: Event) -> None:
+    difference = first_difference(
+        changed(spool(), 20, lambda record: record._replace(events=(event,)))
+    )
+    assert difference is not None
+    assert (difference.tick, difference.replayed) == (20, NOTHING)
+    assert difference.what.startswith("event")
 
 
 @pytest.mark.parametrize(
-    ("change", "what"),
+    ("change", "name"),
     [
         ({"angles_rad": (0.0, 0.0, 0.0)}, "angles_rad of the outcome"),
         ({"ending": FELL}, "ending of the outcome"),
         ({"tick": 299}, "tick of the outcome"),
     ],
 )
-def test_how_it_ended_is_compared_too(change: dict[str, object], what: str) -> None:
+def test_the_outcome_is_compared(change: dict[str, object], name: str) -> None:
     outcome = spool().outcome
     assert outcome is not None
-    found = first_difference(spool()._replace(outcome=Outcome(**{**outcome._asdict(), **change})))
-    assert found is not None
-    assert found.what == what
+    difference = first_difference(
+        spool()._replace(outcome=Outcome(**{**outcome._asdict(), **change}))
+    )
+    assert difference is not None
+    assert difference.what == name
 
 
-def test_a_run_that_did_not_come_to_its_end_cannot_say_that_it_did() -> None:
+def test_a_shortened_run_marked_complete_is_detected() -> None:
     whole = spool()
     half = whole.ticks[:160]
     at_half = whole.ticks[160]
@@ -217,9 +222,9 @@ def test_a_run_that_did_not_come_to_its_end_cannot_say_that_it_did() -> None:
     outcome = whole.outcome._replace(
         tick=at_half.tick, angles_rad=at_half.angles_rad, rates_rad_s=at_half.rates_rad_s
     )
-    found = first_difference(whole._replace(ticks=half, outcome=outcome))
-    assert found is not None
-    assert found.what == "the run is over"
+    difference = first_difference(whole._replace(ticks=half, outcome=outcome))
+    assert difference is not None
+    assert difference.what == "the run is over"
     assert (
         first_difference(whole._replace(ticks=half, outcome=outcome._replace(ending="stopped")))
         is None
@@ -227,23 +232,23 @@ def test_a_run_that_did_not_come_to_its_end_cannot_say_that_it_did() -> None:
     assert first_difference(whole._replace(ticks=half, outcome=None)) is None
 
 
-def test_a_run_that_was_given_another_name_is_replayed_under_it() -> None:
-    """A plant that is started again before its boards have gone calls the run otherwise (S2)."""
+def test_replay_adopts_the_recorded_run_id() -> None:
+    """A plant that restarts before its boards have exited uses a different run ID (S2)."""
     scenario = spool().scenario
     twin = Twin(scenario, empty=True)
     twin.lockstep.plant.run_id = next_run_id(twin.lockstep.plant.run_id)
     for board in range(len(scenario.joints)):
         twin.plug(board)
     ticks = [twin.tick() for _ in range(30)]
-    named = {decode(TorqueFrame, answer).run_id for tick in ticks for answer in tick.answers}
-    assert named == {next_run_id(run_id(scenario.digest))}
+    run_ids = {decode(TorqueFrame, answer).run_id for tick in ticks for answer in tick.answers}
+    assert run_ids == {next_run_id(run_id(scenario.digest))}
     assert first_difference(spool()._replace(ticks=ticks, outcome=None)) is None
 
 
 @pytest.mark.slow
-def test_what_a_network_brought_is_not_compared() -> None:
-    """Counts of refused frames differ from run to run; all other counts do not."""
+def test_rejection_counters_are_not_compared() -> None:
+    """Counts of rejected frames differ from run to run; all other counts are deterministic."""
     for tick in range(14):
         frame = decode(TorqueFrame, spool().ticks[tick + 10].answers[1])
-        found = first_difference(changed(spool(), tick, in_frame(counted=frame.counted + 3)))
-        assert (found is None) == (frame.counter in REFUSED)
+        difference = first_difference(changed(spool(), tick, in_frame(counted=frame.counted + 3)))
+        assert (difference is None) == (frame.counter in REFUSED)

@@ -77,11 +77,13 @@ def test_a_time_range_decompresses_only_its_own_chunks(tmp_path, monkeypatch):
     shrink(monkeypatch)
     write_mcap(spool("paper", "run.duration_s=1"), tmp_path / "run.mcap")
     read, original = [], container._decompressed
-    monkeypatch.setattr(container, "_decompressed", lambda one: read.append(1) or original(one))
+    monkeypatch.setattr(
+        container, "_decompressed", lambda stored_chunk: read.append(1) or original(stored_chunk)
+    )
     read_recording(tmp_path, TimeRange(0.5, 0.52))
-    partly = len(read)
+    range_reads = len(read)
     read_recording(tmp_path)
-    assert partly < (len(read) - partly) / 4
+    assert range_reads < (len(read) - range_reads) / 4
 
 
 @pytest.mark.parametrize(("start_s", "end_s"), [(-1, None), (0.2, 0.1), (0.3, None), (50, 60)])

@@ -1,4 +1,4 @@
-"""What a run's support did: it follows from the commands, and is in whatever is made of a run."""
+"""The motion of the support follows from the commands and appears in every output of a run."""
 
 from dataclasses import replace
 
@@ -34,7 +34,7 @@ def state(body: Body) -> SupportState:
 
 
 @pytest.mark.slow
-def test_it_is_to_the_bit_what_the_body_stood_on() -> None:
+def test_support_motion_is_bit_identical_to_the_plants() -> None:
     scenario = load("paper", list(SETTINGS))
     twin, states = Twin(scenario), []
     body = twin.lockstep.plant.body
@@ -43,23 +43,23 @@ def test_it_is_to_the_bit_what_the_body_stood_on() -> None:
         if twin.lockstep.plant.tick >= 0:
             states.append(state(body))
         records.append(twin.tick())
-    found = trajectory(scenario, records, twin.lockstep.plant.outcome(1.0))
-    assert found.support is not None
-    assert found.support.tolist() == [*map(list, states), list(state(body))]
-    assert found.orientations_rad[-1] == pytest.approx(body.orientations_rad(), abs=1e-12)
+    motion = trajectory(scenario, records, twin.lockstep.plant.outcome(1.0))
+    assert motion.support is not None
+    assert motion.support.tolist() == [*map(list, states), list(state(body))]
+    assert motion.orientations_rad[-1] == pytest.approx(body.orientations_rad(), abs=1e-12)
     rates = [body.orientation(link)[1] for link in range(body.chain.size)]
-    assert found.orientation_rates_rad_s[-1] == pytest.approx(rates, abs=1e-12)
+    assert motion.orientation_rates_rad_s[-1] == pytest.approx(rates, abs=1e-12)
 
 
 @pytest.mark.slow
-def test_a_recording_and_its_tables_have_it() -> None:
-    of = spool("paper", *SETTINGS)
-    written, back = recorded_trajectory(of), read_back(of)
-    support = back.trajectory.support
+def test_recording_and_export_contain_the_support() -> None:
+    records = spool("paper", *SETTINGS)
+    written, restored = recorded_trajectory(records), read_back(records)
+    support = restored.trajectory.support
     assert support is not None
     assert written.support is not None
     assert support.tolist() == written.support.tolist()
-    columns = tables(back)["ticks"]
+    columns = tables(restored)["ticks"]
     assert columns["support_tilt_rad"].tolist() == support[:-1, 0].tolist()
     assert columns["support_translation_m"].max() == pytest.approx(0.02)
     thetas = columns["ankle_angle_rad"] + columns["support_tilt_rad"]
@@ -67,7 +67,7 @@ def test_a_recording_and_its_tables_have_it() -> None:
 
 
 @pytest.mark.slow
-def test_of_one_that_is_cut_off_as_well() -> None:
+def test_truncated_recording_contains_the_support() -> None:
     whole = spool("paper", *SETTINGS)
     cut = whole._replace(ticks=whole.ticks[:700], walls=whole.walls[:700], outcome=None)
     support = read_back(cut).trajectory.support
@@ -90,12 +90,12 @@ def test_a_level_support_is_none_and_changes_nothing() -> None:
 
 
 @pytest.mark.slow
-def test_it_is_told_and_drawn() -> None:
-    found = run("paper", *SETTINGS)
-    words = " | ".join(happening.words for happening in happenings(found))
-    assert "the support begins to tilt, 2°, a cycle of a PRTS of 80 states in 1.6 s" in words
-    assert "the support begins to move forward, 2 cm, as a ramp of 0.3 s" in words
-    assert "trunk: wrench applied 0.25 m from its joint, +20 N up, as a ramp of 0.1 s" in words
-    lanes = [(span.lane, span.first_tick, span.end_tick) for span in timeline(found)]
+def test_support_motion_appears_in_event_text_and_timeline() -> None:
+    motion = run("paper", *SETTINGS)
+    text = " | ".join(entry.words for entry in happenings(motion))
+    assert "the support begins to tilt, 2°, a cycle of a PRTS of 80 states in 1.6 s" in text
+    assert "the support begins to move forward, 2 cm, as a ramp of 0.3 s" in text
+    assert "trunk: wrench applied 0.25 m from its joint, +20 N up, as a ramp of 0.1 s" in text
+    lanes = [(span.lane, span.first_tick, span.end_tick) for span in timeline(motion)]
     assert ("support", 100, 1500) in lanes
     assert ("pushed", 1000, 1110) in lanes

@@ -1,7 +1,7 @@
-"""A channel type: one annotated message class, from which schema, encoder and decoder follow.
+"""Channel types: schema, encoder and decoder derived from one annotated message class.
 
-Schemas use only what MCAP viewers accept: no references, no unions and no arrays of arrays. JSON
-has no non-finite numbers, so these are written as "NaN", "Infinity" and "-Infinity";
+Schemas use only constructs that MCAP viewers accept: no references, no unions and no arrays of
+arrays. JSON has no non-finite numbers, so these are written as "NaN", "Infinity" and "-Infinity";
 `non_finite` provides the schema of such messages.
 """
 
@@ -84,16 +84,16 @@ def wire_fields(frame: Any, *, without: Container[str] = ()) -> Iterator[FieldSp
         if field.name in without:
             continue
         text = f"{field.meaning}, in {field.unit}" if field.unit else field.meaning
-        about = doc(text.replace("NO_TICK", str(NO_TICK)).replace("NO_EPOCH", str(NO_EPOCH)))
+        meta = doc(text.replace("NO_TICK", str(NO_TICK)).replace("NO_EPOCH", str(NO_EPOCH)))
         if field.repeats:
             item = field.type if field.type in _JSON_TYPES else mirror(field.type)
-            yield field.name, Annotated[GenericAlias(tuple, (item, ...)), about]
+            yield field.name, Annotated[GenericAlias(tuple, (item, ...)), meta]
         elif field.type is bytes:
-            yield f"{field.name}_hex", Annotated[str, about]
+            yield f"{field.name}_hex", Annotated[str, meta]
         elif field.name in frame._field_defaults:
-            yield field.name, Annotated[field.type, about], frame._field_defaults[field.name]
+            yield field.name, Annotated[field.type, meta], frame._field_defaults[field.name]
         elif field.type in _JSON_TYPES:
-            yield field.name, Annotated[field.type, about]
+            yield field.name, Annotated[field.type, meta]
         else:
             yield from wire_fields(field.type)
 
@@ -117,12 +117,12 @@ def _schema(hint: Any, joints: Sequence[str]) -> dict[str, Any]:
     if kind is Annotated:
         inner, meta = arguments[0], arguments[-1]
         schema = {**_schema(inner, joints), "description": meta.description or ""}
-        if which := (meta.extra or {}).get("joints"):
+        if required_joints := (meta.extra or {}).get("joints"):
             schema["properties"] = dict.fromkeys(joints, _schema(get_args(inner)[1], ()))
-            schema["required"] = list(joints) if which == "all" else []
+            schema["required"] = list(joints) if required_joints == "all" else []
         return schema
     if kind is UnionType:
-        return _schema(next(one for one in arguments if one is not NoneType), joints)
+        return _schema(next(argument for argument in arguments if argument is not NoneType), joints)
     if kind in (list, tuple):
         return {"type": "array", "items": _schema(arguments[0], joints)}
     if kind is not Literal and issubclass(kind, Struct):
@@ -132,7 +132,11 @@ def _schema(hint: Any, joints: Sequence[str]) -> dict[str, Any]:
             "properties": {part.name: _schema(part.type, joints) for part in parts},
             "required": [part.name for part in parts if part.required],
         }
-    plain = str if kind is Literal else next(one for one in _JSON_TYPES if issubclass(kind, one))
+    plain = (
+        str
+        if kind is Literal
+        else next(json_type for json_type in _JSON_TYPES if issubclass(kind, json_type))
+    )
     return {"type": _JSON_TYPES[plain], **({"properties": {}} if plain is dict else {})}
 
 

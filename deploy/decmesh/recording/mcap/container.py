@@ -1,8 +1,8 @@
-"""Reads the messages of an MCAP file in file order, selected by channel and time range.
+"""Sequential reading of an MCAP file's messages, selected by channel and time range.
 
 No length in the file is trusted: a record cannot exceed the rest of the file, and a chunk cannot
-decompress to more than `CHUNK_BYTES_MAX`. The library's reader has no such bounds and is four
-times slower.
+decompress to more than `CHUNK_BYTES_MAX`. The library's reader has no such bounds and is four times
+slower.
 """
 
 import os
@@ -71,7 +71,7 @@ class McapContainer:
         self._skipped, self._span_ns, self._timeless = skipped, span_ns, timeless
         self._schema_names = {0: ""}
         self._topics: dict[int, str] = {}
-        """By channel number; empty for a channel that is skipped."""
+        """Topic of each channel number; empty for a skipped channel."""
         self._had_dense_chunk = False
 
     def batches(self) -> Iterator[list[StoredMessage]]:
@@ -132,37 +132,47 @@ class McapContainer:
             return False
         start = file.tell()
         first_ns, last_ns = _TIME_SPAN.unpack(file.read(_TIME_SPAN.size))
-        end, held = file.seek(start + length), []
+        end, chunk_topics = file.seek(start + length), []
         while (index := self._header())[0] == Opcode.MESSAGE_INDEX:
-            held.append(self._topics.get(int.from_bytes(file.read(2), "little")))
+            chunk_topics.append(self._topics.get(int.from_bytes(file.read(2), "little")))
             end = file.seek(end + _RECORD.size + index[1])
         overlaps = first_ns < span_ns.stop and last_ns >= span_ns.start
-        needed = overlaps or not held or any(one is None or one in self._timeless for one in held)
+        needed = (
+            overlaps
+            or not chunk_topics
+            or any(topic is None or topic in self._timeless for topic in chunk_topics)
+        )
         file.seek(start if needed else end)
         return not needed
 
     def _messages(self, chunk: bytes) -> list[StoredMessage]:
-        found, at, size = [], 0, len(chunk)
+        messages, offset, size = [], 0, len(chunk)
         unpack, topics, head, fields = (
             _MESSAGE.unpack_from,
             self._topics,
             _RECORD.size,
             _MESSAGE.size,
         )
-        while at < size:
-            if chunk[at] == _MESSAGE_OPCODE:
-                _, length, number, time_ns = unpack(chunk, at)
+        while offset < size:
+            if chunk[offset] == _MESSAGE_OPCODE:
+                _, length, number, time_ns = unpack(chunk, offset)
                 if topic := topics[number]:
-                    found.append((topic, time_ns, chunk[at + fields : at + head + length]))
+                    messages.append(
+                        (topic, time_ns, chunk[offset + fields : offset + head + length])
+                    )
             else:
-                opcode, length = _RECORD.unpack_from(chunk, at)
-                self._register(opcode, chunk[at + head : at + head + length])
-            at += head + length
-        if at > size:
+                opcode, length = _RECORD.unpack_from(chunk, offset)
+                self._register(opcode, chunk[offset + head : offset + head + length])
+            offset += head + length
+        if offset > size:
             raise ValueError("a record exceeds its chunk")
         if self._span_ns is None:
-            return found
-        return [one for one in found if one[1] in self._span_ns or one[0] in self._timeless]
+            return messages
+        return [
+            message
+            for message in messages
+            if message[1] in self._span_ns or message[0] in self._timeless
+        ]
 
     def _register(self, opcode: int, content: bytes) -> None:
         if opcode == Opcode.SCHEMA:

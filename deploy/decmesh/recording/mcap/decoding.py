@@ -1,4 +1,4 @@
-"""Messages to records: the inverse of `messages`, down to the bytes of every frame."""
+"""Decoding of messages to records. It inverts `messages` and restores every frame's bytes."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -85,13 +85,13 @@ class _ChunkDecoder:
             self._facts,
             ticks,
             [walls.get(state.tick) for state in states],
-            [self._report(one) for one in messages if one[0] in self._report_topics],
+            [self._report(message) for message in messages if message[0] in self._report_topics],
             self._outcome(ends[-1]) if ends else None,
             complete=metadata["complete"] == "true",
             realtime=tuple(self._realtime([m for m in messages if m[0] in self._realtime_topics])),
         )
-        others = [(tick, event) for tick, of_tick in events.items() for event in of_tick]
-        support = {one.tick: astuple(one.support) for one in states + ends if one.support}
+        others = [(tick, event) for tick, tick_events in events.items() for event in tick_events]
+        support = {state.tick: astuple(state.support) for state in states + ends if state.support}
         return RecordChunk(records, stored, metadata, others, support)
 
     def _by_joint(self, values: Mapping[str, Any]) -> tuple[Any, ...]:
@@ -100,15 +100,19 @@ class _ChunkDecoder:
         return tuple(map(values.__getitem__, self._joints))
 
     def _events(self, messages: Sequence[bytes]) -> dict[int, tuple[Event, ...]]:
-        found: defaultdict[int, tuple[Event, ...]] = defaultdict(tuple)
-        for one in channels.EVENT.decode(messages):
-            found[one.tick] += (event_from(one.what, to_builtins(one), self._scenario),)
-        return found
+        events: defaultdict[int, tuple[Event, ...]] = defaultdict(tuple)
+        for message in channels.EVENT.decode(messages):
+            events[message.tick] += (
+                event_from(message.what, to_builtins(message), self._scenario),
+            )
+        return events
 
     def _walls(self, messages: Sequence[bytes]) -> dict[int, TickWallTimes]:
         return {
-            one.tick: TickWallTimes(one.opened_ns, self._by_joint(one.answered_ns), one.closed_ns)
-            for one in channels.TIMING.decode(messages)
+            times.tick: TickWallTimes(
+                times.opened_ns, self._by_joint(times.answered_ns), times.closed_ns
+            )
+            for times in channels.TIMING.decode(messages)
         }
 
     def _report(self, message: StoredMessage) -> tuple[int, Report]:
@@ -118,8 +122,8 @@ class _ChunkDecoder:
 
     def _outcome(self, end: channels.OutcomeMessage) -> Outcome:
         undriven = tuple(
-            UndrivenJoint(one.joint, one.since_tick, one.how, bool(one.has_board))
-            for one in end.undriven
+            UndrivenJoint(joint.joint, joint.since_tick, joint.how, bool(joint.has_board))
+            for joint in end.undriven
         )
         state = self._by_joint(end.angles_rad), self._by_joint(end.rates_rad_s)
         return Outcome(end.tick, *state, end.ending, end.wall_s, undriven, _foot(end.foot))
@@ -129,14 +133,16 @@ class _ChunkDecoder:
             if topic == topics.PACE:
                 yield PLANT, asdict(channels.PACE.decode([data])[0])
             elif topic in self._heard_topics:
-                (heard,) = channels.HEARD_FRAME.decode([data])
-                yield self._heard_topics[topic], bytes.fromhex(heard.frame_hex)
+                (forwarded,) = channels.HEARD_FRAME.decode([data])
+                yield self._heard_topics[topic], bytes.fromhex(forwarded.frame_hex)
             else:
-                (turn,) = channels.TURN.decode([data])
-                self._open_traces[topic].append(_wire_form(TickTrace, turn))
-                if not turn.follow:
-                    trace = Trace(turn.run_id, turn.incarnation, (*self._open_traces.pop(topic),))
-                    frame = bytes.fromhex(turn.frame_hex or "") or encode_trace(trace)
+                (iteration,) = channels.TURN.decode([data])
+                self._open_traces[topic].append(_wire_form(TickTrace, iteration))
+                if not iteration.follow:
+                    trace = Trace(
+                        iteration.run_id, iteration.incarnation, (*self._open_traces.pop(topic),)
+                    )
+                    frame = bytes.fromhex(iteration.frame_hex or "") or encode_trace(trace)
                     yield self._turn_topics[topic], frame
 
 
@@ -152,7 +158,7 @@ def _torque_frames(messages: Sequence[bytes], rows: Sequence[int], ticks: int) -
         values = (*head, _COUNTER_NUMBERS[counter], counted, [*map(astuple, links)])
         if payload is not None:
             values += tuple(
-                one for one in (payload, silent, estimate, tolerance) if one is not None
+                value for value in (payload, silent, estimate, tolerance) if value is not None
             )
         frames[row] = bytes.fromhex(raw) if raw else encode_torque(values)
     return frames[:ticks]

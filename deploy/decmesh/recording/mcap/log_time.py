@@ -1,14 +1,15 @@
-"""The one time of a message in `run.mcap`: the body's.
+"""The log time of messages in `run.mcap`, which is simulated time.
 
-Tick k is at 1000 s and k ticks, so that the warm-up before tick 0 has a time as well. It is the
-same for every run of a scenario; times of the wall, which several clocks tell, are in the messages.
+Tick k is logged at 1000 s plus k ticks, so that warm-up ticks have positive times too. Log times
+are the same in every run of a scenario. Wall times come from several clocks and are stored inside
+the messages.
 """
 
 RELEASE_NS = 1_000_000_000_000
 NS_MAX = 2**63 - 1
-"""What fits into the file; a board of another's making may say any time."""
+"""Upper limit of a log time. An external board may report any tick."""
 
 
 def log_time_ns(tick: int, tick_s: float) -> int:
-    """When a tick begins."""
+    """Return the log time at which a tick begins."""
     return min(max(0, RELEASE_NS + round(tick * tick_s * 1e9)), NS_MAX)

@@ -1,4 +1,4 @@
-"""Records to messages: the producer of each channel in `channels`."""
+"""Encoding of records as messages, for each channel in `channels`."""
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
@@ -37,7 +37,7 @@ from protocol.wire.trace_differences import encode_trace
 
 Series = tuple[str, list[int], list[bytes]]
 """Messages of one topic: the topic, their ticks and their JSON. Plain types cross a pipe fast."""
-_FATES = [fate.name.lower() for fate in DeliveryStatus]
+_FATES = [status.name.lower() for status in DeliveryStatus]
 _Neighbour, _Receipt = mirror(Neighbour), mirror(LinkUse)
 _unpack = msgspec.msgpack.Decoder().decode
 
@@ -55,11 +55,18 @@ def single(topic: str, tick: int, message: Any) -> Series:
 def opening(scenario: Scenario, facts: dict[str, Any], tick: int) -> list[Series]:
     """Return the messages that start a recording."""
     run, resolved = scenario.run, json.loads(canonical(without_host_paths(scenario)))
-    about = scenario.name, run.seed, scenario.joints, run.tick_s, scenario.digest.hex(), resolved
-    known = {name: str(facts.get(name, "")) for name in ("mode", "started", "fingerprint")}
+    scenario_fields = (
+        scenario.name,
+        run.seed,
+        scenario.joints,
+        run.tick_s,
+        scenario.digest.hex(),
+        resolved,
+    )
+    main_facts = {name: str(facts.get(name, "")) for name in ("mode", "started", "fingerprint")}
     return [
-        single(topics.SCENARIO, tick, channels.ScenarioMessage(*about)),
-        single(topics.FACTS, tick, channels.FactsMessage(**known, all=facts)),
+        single(topics.SCENARIO, tick, channels.ScenarioMessage(*scenario_fields)),
+        single(topics.FACTS, tick, channels.FactsMessage(**main_facts, all=facts)),
     ]
 
 
@@ -131,9 +138,9 @@ def of_event(tick: int, event: Event, scenario: Scenario) -> Any:
 
 def of_observation(payload: bytes) -> Any:
     """Return the message of a valid observation frame."""
-    _, _, (run_id, incarnation, tick, readings, command, near) = _unpack(payload[:-CRC_BYTES])
+    _, _, (run_id, incarnation, tick, readings, command, neighbours) = _unpack(payload[:-CRC_BYTES])
     return channels.OBSERVATION.message(
-        run_id, incarnation, tick, *readings, command.hex(), [*starmap(_Neighbour, near)]
+        run_id, incarnation, tick, *readings, command.hex(), [*starmap(_Neighbour, neighbours)]
     )
 
 
@@ -157,8 +164,16 @@ def of_rejections(
 ) -> channels.RejectionsMessage:
     """Return the message of the counts of rejected frames, given by reason."""
     return channels.RejectionsMessage(
-        [channels.LinkRejections(*ends, *n) for ends in by_link for n in by_link[ends].items()],
-        [channels.NetworkRejections(at, *n) for at in by_joint for n in by_joint[at].items()],
+        [
+            channels.LinkRejections(*ends, *count)
+            for ends in by_link
+            for count in by_link[ends].items()
+        ],
+        [
+            channels.NetworkRejections(joint, *count)
+            for joint in by_joint
+            for count in by_joint[joint].items()
+        ],
     )
 
 
@@ -188,18 +203,22 @@ def _torque(frame: TorqueFrame, payload: bytes) -> Any:
 
 def _turns(trace: Trace, payload: bytes, ticks_per_period: int) -> list[Any]:
     sender, last = (trace.run_id, trace.incarnation), len(trace.lived) - 1
-    turns = [
-        channels.TURN.message(*sender, turn.slot * ticks_per_period, *_mirrored(turn), last - i)
-        for i, turn in enumerate(trace.lived)
+    iterations = [
+        channels.TURN.message(
+            *sender, iteration.slot * ticks_per_period, *_mirrored(iteration), last - i
+        )
+        for i, iteration in enumerate(trace.lived)
     ]
     if encode_trace(trace) != payload:
-        turns[-1].frame_hex = payload.hex()
-    return turns
+        iterations[-1].frame_hex = payload.hex()
+    return iterations
 
 
 def _outcome(outcome: Outcome, joints: Sequence[str], support: SupportMessage | None) -> Any:
     state = _named(joints, outcome.angles_rad), _named(joints, outcome.rates_rad_s)
-    undriven = [channels.UndrivenMessage(*one[:-1], int(one.has_board)) for one in outcome.undriven]
+    undriven = [
+        channels.UndrivenMessage(*joint[:-1], int(joint.has_board)) for joint in outcome.undriven
+    ]
     return channels.OutcomeMessage(
         outcome.tick, *state, outcome.ending, outcome.wall_s, undriven, support, _foot(outcome.foot)
     )

@@ -13,7 +13,9 @@ SUFFIX = "NonFinite"
 """Appended to the name of the usual schema."""
 _SPELLINGS = "NaN|Infinity|-Infinity"
 find_non_finite = re.compile(rf'"(?:{_SPELLINGS})"'.encode()).search
-"""Also finds a text with such a value, which both schemas allow."""
+"""Search function for messages. It also matches string fields with such a value, which both schemas
+allow.
+"""
 
 
 def non_finite_schema(schema: dict[str, Any]) -> dict[str, Any]:

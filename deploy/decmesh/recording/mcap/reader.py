@@ -1,4 +1,4 @@
-"""Reads `run.mcap` in batches of whole ticks. Older formats are upgraded on the way."""
+"""Reading of `run.mcap` in batches of whole ticks, with older formats upgraded on the fly."""
 
 from collections.abc import Container, Iterator
 from pathlib import Path
@@ -13,9 +13,9 @@ FORMAT = 4
 METADATA = "decmesh"
 """The name of the metadata record that describes the file."""
 TIMELESS = frozenset({topics.SCENARIO, topics.FACTS, topics.EVENT, topics.REFUSED, topics.PACE})
-"""Topics that are read whatever the time range."""
+"""Topics that are read regardless of the time range."""
 Batch = tuple[dict[str, str], list[StoredMessage]]
-"""The file's metadata, and messages."""
+"""The file's metadata and a batch of messages."""
 
 
 def read_batches(

@@ -6,34 +6,34 @@ SCENARIO, FACTS, PLANT_TICK, PACE = "/scenario", "/facts", "/plant/tick", "/plan
 EPOCH, EVENT, TIMING = "/epoch", "/event", "/timing"
 REFUSED, OUTCOME = "/refused", "/outcome"
 TRANSFORMS, JOINT_STATES, SCENE, LOG = "/tf", "/joint_states", "/scene", "/log"
-"""For viewers of robotics, by the names that are usual there."""
+"""Topics for robotics viewers, with their conventional names."""
 
 
 def observation(joint: str) -> str:
-    """Where a board's observations are."""
+    """Return the topic of a board's observations."""
     return f"/{joint}/observation"
 
 
 def torque(joint: str) -> str:
-    """Where a board's answers are."""
+    """Return the topic of a board's torque frames."""
     return f"/{joint}/torque"
 
 
 def report(joint: str, kind: type[Report]) -> str:
-    """Where the reports of a board for the recording are."""
+    """Return the topic of one kind of report from a board."""
     return f"/{joint}/{report_name(kind)}"
 
 
 def link(sender: str, receiver: str) -> str:
-    """Where one board's frames for another are."""
+    """Return the topic of the frames on a directed link."""
     return f"/{sender}/link/{receiver}"
 
 
 def turn(joint: str) -> str:
-    """Where a board's turns are, in realtime."""
+    """Return the topic of a board's loop iterations in realtime."""
     return f"/{joint}/turn"
 
 
 def heard(joint: str) -> str:
-    """Where the frames are that a board tells of neighbours that are gone."""
+    """Return the topic of the link frames that a board forwards to the plant."""
     return f"/{joint}/heard"

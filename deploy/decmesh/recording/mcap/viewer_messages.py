@@ -1,4 +1,4 @@
-"""A recording told to viewers: what `viewers` has for them, tick by tick."""
+"""The messages for robotics viewers, built tick by tick with `viewers`."""
 
 from collections.abc import Iterator, Sequence
 from typing import Any
@@ -15,11 +15,11 @@ from protocol.robot.scenario import Scenario
 from protocol.wire.frames import TorqueFrame
 
 Shown = Iterator[tuple[str, Body]]
-"""Topics, and what is said there."""
+"""Pairs of topic and message."""
 
 
 class Showing:
-    """Shows a recording from its first tick to its last."""
+    """Produces the viewer messages of a recording, from its first tick to its last."""
 
     def __init__(self, scenario: Scenario) -> None:
         self._tick_s = scenario.run.tick_s
@@ -30,12 +30,12 @@ class Showing:
         self._lengths_m = [board.link.length_m for board in scenario.boards]
         self._wording = EventFormatter.of(scenario)
         self._shown: object = None
-        """What the last scene was made of."""
+        """The board colours, enabling variables and segment lengths of the last scene."""
 
     def begin(self, tick: int) -> Shown:
-        """Say what is bad from the start."""
-        for words in self._wording.standing():
-            yield self._log(tick, viewers.WARNING, words)
+        """Yield a warning for each link fault that is present from the start."""
+        for text in self._wording.standing():
+            yield self._log(tick, viewers.WARNING, text)
 
     def tick(
         self,
@@ -43,15 +43,15 @@ class Showing:
         answers: Sequence[TorqueFrame],
         support: SupportMessage | None,
     ) -> Shown:
-        """Show the body at the start of a tick, and tell what happened in it.
+        """Yield the events of a tick and, at 100 Hz, the pose of the body at its start.
 
-        `answers` are its decoded torque frames.
+        `answers` are the decoded torque frames of the tick.
         """
         for event in record.events:
             yield from self._event(record.tick, event)
         if record.tick % self._every_ticks:
             return
-        now = viewers.Stance(
+        stance = viewers.Stance(
             log_time_ns(record.tick, self._tick_s),
             record.angles_rad,
             record.rates_rad_s,
@@ -64,20 +64,20 @@ class Showing:
         if (looks, self._lengths_m) != self._shown:
             self._shown = looks, list(self._lengths_m)
             scene = viewers.scene(self._body, self._lengths_m, boards)
-            yield topics.SCENE, viewers.at(now.time_ns, scene)
-        if now.can_be_drawn:
-            yield topics.TRANSFORMS, viewers.transforms(self._body, now)
-            yield topics.JOINT_STATES, viewers.joint_states(self._body, now)
+            yield topics.SCENE, viewers.at(stance.time_ns, scene)
+        if stance.can_be_drawn:
+            yield topics.TRANSFORMS, viewers.transforms(self._body, stance)
+            yield topics.JOINT_STATES, viewers.joint_states(self._body, stance)
 
     def election(self, election: EpochMessage) -> Shown:
-        """Tell of an election that did not elect one board."""
+        """Yield a warning if an election did not enable exactly one board."""
         elected = [joint for joint, enabled in election.y.items() if enabled]
         if len(elected) != 1:
-            words = election_in_words(election.epoch, elected)
-            yield self._log(election.tick, viewers.WARNING, words)
+            text = election_in_words(election.epoch, elected)
+            yield self._log(election.tick, viewers.WARNING, text)
 
     def end(self, outcome: Outcome) -> Shown:
-        """Tell how the run ended, if it was cut short."""
+        """Yield an error with the termination reason if the run ended early."""
         if outcome.ending != COMPLETE:
             yield self._log(outcome.tick, viewers.ERROR, f"the run ended: {outcome.ending}")
 
@@ -88,8 +88,8 @@ class Showing:
             level = viewers.WARNING if isinstance(event, Trouble) else viewers.INFORMATION
             yield self._log(tick, level, self._wording.event(event))
 
-    def _log(self, tick: int, level: int, words: str) -> tuple[str, Any]:
-        return topics.LOG, viewers.log(log_time_ns(tick, self._tick_s), level, words)
+    def _log(self, tick: int, level: int, text: str) -> tuple[str, Any]:
+        return topics.LOG, viewers.log(log_time_ns(tick, self._tick_s), level, text)
 
 
 def _base(record: TickRecord, support: SupportMessage | None) -> tuple[float, ...]:

@@ -15,7 +15,9 @@ UNUSED = list[dict[str, Any]], "required by the schema; always empty"
 
 def _object(**parts: tuple[Any, str]) -> Any:
     """Define an object from the type and description of each field."""
-    specs = [(name, Annotated[kind, doc(about)]) for name, (kind, about) in parts.items()]
+    specs = [
+        (name, Annotated[kind, doc(description)]) for name, (kind, description) in parts.items()
+    ]
     return message_type("Viewer", *specs)
 
 

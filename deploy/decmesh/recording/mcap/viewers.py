@@ -1,10 +1,10 @@
-"""A robot for viewers of robotics: messages that they draw and plot without a line of code.
+"""Messages that robotics viewers can draw and plot without custom code.
 
-Rule 1: each link has a frame at its joint, with z along the link, and the frames hang together as
-        the links do. So a frame turns by the angle of its joint, forward about y.
-Rule 2: a scene is told whole, so that it is right from wherever somebody begins to look.
-Rule 3: nothing is read back from here: it says again what other channels say. `viewer_schema` says
-        what each field means.
+- Each segment has a frame at its joint, with z along the segment, and the frames form the same tree
+  as the segments. A frame therefore rotates by its joint angle, forward about y.
+- Every scene is complete, so it is correct wherever playback starts.
+- These messages repeat data from other channels and are never read back. `viewer_schema` documents
+  their fields.
 """
 
 from collections.abc import Sequence
@@ -15,10 +15,10 @@ from protocol.robot.states import State
 from protocol.robot.structure import GROUND
 
 EARTH, SUPPORT = "earth-fixed", "support-surface"
-"""Frames below the body. No link can have these names, for they have a dash."""
+"""The frames below the body. The dash prevents a clash with a segment name."""
 EVERY_S = 0.01
 INFORMATION, WARNING, ERROR = 2, 3, 4
-"""Levels of a log, as `foxglove.Log` numbers them."""
+"""Log levels, as numbered by `foxglove.Log`."""
 
 Body = dict[str, Any]
 Colour = tuple[float, float, float, float]
@@ -31,22 +31,22 @@ BOARD_COLOURS: dict[int, Colour] = {
     **dict.fromkeys((State.HOLDING, State.EXTRAPOLATING, State.RECKONING), _IMPAIRED),
     **dict.fromkeys((State.SAFE, State.FAULT), _FAILED),
 }
-"""By state, as on the page of `decmesh live`; 0: there is no board."""
+"""Colour of each state, as on the page of `decmesh live`. State 0 means no board."""
 LINK_SHARE, BOARD_SHARE, HALO_SHARE = 0.035, 0.055, 0.09
-"""How thick things are, as a share of the length of all links."""
+"""Diameters, as fractions of the total length of all segments."""
 
 
 class Skeleton(NamedTuple):
-    """What of a body stays as it is, from the ground up."""
+    """The constant structure of a body, from the ground up."""
 
     joints: Sequence[str]
     links: Sequence[str]
     parents: Sequence[int]
-    """The link that carries each, or `GROUND`."""
+    """Index of each segment's parent, or `GROUND`."""
 
 
 class Stance(NamedTuple):
-    """A body at one time: of each joint or link a value."""
+    """The state of a body at one time. Each sequence has a value per joint or segment."""
 
     time_ns: int
     angles_rad: Sequence[float]
@@ -55,44 +55,44 @@ class Stance(NamedTuple):
     lengths_m: Sequence[float]
     tilt_rad: float = 0.0
     translation_m: float = 0.0
-    """Of the support, or of the foot if it is free."""
+    """Displacement of the support, or of the foot if it is free."""
     up_m: float = 0.0
     """Height of a free foot's ankle."""
 
     @property
     def can_be_drawn(self) -> bool:
-        """Whether all are numbers: a body that diverged ends in some that are none."""
+        """Whether all values are finite, which may not hold at the end of a diverged run."""
         return all(map(isfinite, (*self.angles_rad, *self.rates_rad_s, *self.torques_nm)))
 
 
-def transforms(body: Skeleton, now: Stance) -> Body:
-    """How the support lies on the earth, and each link on what carries it."""
-    places = [(EARTH, SUPPORT, now.translation_m, now.up_m, now.tilt_rad)]
-    for link, parent, angle_rad in zip(body.links, body.parents, now.angles_rad, strict=True):
+def transforms(body: Skeleton, stance: Stance) -> Body:
+    """Return the poses of the support on the earth and of each segment on its parent."""
+    poses = [(EARTH, SUPPORT, stance.translation_m, stance.up_m, stance.tilt_rad)]
+    for segment, parent, angle_rad in zip(body.links, body.parents, stance.angles_rad, strict=True):
         on_ground = parent == GROUND
-        carrier = SUPPORT if on_ground else body.links[parent]
-        up_m = 0.0 if on_ground else now.lengths_m[parent]
-        places.append((carrier, link, 0.0, up_m, angle_rad))
-    at = _time(now.time_ns)
+        parent_frame = SUPPORT if on_ground else body.links[parent]
+        up_m = 0.0 if on_ground else stance.lengths_m[parent]
+        poses.append((parent_frame, segment, 0.0, up_m, angle_rad))
+    timestamp = _time(stance.time_ns)
     return {
         "transforms": [
             {
-                "timestamp": at,
-                "parent_frame_id": carrier,
-                "child_frame_id": link,
+                "timestamp": timestamp,
+                "parent_frame_id": parent_frame,
+                "child_frame_id": segment,
                 "translation": _vector(forward_m, up_m),
                 "rotation": {"x": 0.0, "y": sin(turn_rad / 2), "z": 0.0, "w": cos(turn_rad / 2)},
             }
-            for carrier, link, forward_m, up_m, turn_rad in places
+            for parent_frame, segment, forward_m, up_m, turn_rad in poses
         ]
     }
 
 
-def joint_states(body: Skeleton, now: Stance) -> Body:
-    """Angles, rates and torques of the joints."""
-    joints = zip(body.joints, now.angles_rad, now.rates_rad_s, now.torques_nm, strict=True)
+def joint_states(body: Skeleton, stance: Stance) -> Body:
+    """Return the angles, rates and torques of the joints."""
+    joints = zip(body.joints, stance.angles_rad, stance.rates_rad_s, stance.torques_nm, strict=True)
     return {
-        "timestamp": _time(now.time_ns),
+        "timestamp": _time(stance.time_ns),
         "joints": [
             {"name": joint, "position": angle_rad, "velocity": rate_rad_s, "effort": torque_nm}
             for joint, angle_rad, rate_rad_s, torque_nm in joints
@@ -101,35 +101,38 @@ def joint_states(body: Skeleton, now: Stance) -> Body:
 
 
 def scene(body: Skeleton, lengths_m: Sequence[float], boards: Sequence[tuple[int, int]]) -> Body:
-    """The body with its boards, each with its state, or 0, and whether it may move.
+    """Return the scene of the body and its boards, without a timestamp; `at` adds one.
 
-    `at` gives it a time.
+    `boards` has the state (0: absent) and the enabling variable of each board.
     """
     size_m = sum(lengths_m)
     foot_m = 0.15 * size_m
     entities = [
         _entity(SUPPORT, cubes=[_solid(_GREY, (foot_m, foot_m, 0.01 * size_m), -0.005 * size_m)])
     ]
-    for link, length_m, (state, enabled) in zip(body.links, lengths_m, boards, strict=True):
-        thick_m = LINK_SHARE * size_m
-        limb = _solid(_GREY, (thick_m, thick_m, length_m), length_m / 2)
+    for segment, length_m, (state, enabled) in zip(body.links, lengths_m, boards, strict=True):
+        diameter_m = LINK_SHARE * size_m
+        limb = _solid(_GREY, (diameter_m, diameter_m, length_m), length_m / 2)
         spheres = [_ball(BOARD_COLOURS[state], BOARD_SHARE * size_m)]
         spheres += [_ball(_HALO, HALO_SHARE * size_m)] if enabled else []
         cylinder = {**limb, "bottom_scale": 1.0, "top_scale": 1.0}
-        entities.append(_entity(link, cylinders=[cylinder], spheres=spheres))
+        entities.append(_entity(segment, cylinders=[cylinder], spheres=spheres))
     return {"deletions": [], "entities": entities}
 
 
-def at(time_ns: int, shown: Body) -> Body:
-    """A scene with its time."""
-    now = _time(time_ns)
-    return {**shown, "entities": [{"timestamp": now, **entity} for entity in shown["entities"]]}
+def at(time_ns: int, update: Body) -> Body:
+    """Return a scene with a timestamp."""
+    timestamp = _time(time_ns)
+    return {
+        **update,
+        "entities": [{"timestamp": timestamp, **entity} for entity in update["entities"]],
+    }
 
 
-def log(time_ns: int, level: int, words: str) -> Body:
-    """Something that happened."""
-    nowhere = {"name": "plant", "file": "", "line": 0}
-    return {"timestamp": _time(time_ns), "level": level, "message": words, **nowhere}
+def log(time_ns: int, level: int, text: str) -> Body:
+    """Return a log message."""
+    source = {"name": "plant", "file": "", "line": 0}
+    return {"timestamp": _time(time_ns), "level": level, "message": text, **source}
 
 
 def _entity(frame: str, **shapes: list[Body]) -> Body:
@@ -155,8 +158,8 @@ def _solid(colour: Colour, size_m: tuple[float, float, float], up_m: float) -> B
     }
 
 
-def _ball(colour: Colour, across_m: float) -> Body:
-    return _solid(colour, (across_m, across_m, across_m), 0.0)
+def _ball(colour: Colour, diameter_m: float) -> Body:
+    return _solid(colour, (diameter_m, diameter_m, diameter_m), 0.0)
 
 
 def _vector(forward_m: float, up_m: float) -> Body:

@@ -1,8 +1,8 @@
-"""Writes an MCAP file of many small messages: byte for byte what the library's writer writes.
+"""A fast MCAP writer for many small messages, byte-identical to the library's writer.
 
-That one makes an object and seven writes of each message, which is a fifth of the time that a
-recording of a hundred thousand takes. Here a message is packed at one go; every other record is the
-library's own. A test compares the files, at one level of compression.
+The library creates an object and makes seven writes per message, which is a fifth of the time
+needed for a recording of 100,000 messages. This writer packs a message in one call and uses the
+library's classes for the other records. A test compares the files at the same compression level.
 """
 
 from collections import defaultdict
@@ -33,7 +33,9 @@ from mcap.writer import MCAP0_MAGIC
 
 CHUNK_BYTES = 1024 * 1024
 LEVEL = 1
-"""Of zstd: for these messages smaller than the library's level 3, in little over half the time."""
+"""Zstd level. It makes these messages smaller than the library's level 3 does, in little over half
+the time.
+"""
 _MESSAGE = Struct("<BQHIQQ")
 _MESSAGE_HEAD_BYTES = 22
 _MESSAGE_OPCODE = int(Opcode.MESSAGE)
@@ -42,7 +44,7 @@ _FOOTER = Struct("<BQQQ")
 
 
 class MessageWriter:
-    """One file, from its header to its footer. A channel is added before its messages."""
+    """Writes one file from header to footer. Add a channel before its messages."""
 
     def __init__(self, file: IO[bytes], *, library: str, level: int = LEVEL) -> None:
         self._compress = zstandard.ZstdCompressor(level).compress
@@ -52,26 +54,26 @@ class MessageWriter:
         self._channels: list[Channel] = []
         self._metadata: list[MetadataIndex] = []
         self._chunk_indexes = bytearray()
-        """Kept encoded, because an hour has about 16,000."""
+        """Kept encoded, because an hour of recording has about 16,000."""
         self._spans_ns: list[tuple[int, int]] = []
         self._chunk = bytearray()
         self._numbers: dict[str, tuple[int, Iterator[int]]] = {}
-        """By key: the number of its channel, and the sequence numbers of its topic."""
+        """Channel number and the topic's sequence counter, by key."""
         self._index: defaultdict[int, list[int]] = defaultdict(list)
-        """Of each channel in this chunk: time and place of each message, in turn."""
+        """Alternating log times and offsets of the messages in this chunk, by channel."""
         self._counts: defaultdict[int, int] = defaultdict(int)
         self._write(MCAP0_MAGIC)
         self._write(_written(Header("", library)))
 
     def add_metadata(self, name: str, metadata: dict[str, str]) -> None:
-        """Write what one wants to know without reading on."""
+        """Write a metadata record, which can be read without scanning the messages."""
         offset = self._file.tell()
         record = _written(Metadata(name=name, metadata=metadata))
         self._write(record)
         self._metadata.append(MetadataIndex(offset=offset, length=len(record), name=name))
 
     def add_schema(self, name: str, data: bytes) -> int:
-        """Register a JSON schema; its number."""
+        """Register a JSON schema and return its number."""
         self._schemas.append(Schema(len(self._schemas) + 1, data, "jsonschema", name))
         self._chunk += _written(self._schemas[-1])
         return len(self._schemas)
@@ -100,7 +102,7 @@ class MessageWriter:
                 self._end_chunk()
 
     def finish(self) -> None:
-        """Write what is left, and the summary."""
+        """Write the last chunk and the summary."""
         if self._index:
             self._end_chunk()
         self._write(_written(DataEnd(self._crc)))
@@ -111,12 +113,12 @@ class MessageWriter:
         self._file.write(data)
 
     def _end_chunk(self) -> None:
-        data, times = self._chunk, [time for at in self._index.values() for time in at[::2]]
+        data, times = self._chunk, [time for index in self._index.values() for time in index[::2]]
         compressed = self._compress(data)
         first_ns, last_ns, start = min(times), max(times), self._file.tell()
         record = _written(Chunk("zstd", compressed, last_ns, first_ns, crc32(data), len(data)))
         self._write(record)
-        at, offsets = self._file.tell(), {}
+        index_start, offsets = self._file.tell(), {}
         for channel, entries in self._index.items():
             self._counts[channel] += len(entries) // 2
             offsets[channel] = self._file.tell()
@@ -132,7 +134,7 @@ class MessageWriter:
                 compression="zstd",
                 compressed_size=len(compressed),
                 message_end_time=last_ns,
-                message_index_length=self._file.tell() - at,
+                message_index_length=self._file.tell() - index_start,
                 message_index_offsets=offsets,
                 message_start_time=first_ns,
                 uncompressed_size=len(data),

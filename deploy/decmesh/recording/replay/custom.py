@@ -1,10 +1,10 @@
-"""Controllers from outside in a recording: what they answered, without executing them.
+"""Replay of custom controllers and election rules from their recorded output.
 
-Rule 1: opening a recording executes no code that it names. A file is executed if it is one of ours,
-        byte for byte, or if the user has named the folder that it is in.
-Rule 2: in place of any other, what its board has said stands in: its torques, its votes, and its
-        failure. All around it, hearing, sensing, link frames, is computed again as ever.
-Rule 3: what stood in is not proved by a replay, and who tells of one says so.
+- Opening a recording executes no code that it names. A file is executed only if it is
+  byte-identical to a built-in one, or if the user has specified its folder.
+- Any other class is replaced by its board's recorded torques, votes and fault. The rest of the
+  board (frame reception, sensing and link frames) is recomputed as usual.
+- A replay does not verify the replaced classes, and its result must state this.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -38,17 +38,17 @@ from protocol.wire.frames import ProtocolError, TorqueFrame, decode
 
 SHIPPED = Path(__file__).parents[2] / "scenarios"
 CONTROLLER_BYTES_MAX = 10_000_000
-"""No larger file is looked at."""
+"""Larger files are ignored."""
 ELECTION = "the election"
 _OF_THE_RULE = (FaultCode.ELECTION_RAISED, FaultCode.ELECTION_NO_VOTE)
 
 
 class NotRecordedError(Exception):
-    """What a controller from outside answered is not in the recording."""
+    """The recording lacks the required output of a custom class."""
 
 
 class NamedController(NamedTuple):
-    """A class from outside that a scenario names."""
+    """A custom class that a scenario names."""
 
     user: str
     """The joint that it serves, or `ELECTION`."""
@@ -68,37 +68,39 @@ class RecordedFault(NamedTuple):
     """The failure of a board."""
 
     tick: int
-    """Of the plant, in which it came to know."""
+    """Tick in which the plant learnt of the fault."""
     code: FaultCode
     text: str
 
 
 Boot = tuple[int, int]
-"""A board, and its incarnation."""
+"""Board index and incarnation."""
 Files = Mapping[str, Path]
-"""Of controllers that may be executed, by the SHA-256 of what is in them."""
+"""Controller files that may be executed, by the SHA-256 of their content."""
 
 
 def named_controllers(scenario: Scenario) -> list[NamedController]:
-    """Every class from outside that a scenario names, and what it is for."""
+    """Return every custom class that a scenario names, with its user."""
     named: list[tuple[str, CustomClass | None]] = [
         *((board.joint, board.controller) for board in scenario.boards),
         (ELECTION, scenario.election.rule),
     ]
-    return [NamedController(user, one.reference, one.sha256) for user, one in named if one]
+    return [
+        NamedController(user, custom.reference, custom.sha256) for user, custom in named if custom
+    ]
 
 
 def shipped_files() -> Files:
-    """The controllers that come with decmesh."""
+    """Return the controller files that ship with decmesh."""
     released = {digest: SHIPPED / name for digest, name in RELEASED_CONTROLLERS.items()}
     return released | dict(_hashed(SHIPPED.glob("*.py")))
 
 
 def permitted_files(scenario: Scenario, folder: Path | None) -> Files:
-    """What may be executed of the controllers that a recording names.
+    """Return the controller files that a replay may execute.
 
-    Those are ours, and of a folder that the user has named, files with the bytes that are meant.
-    Raises `UnreadableError` if one that is meant is neither.
+    These are the built-in files and, if the user specified a `folder`, the files in it, by hash.
+    Raises `UnreadableError` if the folder does not exist, or if neither has a required file.
     """
     files = shipped_files()
     if folder is None:
@@ -125,30 +127,32 @@ def _located(source: Source, file: Path) -> Source:
 
 
 class RecordedParts:
-    """Makes a board's parts from outside: executed where they may be, else as recorded."""
+    """Creates a board's custom parts: executed if permitted, otherwise from the recording."""
 
     def __init__(self, spool: Spool, files: Files | None = None) -> None:
         named = named_controllers(spool.scenario)
         self._files = shipped_files() if named and files is None else files or {}
-        self.standing_in = [one for one in named if one.sha256 not in self._files]
-        """Whose answers are taken from the recording."""
+        self.standing_in = [
+            controller for controller in named if controller.sha256 not in self._files
+        ]
+        """The classes whose output is taken from the recording."""
         self._executed = ExecutedParts()
         self._answers = RecordedAnswers(spool.scenario)
 
     def preview(self, chunk: RecordChunk) -> None:
-        """Take the recorded output of a chunk, some time before the chunk is replayed."""
+        """Store the recorded output of a chunk, some time before the chunk is replayed."""
         if self.standing_in:
             self._answers.add(chunk.records.ticks)
 
     def servo(self, source: Source, config: BoardConfig, incarnation: int) -> Controller:
-        """The servo of a board."""
+        """Return the servo of a board."""
         file = self._files.get(source.sha256)
         if file is not None:
             return self._executed.servo(_located(source, file), config, incarnation)
         return RecordedServo(self._answers, config, incarnation)
 
     def rule(self, source: Source, config: BoardConfig, incarnation: int) -> ElectionRule:
-        """The rule of a board's election."""
+        """Return the election rule of a board."""
         file = self._files.get(source.sha256)
         if file is not None:
             return self._executed.rule(_located(source, file), config, incarnation)
@@ -156,24 +160,26 @@ class RecordedParts:
 
 
 class RecordedAnswers:
-    """What boards have said in a recording, for whoever asks for it by tick or by round."""
+    """The recorded torques, votes and faults of all boards, indexed by tick or round."""
 
     def __init__(self, scenario: Scenario) -> None:
         self.in_realtime = scenario.realtime is not None
         self._entries_max = 2 * history_ticks(scenario) * len(scenario.boards)
         self.torques_nm: dict[tuple[Boot, int], float] = {}
-        """By the tick of the frame."""
+        """Torques by board, incarnation and the tick of the frame."""
         self.votes: dict[tuple[Boot, int, int], Vote] = {}
-        """By epoch and round."""
+        """Votes by board, incarnation, epoch and round."""
         self.last_votes: dict[tuple[Boot, int, int], Vote] = {}
-        """The same, of boards that had failed: their rule had its say if it was not what failed."""
+        """Like `votes`, for boards in the fault state. The rule still voted unless it caused the
+        fault.
+        """
         self.faults: dict[Boot, RecordedFault] = {}
         self.failed_ticks: dict[Boot, int] = {}
-        """Of the first frame of each board that says that it has failed."""
+        """Tick of each board's first frame in the fault state."""
         self._incarnations: dict[int, int] = {}
 
     def add(self, records: Sequence[TickRecord]) -> None:
-        """Take the next ticks, and drop entries that are too old to be requested."""
+        """Add the next ticks, and drop entries that are too old to be requested."""
         tables: list[dict[Any, Any]] = [self.torques_nm, self.votes, self.last_votes]
         for table in tables:
             for key in list(islice(table, max(0, len(table) - self._entries_max))):
@@ -192,18 +198,18 @@ class RecordedAnswers:
                     self._take(board, payload)
 
     def fault(self, boot: Boot) -> RecordedFault | None:
-        """How a board failed; None if it did not."""
+        """Return the fault of a board; None if it did not fail."""
         report, tick = self.faults.get(boot), self.failed_ticks.get(boot)
-        if tick is not None and report is None:  # Its report has not come through.
+        if tick is not None and report is None:  # The fault report never arrived.
             return RecordedFault(tick, FaultCode.CONTROLLER_RAISED, "")
         if tick is not None and report is not None and self.in_realtime:
-            return report._replace(tick=tick)  # There the plant learns of it some time later.
+            return report._replace(tick=tick)  # In realtime the report reaches the plant later.
         return report
 
     def _take(self, board: int, payload: bytes) -> None:
         try:
             frame = decode(TorqueFrame, payload)
-        except ProtocolError:  # No board of ours has said it, and who plays it again will tell.
+        except ProtocolError:  # Not from a built-in board; the replay will report it.
             return
         boot = board, frame.incarnation
         vote = _recorded_vote(frame)
@@ -224,7 +230,7 @@ def _recorded_vote(frame: TorqueFrame) -> Vote:
 
 
 class _FromRecording:
-    """A part of a board that has failed when it failed in the recording."""
+    """Base of the parts that reproduce a board's recorded fault."""
 
     def __init__(self, answers: RecordedAnswers, config: BoardConfig, incarnation: int) -> None:
         self._answers = answers
@@ -242,12 +248,13 @@ class _FromRecording:
 
 
 class RecordedServo(_FromRecording):
-    """A servo that answers what the recording says that its board asked for."""
+    """A servo that returns the torques that its board commanded in the recording."""
 
     def torque_nm(self, seen: ServoInput) -> float:
-        """The torque of this tick. Raises `FaultError`.
+        """Return the recorded torque of this tick. Raises `FaultError`.
 
-        One that reached nobody, of a turn in realtime for one, is 0: nobody can compare it.
+        A torque that never reached the plant, as can happen in realtime, is 0. It is never
+        compared.
         """
         tick, fault = seen.tick * self._ticks_per_period, self._fault
         if fault is not None and fault.code not in _OF_THE_RULE and tick >= fault.tick:
@@ -256,10 +263,10 @@ class RecordedServo(_FromRecording):
 
 
 class RecordedRule(_FromRecording):
-    """A rule that answers what the recording says that its board claimed."""
+    """An election rule that returns the votes that its board cast in the recording."""
 
     def vote(self, now: Round) -> Vote:
-        """The vote of this round. Raises `FaultError`, or `NotRecordedError` in realtime."""
+        """Return the recorded vote. Raises `FaultError`, or `NotRecordedError` in realtime."""
         answers, fault = self._answers, self._fault
         key = self._boot, now.epoch, now.number
         vote = answers.votes.get(key)
@@ -270,5 +277,5 @@ class RecordedRule(_FromRecording):
         vote = answers.last_votes.get(key)
         if vote is None and answers.in_realtime:
             raise NotRecordedError
-        # In lockstep, a board that was late all through a round has reported it to nobody.
+        # In lockstep, a board that was late throughout a round never sent that round's vote.
         return vote or Vote(Candidate(0.0, self._boot[0]), enabled=False)

@@ -1,8 +1,8 @@
-"""What became of each link frame, from the receipts in the recording.
+"""The delivery status of each link frame, derived from the receipts in the recording.
 
-Rule 1: a frame was heard when its receiver says so: a torque frame names the frames that were used
-        in its tick. Why one was not, the replay knows: it drew what the link model did.
-Rule 2: every frame has one fate in the end, and one only, also when its copies came twice.
+A frame was consumed if its receiver reports so: a torque frame lists the link frames consumed in
+its tick. The reason why a frame was not consumed comes from the replay, which repeats the draws of
+the link model. Every frame ends up with exactly one status, even if it was duplicated.
 """
 
 from collections.abc import Iterator, Sequence
@@ -25,114 +25,115 @@ UNDELIVERED = {
 
 
 class PendingFrame(Struct, gc=False):
-    """A frame that may yet be heard."""
+    """A frame that may still be consumed."""
 
     incarnation: int
-    """Who said it."""
+    """Incarnation of the sender."""
     due_tick: int
-    """When it is heard at the latest."""
+    """Last tick in which the frame can be consumed."""
     on_bus: bool = True
     """Whether the bus has yet to deliver it. Without a bus, that takes one tick."""
     drawn: LinkDraw | None = None
 
 
 class DeliveryTracker:
-    """Follows every frame of a run, tick by tick; of boards with these neighbours."""
+    """Tracks every link frame of a run, tick by tick."""
 
-    def __init__(self, near: Near) -> None:
+    def __init__(self, adjacency: Near) -> None:
         self._links: list[tuple[Link, int, dict[int, PendingFrame]]] = [
             ((sender, receiver), index, {})
-            for receiver, senders in enumerate(near)
+            for receiver, senders in enumerate(adjacency)
             for index, sender in enumerate(senders)
         ]
-        """Each link, its place among those of its receiver, and its frames by the tick said."""
+        """Each link, its index among the receiver's links, and its pending frames by sending tick.
+        """
 
     def tick(
-        self, played: ReplayedTick, answers: Sequence[TorqueFrame | None]
+        self, replayed: ReplayedTick, answers: Sequence[TorqueFrame | None]
     ) -> Iterator[FrameOutcome]:
-        """Live through a tick; give the frames whose fate it settles.
+        """Process a tick and yield the frames whose status it settles.
 
-        `answers` are the torque frames that were recorded, None where a board did not answer.
+        `answers` are the recorded torque frames, None for a board that sent none.
         """
-        tick = played.record.tick
-        for link, index, under_way in self._links:
+        tick = replayed.record.tick
+        for link, index, pending in self._links:
             sender, receiver = link
             answer = answers[receiver]
-            if under_way:
-                if answer is None or receiver in played.newcomers:
-                    yield from self._all(DeliveryStatus.NOBODY, link, under_way)
+            if pending:
+                if answer is None or receiver in replayed.newcomers:
+                    yield from self._all(DeliveryStatus.NOBODY, link, pending)
                 else:
-                    heard_mask = answer.links[index].heard_mask
-                    if heard_mask == 1 and tick - 1 in under_way:  # As nearly always.
-                        del under_way[tick - 1]
+                    consumed_mask = answer.links[index].heard_mask
+                    if consumed_mask == 1 and tick - 1 in pending:  # The common case.
+                        del pending[tick - 1]
                         yield FrameOutcome(link, tick - 1, HEARD, tick)
-                    if under_way:
-                        yield from _arrive(link, under_way, played, heard_mask)
+                    if pending:
+                        yield from _arrive(link, pending, replayed, consumed_mask)
             if answers[sender] is not None:
-                under_way[tick] = PendingFrame(played.incarnations[sender], tick + 1)
+                pending[tick] = PendingFrame(replayed.incarnations[sender], tick + 1)
             else:
-                there = played.incarnations[sender] != 0
+                present = replayed.incarnations[sender] != 0
                 yield FrameOutcome(
-                    link, tick, DeliveryStatus.VOID if there else DeliveryStatus.UNSAID, NEVER
+                    link, tick, DeliveryStatus.VOID if present else DeliveryStatus.UNSAID, NEVER
                 )
 
     def end(self) -> Iterator[FrameOutcome]:
-        """Give the frames that nobody could hear before the end of the recording."""
-        for link, _, under_way in self._links:
-            yield from self._all(DeliveryStatus.PENDING, link, under_way)
+        """Yield the frames that were still in transit at the end of the recording."""
+        for link, _, pending in self._links:
+            yield from self._all(DeliveryStatus.PENDING, link, pending)
 
     @staticmethod
     def _all(
-        fate: DeliveryStatus, link: Link, under_way: dict[int, PendingFrame]
+        delivery: DeliveryStatus, link: Link, pending: dict[int, PendingFrame]
     ) -> Iterator[FrameOutcome]:
-        for said_tick in under_way:
-            yield FrameOutcome(link, said_tick, fate, NEVER)
-        under_way.clear()
+        for sent_tick in pending:
+            yield FrameOutcome(link, sent_tick, delivery, NEVER)
+        pending.clear()
 
 
 def _arrive(
-    link: Link, under_way: dict[int, PendingFrame], played: ReplayedTick, heard_mask: int
+    link: Link, pending: dict[int, PendingFrame], replayed: ReplayedTick, consumed_mask: int
 ) -> Iterator[FrameOutcome]:
-    """What a receiver used in a tick, and what will not be heard any more."""
-    tick = played.record.tick
-    heard_mask &= MASK  # A board of another's making may have sent any number.
-    while heard_mask:
-        ago = heard_mask.bit_length() - 1
-        heard_mask ^= 1 << ago
-        said_tick = tick - 1 - ago
-        if under_way.pop(said_tick, None) is not None:  # Else it is the second of two copies.
-            yield FrameOutcome(link, said_tick, DeliveryStatus.LATE if ago else HEARD, tick)
-    sender = played.incarnations[link[0]]
-    for said_tick, frame in list(under_way.items()):
-        fate: DeliveryStatus | None = None
-        if said_tick == tick - 1:
-            frame.drawn = played.drawn(link)
+    """Yield the frames that a receiver consumed in a tick, and those that it never will."""
+    tick = replayed.record.tick
+    consumed_mask &= MASK  # An external board may have sent any number.
+    while consumed_mask:
+        age = consumed_mask.bit_length() - 1
+        consumed_mask ^= 1 << age
+        sent_tick = tick - 1 - age
+        if pending.pop(sent_tick, None) is not None:  # Otherwise it is a duplicate.
+            yield FrameOutcome(link, sent_tick, DeliveryStatus.LATE if age else HEARD, tick)
+    sender = replayed.incarnations[link[0]]
+    for sent_tick, frame in list(pending.items()):
+        delivery: DeliveryStatus | None = None
+        if sent_tick == tick - 1:
+            frame.drawn = replayed.drawn(link)
         if frame.on_bus:
-            fate = _leave_bus(link, said_tick, frame, played)
+            delivery = _leave_bus(link, sent_tick, frame, replayed)
         elif tick >= frame.due_tick or sender not in (0, frame.incarnation):
-            fate = DeliveryStatus.VOID
-        if fate is not None:
-            del under_way[said_tick]
-            yield FrameOutcome(link, said_tick, fate, NEVER)
+            delivery = DeliveryStatus.VOID
+        if delivery is not None:
+            del pending[sent_tick]
+            yield FrameOutcome(link, sent_tick, delivery, NEVER)
 
 
 def _leave_bus(
-    link: Link, said_tick: int, frame: PendingFrame, played: ReplayedTick
+    link: Link, sent_tick: int, frame: PendingFrame, replayed: ReplayedTick
 ) -> DeliveryStatus | None:
     """Return the status of an unconsumed frame on the bus; None while it can still arrive."""
     status = (
-        BusStatus.DELIVERED if played.bus is None else played.bus.settled.get((link, said_tick))
+        BusStatus.DELIVERED if replayed.bus is None else replayed.bus.settled.get((link, sent_tick))
     )
     if status is not BusStatus.DELIVERED:
         return None if status is None else UNDELIVERED[status]
     frame.on_bus = False
     if frame.drawn is not None:
-        frame.due_tick = played.record.tick + max(frame.drawn.late_ticks, default=0)
+        frame.due_tick = replayed.record.tick + max(frame.drawn.late_ticks, default=0)
     return _unheard(frame.drawn)
 
 
 def _unheard(drawn: LinkDraw | None) -> DeliveryStatus | None:
-    """Why a frame was not heard in the tick after it was said; None: it is late."""
+    """Return the reason why a frame was not consumed when it was due; None if it is delayed."""
     if drawn is None:
         return DeliveryStatus.VOID
     if drawn.late_ticks:

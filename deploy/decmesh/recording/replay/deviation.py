@@ -7,7 +7,7 @@ from math import isfinite
 from plant_server.session.record import TickRecord
 
 ROUNDING_RAD_MAX = 1e-9
-"""Another libm moves an angle by about 1e-15 rad."""
+"""Tolerance for rounding. A different libm changes an angle by about 1e-15 rad."""
 
 
 @dataclass(slots=True)
@@ -33,11 +33,14 @@ class Deviation:
 
 
 def on_track(recorded: TickRecord, replayed: TickRecord) -> bool:
-    """Whether a replay is in the recorded posture, so that its observations are the run's."""
-    past, now = recorded.angles_rad, replayed.angles_rad
-    return past == now or _largest(0.0, past, now) <= ROUNDING_RAD_MAX
+    """Return whether a replay is in the recorded posture, so that its observations are valid."""
+    recorded_rad, replayed_rad = recorded.angles_rad, replayed.angles_rad
+    return (
+        recorded_rad == replayed_rad
+        or _largest(0.0, recorded_rad, replayed_rad) <= ROUNDING_RAD_MAX
+    )
 
 
-def _largest(so_far: float, recorded: Sequence[float], replayed: Sequence[float]) -> float:
-    gaps = (abs(past - now) for past, now in zip(recorded, replayed, strict=False))
-    return max([so_far, *filter(isfinite, gaps)])
+def _largest(largest: float, recorded: Sequence[float], replayed: Sequence[float]) -> float:
+    gaps = (abs(expected - actual) for expected, actual in zip(recorded, replayed, strict=False))
+    return max([largest, *filter(isfinite, gaps)])

@@ -1,6 +1,6 @@
-"""Where a recording and its replay differ first, value by value and to the bit.
+"""Bit-exact comparison of a recording with its replay, to find the first difference.
 
-Rule: what foreign boards said is compared with nothing: it comes from the recording itself.
+The output of external boards comes from the recording itself, so this comparison cannot verify it.
 """
 
 from collections.abc import Iterator, Sequence
@@ -17,17 +17,17 @@ from protocol.robot.events import BoardFault
 
 
 class Difference(NamedTuple):
-    """The first value of a recording that its replay does not give."""
+    """The first value of a recording that its replay does not reproduce."""
 
     tick: int
     what: str
-    """Which value, in words."""
+    """Description of the value."""
     recorded: Any
     replayed: Any
 
     @property
     def facts(self) -> dict[str, Any]:
-        """The same for a program; values as text, for some are no numbers to JSON."""
+        """The difference for JSON output. Values are strings, because some are non-finite."""
         return {
             "tick": self.tick,
             "what": self.what,
@@ -36,7 +36,7 @@ class Difference(NamedTuple):
         }
 
     def __str__(self) -> str:
-        """Name it as a line for people."""
+        """Format the difference as one line."""
         return (
             f"tick {self.tick}: {self.what}: recorded {self.recorded!r}, replayed {self.replayed!r}"
         )
@@ -58,33 +58,33 @@ class TickComparison:
         if self.first and replay.twin.lockstep.plant.over:
             raise MismatchError
         try:
-            played = replay.play(recorded)
+            replayed = replay.play(recorded)
         except ImpossibleRunError as error:
             impossible = Difference(recorded.tick, f"event ({error})", recorded.events, NOTHING)
             self.first = self.first or impossible
             raise MismatchError from error
-        if not _same(recorded, played.record):
-            self.deviation.add(recorded, played.record)
+        if not _same(recorded, replayed.record):
+            self.deviation.add(recorded, replayed.record)
             joints = replay.twin.scenario.joints
-            self._note(recorded.tick, _tick_values(recorded, played.record, joints))
-        return played
+            self._note(recorded.tick, _tick_values(recorded, replayed.record, joints))
+        return replayed
 
     def end(self, replay: Replay, outcome: Outcome) -> None:
         """Compare the outcome."""
         self._note(outcome.tick, _outcome_values(outcome, replay))
 
     def _note(self, tick: int, values: Iterator[Pair]) -> None:
-        if self.first is None and (found := first_pair(values)):
-            self.first = Difference(tick, *found)
+        if self.first is None and (pair := first_pair(values)):
+            self.first = Difference(tick, *pair)
 
 
-def _same(recorded: TickRecord, played: TickRecord) -> bool:
-    """Whether two ticks are equal, bytes and all; most are, and this is quick."""
+def _same(recorded: TickRecord, replayed: TickRecord) -> bool:
+    """Return whether two ticks are bit-identical. This is the fast path for most ticks."""
     return (
-        recorded.tick == played.tick
-        and recorded.answers == played.answers
-        and recorded.events == played.events
-        and _bits(recorded) == _bits(played)
+        recorded.tick == replayed.tick
+        and recorded.answers == replayed.answers
+        and recorded.events == replayed.events
+        and _bits(recorded) == _bits(replayed)
     )
 
 
@@ -93,24 +93,26 @@ def _bits(record: TickRecord) -> bytes:
     return pack(f"<{len(numbers)}d", *numbers)
 
 
-def _tick_values(recorded: TickRecord, played: TickRecord, joints: Sequence[str]) -> Iterator[Pair]:
-    """Every value of a tick, in the order in which one follows from another."""
-    yield "tick", recorded.tick, played.tick
-    for past, now in zip_longest(recorded.events, played.events, fillvalue=NOTHING):
-        yield "event", _without_text(past), _without_text(now)
+def _tick_values(
+    recorded: TickRecord, replayed: TickRecord, joints: Sequence[str]
+) -> Iterator[Pair]:
+    """Yield every value of a tick, causes before their effects."""
+    yield "tick", recorded.tick, replayed.tick
+    for expected, actual in zip_longest(recorded.events, replayed.events, fillvalue=NOTHING):
+        yield "event", _without_text(expected), _without_text(actual)
     for name in ("angles_rad", "rates_rad_s"):
-        yield from _by_joint(name, getattr(recorded, name), getattr(played, name), joints)
-    yield from _foot_values(recorded.foot, played.foot)
-    answers = zip_longest(joints, recorded.answers, played.answers, fillvalue=b"")
-    for joint, past_frame, frame in answers:
-        yield from answer_values(str(joint), bytes(past_frame), bytes(frame))
-    yield from _by_joint("torques_nm", recorded.torques_nm, played.torques_nm, joints)
+        yield from _by_joint(name, getattr(recorded, name), getattr(replayed, name), joints)
+    yield from _foot_values(recorded.foot, replayed.foot)
+    answers = zip_longest(joints, recorded.answers, replayed.answers, fillvalue=b"")
+    for joint, recorded_frame, frame in answers:
+        yield from answer_values(str(joint), bytes(recorded_frame), bytes(frame))
+    yield from _by_joint("torques_nm", recorded.torques_nm, replayed.torques_nm, joints)
 
 
-def _foot_values(recorded: FootState | None, played: FootState | None) -> Iterator[Pair]:
-    if recorded or played:
-        values = zip_longest(FootState._fields, recorded or (), played or (), fillvalue=NOTHING)
-        yield from ((f"{name} of the foot", past, now) for name, past, now in values)
+def _foot_values(recorded: FootState | None, replayed: FootState | None) -> Iterator[Pair]:
+    if recorded or replayed:
+        values = zip_longest(FootState._fields, recorded or (), replayed or (), fillvalue=NOTHING)
+        yield from ((f"{name} of the foot", expected, actual) for name, expected, actual in values)
 
 
 def _without_text(event: object) -> object:
@@ -119,19 +121,19 @@ def _without_text(event: object) -> object:
 
 
 def _by_joint(
-    name: str, recorded: Sequence[float], played: Sequence[float], joints: Sequence[str]
+    name: str, recorded: Sequence[float], replayed: Sequence[float], joints: Sequence[str]
 ) -> Iterator[Pair]:
-    for joint, past, now in zip_longest(joints, recorded, played, fillvalue=NOTHING):
-        yield f"{name} of {joint}", past, now
+    for joint, expected, actual in zip_longest(joints, recorded, replayed, fillvalue=NOTHING):
+        yield f"{name} of {joint}", expected, actual
 
 
 def _outcome_values(outcome: Outcome, replay: Replay) -> Iterator[Pair]:
-    """How it ended: a run that came to its own end must have come to it here too."""
+    """Yield the values of the outcome. A run that ended by itself must do so in the replay too."""
     by_itself = outcome.ending in BY_ITSELF
     ended = replay.twin.lockstep.plant.outcome(
         outcome.wall_s, None if by_itself else outcome.ending
     )
-    for name, past, now in zip(Outcome._fields, outcome, ended, strict=True):
-        yield f"{name} of the outcome", past, now
+    for name, expected, actual in zip(Outcome._fields, outcome, ended, strict=True):
+        yield f"{name} of the outcome", expected, actual
     if by_itself:
         yield "the run is over", True, replay.twin.lockstep.plant.over

@@ -1,10 +1,11 @@
-"""Replay: plays a recording again in the twin, from what came from outside.
+"""In-process replay of a lockstep run from its recorded inputs.
 
-Rule 1: commands, boards that came and went, and frames that were not waited for are taken from the
-        recording, tick by tick and in their order. All the rest is computed again: observations,
-        link frames, torques, motion. Only what foreign boards have said is recorded (`foreign`).
-Rule 2: whatever a run went through, typed by hand or struck by the death of a process, all that
-        reached it is in its events. So a replay is the same to the bit, or something is wrong.
+Commands, admissions, departures and waived frames are taken from the recording, tick by tick and in
+their original order. Observations, link frames, torques and motion are recomputed, except for the
+output of external boards (see `external_boards`).
+
+Every outside influence on a run, such as an interactive command or the death of a process, is among
+its events. A replay that is not bit-identical therefore indicates an error.
 """
 
 from collections.abc import Callable
@@ -47,10 +48,10 @@ Link = tuple[int, int]
 
 
 class DiscardedOutput(TextIOBase):
-    """Where a controller from outside prints to in a replay: it has said so already."""
+    """Discards the output of custom controllers, which the original run has already printed."""
 
     def write(self, text: str) -> int:
-        """Write nothing."""
+        """Discard the text."""
         return len(text)
 
 
@@ -62,76 +63,76 @@ class ImpossibleRunError(ValueError):
 
 
 class LinkDraw(NamedTuple):
-    """What the link model made of one frame."""
+    """The random outcome that the link model drew for one frame."""
 
     late_ticks: tuple[int, ...]
-    """One entry for each copy that arrives; empty: lost."""
+    """Delay of each copy that arrives; empty if the frame is lost."""
     corrupt: bool
-    """Whether a bit was flipped, so that the receiver refused it."""
+    """Whether a bit was flipped, so that the receiver rejected the frame."""
     cut: bool
-    """Whether the link was cut, so that no chance was in it."""
+    """Whether the link was cut, so that the loss was not random."""
 
 
 class RecordingLinkModel(LinkModel):
-    """A link model that remembers what it drew last."""
+    """A link model that remembers its last draw."""
 
     drawn: LinkDraw | None = None
 
-    def fate(self, said_tick: int) -> FrameDelivery:
-        """Draw, and remember it."""
-        fate = super().fate(said_tick)
+    def fate(self, sent_tick: int) -> FrameDelivery:
+        """Draw the delivery of a frame and remember it."""
+        delivery = super().fate(sent_tick)
         cut = bool(self.parameters.cut)
-        self.drawn = LinkDraw(fate.late_ticks, fate.flipped_bit is not None, cut)
-        return fate
+        self.drawn = LinkDraw(delivery.late_ticks, delivery.flipped_bit is not None, cut)
+        return delivery
 
 
 class ReplayedTick(Struct, gc=False):
-    """One tick as the replay lived through it."""
+    """The result of replaying one tick."""
 
     record: TickRecord
-    """What a recording of the replay would say."""
+    """The tick as the replay would record it."""
     incarnations: tuple[int, ...]
-    """Who drove each joint when the tick was opened; 0: nobody."""
+    """Incarnation of each joint's board when the tick was opened; 0 if there was none."""
     newcomers: frozenset[int]
-    """Boards that had just been let in: what was said before was not said to them."""
+    """Boards that were just admitted. Earlier frames were not addressed to them."""
     observations: dict[int, bytes]
-    """What each board received that answered."""
+    """The observation of each board that completed the tick."""
     said: dict[int, tuple[bytes, ...]]
-    """Link frames of those, one for each neighbour; empty where it is not known."""
+    """The link frames that these boards sent, one per neighbour; empty if unknown."""
     drawn: Callable[[Link], LinkDraw | None]
-    """As `Replay.drawn`: to be asked before the next tick is played."""
+    """`Replay.drawn`, which is valid until the next tick is replayed."""
     bus: BusTick | None = None
     """The bus in the previous tick, whose deliveries are consumed in this one."""
 
 
 class Replay:
-    """The twin of a robot whose run was recorded."""
+    """The in-process simulation of a recorded run."""
 
     def __init__(
         self,
         scenario: Scenario,
         custom: CustomParts,
-        foreign: ExternalBoards | None = None,
+        external: ExternalBoards | None = None,
         *,
         quick: bool = False,
         origin: Origin | None = None,
     ) -> None:
-        """Put an empty one together; `quick`: with boards in C, where nothing is to be proved."""
+        """Create a robot without boards. With `quick`, boards run in C where possible."""
         self.origin = origin or Origin({})
-        self.foreign = foreign
-        """None: all boards are ours."""
-        # Who came, and when, is in the recording.
+        self.foreign = external
+        """The external boards; None if all boards are built-in."""
+        # The recorded events admit the boards.
         factory = native if quick else assemble
         self.twin: Twin[Any] = Twin(scenario, factory, empty=True, custom=custom)
         self.witnesses: list[list[RecordingLinkModel]] = [[] for _ in self.twin.boards]
         self._overruns: dict[int, OverrunRule] = {}
-        """Of each emulated board. It runs natively here; the recording shows its late ticks."""
+        """The rule of each emulated board, which runs natively with its recorded late ticks."""
         self._hushed = redirect_stdout(NOWHERE)
         self.everybody: list[Firmware] = []
-        """All boards there have been, also those that are gone."""
+        """All boards admitted so far, including those that have left."""
 
     def play(self, recorded: TickRecord) -> ReplayedTick:
-        """Play the next tick. Raises `ImpossibleRunError`."""
+        """Replay the next tick. Raises `ImpossibleRunError`."""
         lockstep = self.twin.lockstep
         roster = lockstep.plant.roster
         if not self.everybody:
@@ -140,39 +141,39 @@ class Replay:
             self._check(event)
             if isinstance(event, BetweenTicks):
                 self._before(event)
-        newcomers = frozenset(roster.newcomers)
+        admitted = frozenset(roster.newcomers)
         observations = dict(lockstep.open())
         incarnations = tuple(roster.incarnations)
         for event in recorded.events:
             if isinstance(event, Midway):
                 self._midway(event, observations)
-        said = {}
+        sent = {}
         with self._hushed:
             for board, payload in observations.items():
-                said[board] = self._live(board, payload, recorded)
+                sent[board] = self._live(board, payload, recorded)
         bus = None if lockstep.plant.bus is None else lockstep.plant.bus.last
         record = lockstep.close()
-        return ReplayedTick(record, incarnations, newcomers, observations, said, self.drawn, bus)
+        return ReplayedTick(record, incarnations, admitted, observations, sent, self.drawn, bus)
 
     def drawn(self, link: Link) -> LinkDraw | None:
-        """What a link model made of the frame due in the last tick; None: there was none to use."""
+        """Return the link model's draw for the frame due in the last tick, if there was one."""
         sender, receiver = link
         firmware = self.twin.boards[receiver]
         if firmware is None:
             return None
-        place: int = firmware.config.neighbours.index(sender)
+        index: int = firmware.config.neighbours.index(sender)
         if isinstance(firmware, BoardInC):
-            draw = firmware.drawn()[place]
+            draw = firmware.drawn()[index]
             return None if draw is None else LinkDraw(*draw)
-        return self.witnesses[receiver][place].drawn
+        return self.witnesses[receiver][index].drawn
 
     def _live(self, board: int, payload: bytes, recorded: TickRecord) -> tuple[bytes, ...]:
-        """Let a board live through the tick; the link frames that it says."""
+        """Step a board through the tick and return the link frames that it sends."""
         twin = self.twin
         firmware: Firmware | None = twin.boards[board]
         assert firmware is not None
-        for witness in self.witnesses[board]:
-            witness.drawn = None
+        for model in self.witnesses[board]:
+            model.drawn = None
         try:
             firmware.observe(payload)
         except ProtocolError as error:
@@ -183,13 +184,13 @@ class Replay:
         if self.foreign is not None and board in self.foreign.boards:
             actuation = self.foreign.said(firmware, recorded, actuation)
             faults = (event for event in recorded.events if isinstance(event, BoardFault))
-            twin.lockstep.plant.events += [one for one in faults if one.board == board]
+            twin.lockstep.plant.events += [fault for fault in faults if fault.board == board]
         twin.take(board, actuation)
         twin.pass_on(board, actuation.links)
         return actuation.links
 
     def _name(self, recorded: TickRecord) -> None:
-        """Call the run what it was called: a plant that is started again chooses another name."""
+        """Adopt the recorded run identifier; a restarted plant does not use the default one."""
         for answer in filter(None, recorded.answers):
             self.twin.lockstep.plant.run_id = decode(TorqueFrame, answer).run_id
 
@@ -200,25 +201,26 @@ class Replay:
             raise ImpossibleRunError(f"invalid event {event!r}: {error}") from error
 
     def _before(self, event: BetweenTicks) -> None:
-        """Carry out what happened between two ticks."""
+        """Apply an event that occurred between two ticks."""
         if isinstance(event, Scheduled):
-            self.twin.lockstep.plant.obey(event)  # Who is put in or taken away is recorded too.
+            # Admissions and departures have events of their own.
+            self.twin.lockstep.plant.obey(event)
             return
         match event:
             case Admission(board, incarnation):
                 self._admit(board, incarnation)
-            case Departure(board, why):
-                self._lose(board, why)
+            case Departure(board, reason):
+                self._lose(board, reason)
             case _:
                 assert_never(event)
 
     def _midway(self, event: Midway, observations: dict[int, bytes]) -> None:
-        """Carry out what happened while the tick was open."""
+        """Apply an event that occurred while the tick was open."""
         match event:
-            case MidwayDeparture(board, why):
+            case MidwayDeparture(board, reason):
                 if observations.pop(board, None) is None:
                     raise ImpossibleRunError(f"invalid event {event!r}")
-                self._lose(board, why)
+                self._lose(board, reason)
             case FrameWaived(sender, receiver):
                 if receiver not in observations:
                     raise ImpossibleRunError(f"invalid event {event!r}")
@@ -241,13 +243,13 @@ class Replay:
         config = firmware.config
         self.witnesses[board] = [
             RecordingLinkModel(
-                seed=config.seed, sender=sender, receiver=board, standing=hearing.link.parameters
+                seed=config.seed, sender=sender, receiver=board, standing=receiver.link.parameters
             )
-            for sender, hearing in zip(config.neighbours, firmware.hearings, strict=True)
+            for sender, receiver in zip(config.neighbours, firmware.hearings, strict=True)
         ]
-        for hearing, witness in zip(firmware.hearings, self.witnesses[board], strict=True):
-            hearing.link = witness
+        for receiver, model in zip(firmware.hearings, self.witnesses[board], strict=True):
+            receiver.link = model
 
-    def _lose(self, board: int, why: Why) -> None:
+    def _lose(self, board: int, reason: Why) -> None:
         self.witnesses[board] = []
-        self.twin.remove(board, why)
+        self.twin.remove(board, reason)

@@ -1,10 +1,11 @@
-"""Boards that are other people's programs: in a replay they say again what was recorded of them.
+"""Replay of external boards from their recorded output.
 
-Rule 1: nobody can compute what a foreign board says, so it is taken from the recording: its torque
-        frames, its faults, and its link frames, which the neighbours that heard them have told.
-Rule 2: our firmware lives through the same ticks in its place. It draws the faults of its links, so
-        that every frame has its fate; and what it would have said is compared. Where that is the
-        same to the bit, the foreign board is proved like one of ours.
+The output of an external program cannot be recomputed, so it is taken from the recording: its
+torque frames, its faults, and the link frames that its neighbours forwarded to the plant.
+
+The built-in firmware runs the same ticks in its place. It draws the faults of the board's links, so
+that every frame gets a delivery status, and its output is compared with the recorded one. If they
+are bit-identical, the external board is verified just like a built-in one.
 """
 
 from collections.abc import Iterator
@@ -20,11 +21,11 @@ from protocol.wire.frames import LinkFrame, TorqueFrame, decode
 from protocol.wire.trace import HeardFrame
 
 SHOWN_MAX = 120
-"""Characters of a command."""
+"""Maximum number of characters shown of a command."""
 
 
 class FrameOrigin(NamedTuple):
-    """When, by whom and to whom a link frame was said."""
+    """The sending tick, sender and receiver that identify a link frame."""
 
     tick: int
     sender: int
@@ -33,29 +34,29 @@ class FrameOrigin(NamedTuple):
 
 
 class Unlike(NamedTuple):
-    """The first value that ours would have said otherwise."""
+    """The first value in which an external board differs from the built-in firmware."""
 
     tick: int
     value: Pair
 
     def __str__(self) -> str:
-        """Name it as a line for people."""
-        what, recorded, ours = self.value
-        return f"tick {self.tick}: {what}: recorded {recorded!r}, built-in {ours!r}"
+        """Format the difference as one line."""
+        name, recorded, built_in = self.value
+        return f"tick {self.tick}: {name}: recorded {recorded!r}, built-in {built_in!r}"
 
 
 class ExternalBoardReport(NamedTuple):
-    """What a replay can say of a foreign board."""
+    """The result of a replay for one external board."""
 
     joint: str
     program: str
     proved: bool
-    """All that it said is what ours says."""
+    """Whether all its output is bit-identical to that of the built-in firmware."""
     why: str
-    """Else the first that is not, if it is known."""
+    """The first difference; empty if there is none or the board was not compared."""
 
     def __str__(self) -> str:
-        """Name it as a line for people."""
+        """Format the result as one line."""
         board = f"the external board {self.joint} ({self.program})"
         if self.proved:
             return f"verified: {board} is bit-identical to the built-in board"
@@ -64,7 +65,7 @@ class ExternalBoardReport(NamedTuple):
 
 
 def played_back(spool: Spool) -> list[ExternalBoardReport]:
-    """The foreign boards of a run in which nothing of theirs is compared."""
+    """Return a report for each external board that marks it as not compared."""
     rig = spool.scenario.rig
     programs = {joint: " ".join(command) for joint, command in rig.commands.items()} | rig.firmware
     return [
@@ -74,45 +75,45 @@ def played_back(spool: Spool) -> list[ExternalBoardReport]:
 
 
 class ExternalBoards:
-    """What the foreign boards of a recording have said."""
+    """The recorded output of a run's external boards."""
 
     def __init__(self, spool: Spool) -> None:
         self.boards = spool.scenario.foreign
         self.joints = spool.scenario.joints
         self.unlike: dict[int, Unlike] = {}
-        """Boards that have said something that ours would not have."""
+        """The first difference of each board that differs from the built-in firmware."""
         self._heard: dict[FrameOrigin, bytes] = {}
         self._accounts = played_back(spool)
 
     def preview(self, chunk: RecordChunk) -> None:
-        """Take the forwarded link frames of a chunk, some time before it is replayed."""
+        """Store the forwarded link frames of a chunk, some time before it is replayed."""
         self._heard.update(forwarded_frames(chunk))
 
     def accounts(self) -> list[ExternalBoardReport]:
-        """Which of them are proved, once all has been played."""
-        accounts = []
-        for account in self._accounts:
-            unlike = self.unlike.get(self.joints.index(account.joint))
-            why = "" if unlike is None else str(unlike)
-            accounts.append(account._replace(proved=unlike is None, why=why))
-        return accounts
+        """Return the report of each external board. Call this after the last tick."""
+        reports = []
+        for report in self._accounts:
+            difference = self.unlike.get(self.joints.index(report.joint))
+            text = "" if difference is None else str(difference)
+            reports.append(report._replace(proved=difference is None, why=text))
+        return reports
 
-    def said(self, firmware: Firmware, recorded: TickRecord, ours: Actuation) -> Actuation:
-        """What was said in a tick in place of `ours`; a link frame that is not known is empty."""
+    def said(self, firmware: Firmware, recorded: TickRecord, built_in: Actuation) -> Actuation:
+        """Return the recorded output that replaces `built_in`. An unknown link frame is empty."""
         board = firmware.config.index
         torque = recorded.answers[board]
-        if torque != ours.torque and board not in self.unlike:
-            found = first_pair(answer_values(self.joints[board], torque, ours.torque))
-            if found is not None:
-                self.unlike[board] = Unlike(recorded.tick, found)
+        if torque != built_in.torque and board not in self.unlike:
+            pair = first_pair(answer_values(self.joints[board], torque, built_in.torque))
+            if pair is not None:
+                self.unlike[board] = Unlike(recorded.tick, pair)
         receipts = decode(TorqueFrame, torque).links
         links = []
-        for receiver, own, receipt in zip(
-            firmware.config.neighbours, ours.links, receipts, strict=True
+        for receiver, computed, receipt in zip(
+            firmware.config.neighbours, built_in.links, receipts, strict=True
         ):
             key = FrameOrigin(recorded.tick, board, firmware.incarnation, receiver)
             forwarded = self._heard.pop(key, b"")
-            links.append(own if receipt.sent_crc == crc_of(own) else forwarded)
+            links.append(computed if receipt.sent_crc == crc_of(computed) else forwarded)
         return Actuation(torque, tuple(links))
 
 

@@ -1,15 +1,15 @@
-"""A run in realtime, played again: the same boards, on exactly what they used.
+"""Replay of a realtime run, with each board given exactly the inputs that it used.
 
-Rule 1: the plant is played from its record: what happened in each tick, and the torque frames that
-        were in force. It must come to the same states, to the bit, and it makes the observations.
-Rule 2: a board plays a period as soon as what it used is there: the observation, and the frames
-        that its neighbours have said in *their* replay. Each torque frame that the plant had in
-        force must come out again, and each link frame as its CRC says.
-Rule 3: counts of refused frames are not compared: what was refused was not recorded, and changes
-        nothing else.
+1. The plant is replayed from the recorded events and the torque frames in force in each tick. Its
+   states must be bit-identical to the recorded ones, and it produces the observations.
+2. A board replays a loop iteration as soon as its inputs are available: the observation, and the
+   frames that its neighbours sent in their own replay. It must reproduce each torque frame that the
+   plant had in force, and with it the CRC of each link frame.
+3. Counts of rejected frames are not compared. Those frames were not recorded and have no other
+   effect.
 
-A board that was killed takes the record of its last periods with it, a frame's worth. What it said
-in them is taken from what its neighbours have reported of it.
+A board that was killed loses the trace of its last iterations, up to one trace frame. The link
+frames that it sent in them are taken from the copies that its neighbours forwarded.
 """
 
 from collections import deque
@@ -54,7 +54,7 @@ from protocol.wire.trace import TickTrace, Trace
 
 
 class Life(NamedTuple):
-    """One board from its admission on."""
+    """One incarnation of a board."""
 
     board: int
     incarnation: int
@@ -65,18 +65,18 @@ Frames = dict[FrameOrigin, bytes]
 
 
 class RealtimeReplay(NamedTuple):
-    """What came of a replay."""
+    """The result of a realtime replay."""
 
     ticks: int
-    """Of the plant, warm-up included."""
+    """Number of plant ticks, including warm-up."""
     periods: int
-    """Of all boards."""
+    """Number of loop iterations replayed, over all boards."""
     torques: int
-    """Torque frames that were compared."""
+    """Number of torque frames compared."""
     unplayed: int
-    """Periods that could not be played, because what was heard in them is not recorded."""
+    """Number of iterations that could not be replayed because their inputs were not recorded."""
     differences: tuple[str, ...]
-    """What did not come out as it was recorded, the first of each kind."""
+    """The first mismatch of the plant and of each board."""
     deviation: Deviation
 
 
@@ -96,7 +96,7 @@ class PlantReplay:
             self.running.plant.run_id = decode(TorqueFrame, frame).run_id
 
     def play(self, record: TickRecord) -> tuple[dict[int, bytes], bool]:
-        """Replay and compare one tick. Returns the observations and whether they are the run's."""
+        """Replay and compare one tick. Return the observations and whether they match the run's."""
         running = self.running
         for event in record.events:
             self._happen(event)
@@ -104,17 +104,17 @@ class PlantReplay:
         for board, payload in enumerate(record.answers):
             if payload:
                 running.answer(board, payload)
-        played = running.close()
+        replayed = running.close()
         # Faults are reported by boards, so the plant does not reproduce them.
         events = (event for event in record.events if not isinstance(event, BoardFault))
         recorded = record._replace(events=tuple(events))
-        for what in ("angles_rad", "rates_rad_s", "foot", "torques_nm", "events"):
-            now, then = getattr(played, what), getattr(recorded, what)
-            if now != then and not self.difference:
-                self.difference = f"tick {record.tick}: {what} {now}, recorded {then}"
+        for name in ("angles_rad", "rates_rad_s", "foot", "torques_nm", "events"):
+            actual, expected = getattr(replayed, name), getattr(recorded, name)
+            if actual != expected and not self.difference:
+                self.difference = f"tick {record.tick}: {name} {actual}, recorded {expected}"
         if self.difference:
-            self.deviation.add(record, played)
-        return observations, on_track(record, played)
+            self.deviation.add(record, replayed)
+        return observations, on_track(record, replayed)
 
     def _happen(self, event: Event) -> None:
         plant = self.running.plant
@@ -128,7 +128,7 @@ class PlantReplay:
         elif isinstance(event, StaleTorque):
             self.running.assume_expired(event.board)
         elif isinstance(event, Midway | Consequence):
-            pass  # Nobody is waited for, so that nothing comes midway; the rest comes by itself.
+            pass  # Realtime has no midway events, and the plant reproduces consequences itself.
         else:
             assert_never(event)
 
@@ -143,7 +143,7 @@ class BoardReplays:
         self._ticks = 0
 
     def preview(self, chunk: RecordChunk) -> None:
-        """Take the traces and forwarded frames of a chunk."""
+        """Store the traces and forwarded frames of a chunk."""
         self._custom.preview(chunk)
         self._frames.update(forwarded_frames(chunk))
         for board, trace in chunk.traces:
@@ -152,7 +152,7 @@ class BoardReplays:
                 replay.recorded += len(trace.lived)
 
     def add(self, tick: int, observations: dict[int, bytes], torques: list[TorqueFrame]) -> None:
-        """Take what the plant sent and had in force in the tick that it has just replayed."""
+        """Store the observations and the torque frames in force of the tick just replayed."""
         self._ticks += 1
         incarnations = self._plant.running.plant.roster.incarnations
         for board, payload in observations.items():
@@ -190,28 +190,30 @@ class BoardReplays:
 
     def _board(self, board: int, incarnation: int) -> "_BoardReplay | None":
         """Return the replay of a board; None for an external one, whose frames are forwarded."""
-        life, scenario = Life(board, incarnation), self._head.scenario
-        if life not in self._boards and board not in scenario.foreign:
+        instance, scenario = Life(board, incarnation), self._head.scenario
+        if instance not in self._boards and board not in scenario.foreign:
             run = self._plant.running.plant.run_id
-            self._boards[life] = _BoardReplay(self._head, run, life, self._frames, self._custom)
-        return self._boards.get(life)
+            self._boards[instance] = _BoardReplay(
+                self._head, run, instance, self._frames, self._custom
+            )
+        return self._boards.get(instance)
 
 
 class _BoardReplay:
-    """One incarnation of a board."""
+    """The replay of one incarnation of a board."""
 
     def __init__(
-        self, head: Spool, run: int, life: Life, frames: Frames, custom: CustomParts
+        self, head: Spool, run: int, instance: Life, frames: Frames, custom: CustomParts
     ) -> None:
-        config = board_config(head.scenario, head.scenario.joints[life.board])
-        self.life, self.neighbours = life, config.neighbours
+        config = board_config(head.scenario, head.scenario.joints[instance.board])
+        self.life, self.neighbours = instance, config.neighbours
         self.board = assemble_on_own_time(
-            config, run_id=run, incarnation=life.incarnation, custom=custom
+            config, run_id=run, incarnation=instance.incarnation, custom=custom
         )
         self.lived: deque[TickTrace] = deque()
         self.observations: deque[tuple[int, bytes]] = deque()
         self.in_force: dict[int, TorqueFrame] = {}
-        """The recorded torque frames by their tick, as `_sent` has the replayed ones."""
+        """The recorded torque frames by their tick; `_sent` has the replayed ones."""
         self.recorded = self.played = self.compared = 0
         self._sent: dict[int, bytes] = {}
         self._mismatches, self._first_mismatch = 0, TICK_MAX
@@ -221,25 +223,32 @@ class _BoardReplay:
         self._taken = [NO_TICK] * len(config.neighbours)
 
     def play(self, plant_tick: int) -> bool:
-        """Replay the iterations whose inputs are known. Returns whether there was one."""
-        before, lived = self.played, self.lived
-        while lived and not self._lost and lived[0].seen_tick < plant_tick and self._play(lived[0]):
-            lived.popleft()
+        """Replay the iterations whose inputs are known. Return whether there were any."""
+        before, iterations = self.played, self.lived
+        while (
+            iterations
+            and not self._lost
+            and iterations[0].seen_tick < plant_tick
+            and self._play(iterations[0])
+        ):
+            iterations.popleft()
             self.played += 1
         return self.played > before
 
     def settle(self, oldest: int, deviation: Deviation) -> None:
         """Compare and drop the torque frames before a tick; give up if inputs are that overdue."""
         for tick in list(takewhile(lambda tick: tick < oldest, self.in_force)):
-            past, sent = self.in_force.pop(tick), self._sent.pop(tick, None)
+            expected, sent = self.in_force.pop(tick), self._sent.pop(tick, None)
             if sent is None:
                 continue
             self.compared += 1
-            now = decode(TorqueFrame, sent)._replace(counter=past.counter, counted=past.counted)
-            if past != now:
+            actual = decode(TorqueFrame, sent)._replace(
+                counter=expected.counter, counted=expected.counted
+            )
+            if expected != actual:
                 self._mismatches += 1
                 self._first_mismatch = min(self._first_mismatch, tick)
-                deviation.add_torques([past.torque_nm], [now.torque_nm])
+                deviation.add_torques([expected.torque_nm], [actual.torque_nm])
         for tick in list(takewhile(lambda tick: tick < oldest, self._sent)):
             del self._sent[tick]
         if self._lost or (self.observations and self.observations[0][0] < oldest):
@@ -256,41 +265,41 @@ class _BoardReplay:
             f" torque frames differ, the first at tick {self._first_mismatch}"
         )
 
-    def _play(self, lived: TickTrace) -> bool:
-        while self.observations and self.observations[0][0] <= lived.seen_tick:
+    def _play(self, iteration: TickTrace) -> bool:
+        while self.observations and self.observations[0][0] <= iteration.seen_tick:
             _, payload = self.observations.popleft()
             self.board.observe(payload)
             self._roster = decode(Observation, payload).neighbours
-        if self.board.seen_tick != lived.seen_tick:
+        if self.board.seen_tick != iteration.seen_tick:
             return False
         inputs = [
             (link, FrameOrigin(tick, *sender, self.life.board))
-            for link, (sender, tick) in self._heard(lived)
+            for link, (sender, tick) in self._heard(iteration)
         ]
         if any(key not in self._frames for _, key in inputs):
             return False
         for link, key in inputs:
             self.board.hear(link, self._frames[key])
         try:
-            output = self._origin.actuation(self.board.play(lived.slot))
+            output = self._origin.actuation(self.board.play(iteration.slot))
         except NotRecordedError:  # The state is unknown from the middle of this iteration on.
             self._lost = True
             return False
-        tick = self.board.own_time.plant_tick(lived.slot)
+        tick = self.board.own_time.plant_tick(iteration.slot)
         self._sent[tick] = output.torque
         for receiver, frame in zip(self.neighbours, output.links, strict=True):
             self._frames[FrameOrigin(tick, *self.life, receiver)] = frame
-        self._taken = [taken.newest_tick for taken in lived.taken]
+        self._taken = [taken.newest_tick for taken in iteration.taken]
         return True
 
-    def _heard(self, lived: TickTrace) -> Iterator[tuple[int, tuple[Life, int]]]:
-        """Which frames of which neighbours are new in a period: the link, who, and said when."""
-        for link, (newest_tick, before) in enumerate(lived.taken):
+    def _heard(self, iteration: TickTrace) -> Iterator[tuple[int, tuple[Life, int]]]:
+        """Yield the link, sender and sending tick of each frame that is new in an iteration."""
+        for link, (newest_tick, earlier_mask) in enumerate(iteration.taken):
             if newest_tick in (self._taken[link], NO_TICK):
                 continue
             sender = Life(self.neighbours[link], self._roster[link].incarnation)
             period = self.board.own_time.cadence.ticks_per_period[sender.board]
-            for age in range(before.bit_length(), 0, -1):
-                if before >> (age - 1) & 1:
+            for age in range(earlier_mask.bit_length(), 0, -1):
+                if earlier_mask >> (age - 1) & 1:
                     yield link, (sender, newest_tick - age * period)
             yield link, (sender, newest_tick)

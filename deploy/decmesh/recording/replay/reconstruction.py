@@ -1,11 +1,11 @@
-"""What a recording does not hold, because it follows from what it does: a run in full.
+"""Reconstruction of the observations and link frames that a spool omits.
 
-Rule 1: observations and link frames come out of a replay. A link frame is believed only when it has
-        the CRC-32 that its sender's receipt in the recording names (S22).
-Rule 2: what boards said that was recorded counts, and not what the replay makes of it. So a run of
-        foreign boards, or of another machine's arithmetic, still has its frames' fates.
-Rule 3: in realtime a link frame has no tick in which it ought to be heard, and so no fate: there
-        are observations alone.
+- Both come from a replay. A link frame is accepted only if its CRC-32 matches the one in its
+  sender's recorded receipt (S22).
+- Recorded board output takes precedence over replayed output. A run with external boards, or with
+  another machine's arithmetic, therefore still has the delivery status of its frames.
+- In realtime a link frame is not due in a fixed tick and so has no delivery status. Only
+  observations are reconstructed.
 """
 
 from collections import Counter
@@ -38,17 +38,17 @@ Answers = tuple[TorqueFrame | None, ...]
 
 
 class ReconstructedTick(Struct, gc=False):
-    """One tick in full."""
+    """One recorded tick with its reconstructed frames."""
 
     recorded: TickRecord
     answers: Answers
-    """Torque frames as recorded; None where a board did not answer."""
+    """The recorded torque frames; None for a board that sent none."""
     observations: dict[int, bytes]
-    """What each board received that answered."""
+    """The observation of each board that completed the tick."""
     links: dict[Link, bytes]
-    """Link frames said, as far as their content is known."""
+    """The link frames sent in this tick whose content is known."""
     settled: list[FrameOutcome]
-    """Frames, of this tick or before, whose fate is known from now on."""
+    """Frames of this or an earlier tick whose delivery status became known in this tick."""
 
 
 class Reconstruction:
@@ -70,14 +70,14 @@ class Reconstruction:
         )
         self.links = list(self.replay.twin.lockstep.plant.roster.links)
         self._ends = [(link, link[0], self._near[link[0]].index(link[1])) for link in self.links]
-        """Each link, its sender, and its place among the links of that."""
+        """Each link, its sender, and its index among the sender's links."""
         self._all_ours = not head.scenario.foreign
         self._fates = DeliveryTracker(self._near)
         self._refused: dict[tuple[int, int, int], int] = {}
-        """Of each board, incarnation and reason: the last count beyond the replay's own."""
+        """Latest excess of recorded over replayed rejections, by board, incarnation and counter."""
 
     def preview(self, chunk: RecordChunk) -> None:
-        """Take the recorded output of custom code and external boards in advance."""
+        """Store the recorded output of custom code and external boards in advance."""
         self._custom.preview(chunk)
         self.foreign.preview(chunk)
 
@@ -91,61 +91,65 @@ class Reconstruction:
     def tick(self, recorded: TickRecord) -> ReconstructedTick:
         """Reconstruct one tick. Raises `ImpossibleRunError`, `MismatchError` or `ProtocolError`."""
         if self._comparison is None:
-            played = self.replay.play(recorded)
+            replayed = self.replay.play(recorded)
         else:
-            played = self._comparison.play(self.replay, recorded)
-        same = played.record.answers == recorded.answers  # Then the plant has just read them.
+            replayed = self._comparison.play(self.replay, recorded)
+        same = (
+            replayed.record.answers == recorded.answers
+        )  # If so, the plant has just decoded them.
         latest = self.replay.twin.lockstep.plant.latest
         answers = tuple(latest) if same else _answers(recorded, self._near)
         if self._refused or not same:
-            self._count(recorded, played.record, answers)
-        links, sure = {}, same and self._all_ours
-        for link, sender, place in self._ends:
-            answer, said = answers[sender], played.said.get(sender)
-            frame = said and said[place]
+            self._count(recorded, replayed.record, answers)
+        links, trusted = {}, same and self._all_ours
+        for link, sender, index in self._ends:
+            answer, sent = answers[sender], replayed.said.get(sender)
+            frame = sent and sent[index]
             if (
                 answer
                 and frame
                 and (
-                    sure
-                    or crc_of(self.replay.origin.link_frame(frame)) == answer.links[place].sent_crc
+                    trusted
+                    or crc_of(self.replay.origin.link_frame(frame)) == answer.links[index].sent_crc
                 )
             ):
                 links[link] = frame
-        settled = list(self._fates.tick(played, answers))
-        observations = played.observations if on_track(recorded, played.record) else {}
+        settled = list(self._fates.tick(replayed, answers))
+        observations = replayed.observations if on_track(recorded, replayed.record) else {}
         return ReconstructedTick(recorded, answers, observations, links, settled)
 
     def end(self) -> list[FrameOutcome]:
-        """Tell what became of the frames that were under way when the recording ended."""
+        """Return the frames that were still in transit when the recording ended."""
         return list(self._fates.end())
 
     def refused(self, link: Link) -> dict[str, int]:
-        """How many frames the receiver of a link refused in the replay, by reason."""
+        """Count the frames that the receiver of a link rejected in the replay, by reason."""
         sender, receiver = link
         counts: Counter[str] = Counter()
         for firmware in self.replay.everybody:
             if firmware.config.index == receiver:
-                refused = firmware.refusals(firmware.config.neighbours.index(sender))
-                counts.update({str(why): refused[why] for why in Reason if refused.get(why)})
+                rejected = firmware.refusals(firmware.config.neighbours.index(sender))
+                counts.update(
+                    {str(reason): rejected[reason] for reason in Reason if rejected.get(reason)}
+                )
         return dict(counts)
 
     def refused_by_network(self, board: int) -> dict[str, int]:
-        """How many frames a board refused beyond those that the replay's refused, by reason."""
+        """Count the frames that a board rejected in the run but not in the replay, by reason."""
         counts: Counter[str] = Counter()
-        for (index, _, counter), beyond in self._refused.items():
-            if index == board and beyond > 0:
-                counts[COUNTERS[counter].removeprefix("refused_")] += beyond
+        for (index, _, counter), excess in self._refused.items():
+            if index == board and excess > 0:
+                counts[COUNTERS[counter].removeprefix("refused_")] += excess
         return dict(counts)
 
-    def _count(self, found: TickRecord, own: TickRecord, answers: Answers) -> None:
+    def _count(self, recorded: TickRecord, replayed: TickRecord, answers: Answers) -> None:
         for board, answer in enumerate(answers):
             if answer is not None and answer.counter in REFUSED:
-                beyond = 0
-                if found.answers[board] != own.answers[board]:
-                    ours = own.answers[board]
-                    beyond = answer.counted - (decode(TorqueFrame, ours).counted if ours else 0)
-                self._refused[board, answer.incarnation, answer.counter] = beyond
+                excess = 0
+                if recorded.answers[board] != replayed.answers[board]:
+                    frame = replayed.answers[board]
+                    excess = answer.counted - (decode(TorqueFrame, frame).counted if frame else 0)
+                self._refused[board, answer.incarnation, answer.counter] = excess
 
 
 class RealtimeReconstruction:
@@ -159,7 +163,7 @@ class RealtimeReconstruction:
         self.boards = None if custom is None else BoardReplays(head, self._plant, custom)
 
     def preview(self, chunk: RecordChunk) -> None:
-        """Take the run's identifier and the traces in advance."""
+        """Store the run identifier and the traces in advance."""
         self._plant.preview(chunk)
         if self.boards:
             self.boards.preview(chunk)
@@ -177,20 +181,20 @@ class RealtimeReconstruction:
         return ticks
 
     def end(self) -> list[FrameOutcome]:
-        """No frame is under way."""
+        """Return no frames, because realtime frames are not tracked."""
         return []
 
     def refused(self, _link: Link) -> dict[str, int]:
-        """Not known, as below."""
+        """Return no counts; see `refused_by_network`."""
         return {}
 
     def refused_by_network(self, _board: int) -> dict[str, int]:
-        """Not known: a link model's frames are refused like the network's."""
+        """Return no counts, because realtime cannot distinguish modelled from real faults."""
         return {}
 
 
-def _answers(recorded: TickRecord, near: Near) -> Answers:
-    return tuple(map(_read, recorded.answers, map(len, near)))
+def _answers(recorded: TickRecord, adjacency: Near) -> Answers:
+    return tuple(map(_read, recorded.answers, map(len, adjacency)))
 
 
 def _read(answer: bytes, links: int) -> TorqueFrame | None:

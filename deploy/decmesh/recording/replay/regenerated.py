@@ -28,7 +28,7 @@ Fates = defaultdict[int, list[FrameOutcome]]
 
 def regenerated_messages(source: RecordSource) -> Iterator[list[Series]]:
     """Yield the regenerated messages of each chunk of a source."""
-    return (found for _, found in regenerate(source))
+    return (series for _, series in regenerate(source))
 
 
 def regenerate(
@@ -38,38 +38,40 @@ def regenerate(
     head, chunks = source.head, source.chunks()
     replay = replay or (RealtimeReconstruction if head.in_realtime else Reconstruction)(head)
     held: deque[tuple[RecordChunk, list[ReconstructedTick]]] = deque()
-    fates: Fates = defaultdict(list)
+    deliveries: Fates = defaultdict(list)
     links, last_tick = len(replay.links), 0
     for chunk in previewed(chunks, replay.preview) if replay.needs_preview else chunks:
         held.append((chunk, replay.play(chunk)))
         for tick in held[-1][1]:
             last_tick = tick.recorded.tick
             for frame in tick.settled:
-                fates[frame.said_tick].append(frame)
-        while len(held) > 1 and all(len(fates[one.recorded.tick]) == links for one in held[0][1]):
+                deliveries[frame.said_tick].append(frame)
+        while len(held) > 1 and all(
+            len(deliveries[held_tick.recorded.tick]) == links for held_tick in held[0][1]
+        ):
             oldest, ticks = held.popleft()
-            yield oldest, _frames(head, ticks, fates)
+            yield oldest, _frames(head, ticks, deliveries)
     for frame in replay.end():
-        fates[frame.said_tick].append(frame)
+        deliveries[frame.said_tick].append(frame)
     while held:
         oldest, ticks = held.popleft()
         closing = [] if held else [_rejections(replay, head.scenario.joints, last_tick)]
-        yield oldest, _frames(head, ticks, fates) + closing
+        yield oldest, _frames(head, ticks, deliveries) + closing
 
 
-def _frames(head: Spool, ticks: list[ReconstructedTick], fates: Fates) -> list[Series]:
-    joints, near, origin = head.scenario.joints, head.scenario.near, Origin(head.facts)
+def _frames(head: Spool, ticks: list[ReconstructedTick], deliveries: Fates) -> list[Series]:
+    joints, adjacency, origin = head.scenario.joints, head.scenario.near, Origin(head.facts)
     observations, links = defaultdict(list), defaultdict(list)
     unsent = DeliveryStatus.UNSAID
     for tick in ticks:
         for board, observation in tick.observations.items():
             observations[board].append(messages.of_observation(observation))
-        for frame in fates.pop(tick.recorded.tick, ()):
+        for frame in deliveries.pop(tick.recorded.tick, ()):
             if frame.fate is unsent:
                 continue
             sender, receiver = link = frame.link
             answer, payload = tick.answers[sender], tick.links.get(link)
-            sent_crc = answer and answer.links[near[sender].index(receiver)].sent_crc
+            sent_crc = answer and answer.links[adjacency[sender].index(receiver)].sent_crc
             size = len(origin.link_frame(payload)) if payload else 0
             size = 0 if frame.fate is DeliveryStatus.SKIPPED else size
             links[link].append(messages.of_link(frame, sent_crc, payload, size))

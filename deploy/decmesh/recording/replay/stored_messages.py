@@ -1,4 +1,4 @@
-"""Checks that the messages and metadata of an MCAP file follow from its own records.
+"""Verification that the messages and metadata of an MCAP file follow from its own records.
 
 Messages are produced again and compared in order on each topic. A topic that is absent from the
 file is not a mismatch. The channels for viewers are not compared: their wording and last bits
@@ -59,7 +59,7 @@ class MessageComparison:
         self._opening = []
 
     def finish(self) -> Difference | None:
-        """Compare what depends on the whole run, and return the first difference."""
+        """Compare the values that depend on the whole run, and return the first difference."""
         if self.first:
             return self.first
         recording = self._columns.finish()
@@ -81,19 +81,21 @@ class MessageComparison:
         if stored is None:
             return
         if stored[: len(data)] != data:
-            for tick, now, past in zip_longest(ticks, data, stored[: len(data)]):
-                if past != now and self.first is None:
-                    self.first = self._difference(topic, tick, past, now)
+            for tick, replayed, recorded in zip_longest(ticks, data, stored[: len(data)]):
+                if recorded != replayed and self.first is None:
+                    self.first = self._difference(topic, tick, recorded, replayed)
         del stored[: len(data)]
 
     def _difference(
-        self, topic: str, tick: int, past: bytes | None, now: bytes
+        self, topic: str, tick: int, recorded: bytes | None, replayed: bytes
     ) -> Difference | None:
         """Compare by value, since spacing and field order are free."""
         cut_off = not self._head.complete
-        if past is None:
-            return None if cut_off else Difference(tick, topic, NOTHING, now)
-        stored, expected = (msgspec.json.decode(one, type=dict[str, Any]) for one in (past, now))
+        if recorded is None:
+            return None if cut_off else Difference(tick, topic, NOTHING, replayed)
+        stored, expected = (
+            msgspec.json.decode(data, type=dict[str, Any]) for data in (recorded, replayed)
+        )
         if topic == topics.REFUSED:  # In 0.1.0 the order of the counts depended on the backend.
             for counts in (*stored.values(), *expected.values()):
                 counts.sort(key=_canonical)

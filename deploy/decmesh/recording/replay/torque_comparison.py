@@ -1,7 +1,7 @@
-"""Two torque frames compared, value by value and to the bit.
+"""Bit-exact comparison of two torque frames, field by field.
 
-Rule: one thing is not compared, how many frames a board refused. That counts what a real network
-brought, and a board does the same whatever that was.
+Counts of rejected frames are not compared. They depend on the real network and do not affect a
+board's behaviour.
 """
 
 from collections.abc import Iterator
@@ -12,38 +12,42 @@ from protocol.robot.states import COUNTERS
 from protocol.wire.frames import CRC_BYTES, ProtocolError, TorqueFrame, decode
 
 REFUSED = frozenset(i for i, name in enumerate(COUNTERS) if name.startswith("refused_"))
-"""Counters of what the network brought, as `TorqueFrame.counter`."""
+"""The values of `TorqueFrame.counter` that count rejected frames."""
 NOTHING = "nothing"
-"""In place of a value that one side does not have."""
+"""Placeholder for a value that one side lacks."""
 Pair = tuple[str, Any, Any]
-"""What, as recorded, as replayed."""
+"""Description, recorded value and replayed value."""
 
 
 def first_pair(pairs: Iterator[Pair]) -> Pair | None:
-    """The first that differs. To the bit: -0.0 is not 0.0, and NaN is NaN."""
+    """Return the first pair that differs. -0.0 differs from 0.0, and NaN equals NaN."""
     return next((pair for pair in pairs if _differ(*pair[1:])), None)
 
 
-def answer_values(joint: str, recorded: bytes, played: bytes) -> Iterator[Pair]:
-    """Every value of a torque frame; an empty one was not said."""
-    yield f"torque frame of {joint}", _said(recorded), _said(played)
-    if not recorded or recorded == played:
+def answer_values(joint: str, recorded: bytes, replayed: bytes) -> Iterator[Pair]:
+    """Yield the values to compare of two torque frames. An empty frame was not sent."""
+    yield f"torque frame of {joint}", _said(recorded), _said(replayed)
+    if not recorded or recorded == replayed:
         return
     try:
-        past = decode(TorqueFrame, recorded)
+        expected = decode(TorqueFrame, recorded)
     except ProtocolError as error:
-        yield f"torque frame of {joint} ({error})", recorded.hex(), played.hex()
+        yield f"torque frame of {joint} ({error})", recorded.hex(), replayed.hex()
         return
-    now = decode(TorqueFrame, played)
+    actual = decode(TorqueFrame, replayed)
     for name in TorqueFrame._fields:
-        if name != "links" and (name != "counted" or past.counter not in REFUSED):
-            yield f"{name} of the torque frame of {joint}", getattr(past, name), getattr(now, name)
-    for i, (use, used) in enumerate(zip_longest(past.links, now.links)):
-        yield f"links[{i}] of the torque frame of {joint}", use, used
+        if name != "links" and (name != "counted" or expected.counter not in REFUSED):
+            yield (
+                f"{name} of the torque frame of {joint}",
+                getattr(expected, name),
+                getattr(actual, name),
+            )
+    for i, (recorded_use, replayed_use) in enumerate(zip_longest(expected.links, actual.links)):
+        yield f"links[{i}] of the torque frame of {joint}", recorded_use, replayed_use
 
 
-def _differ(recorded: Any, played: Any) -> bool:
-    return repr(recorded) != repr(played)  # `repr` of a float gives it back exactly.
+def _differ(recorded: Any, replayed: Any) -> bool:
+    return repr(recorded) != repr(replayed)  # `repr` represents a float exactly.
 
 
 def _said(frame: bytes) -> str:
@@ -51,5 +55,5 @@ def _said(frame: bytes) -> str:
 
 
 def crc_of(payload: bytes) -> int:
-    """The CRC-32 that a frame ends with, as the receipt in an answer names it."""
+    """Return the CRC-32 at the end of a frame, in the form that a receipt reports it."""
     return int.from_bytes(payload[-CRC_BYTES:], "little")

@@ -41,15 +41,15 @@ class Verification:
     fixes: list[str] = field(default_factory=list)
     """Bug fixes since the recording was made that can explain the mismatch."""
     other_engine: str | None = None
-    """The recorded and the installed MuJoCo version in words, if they differ."""
+    """A message with the recorded and the installed MuJoCo version, if they differ."""
     emulated: list[str] = field(default_factory=list)
     """The joints of emulated boards, whose instruction counts are not verified."""
 
     @property
     def mismatches(self) -> list[str]:
         """One line for each kind of mismatch."""
-        found = [*self.realtime.differences] if self.realtime else []
-        return [*found, str(self.difference)] if self.difference else found
+        lines = [*self.realtime.differences] if self.realtime else []
+        return [*lines, str(self.difference)] if self.difference else lines
 
     @property
     def exit_code(self) -> ExitCode:
@@ -143,22 +143,22 @@ def verify(
             if head.in_realtime
             else Reconstruction(head, custom, ticks, quick=not python_boards)
         )
-        seen = _RunOverview(head)
+        overview = _RunOverview(head)
         try:
             for chunk, regenerated in regenerate(source, replay):
-                on_tick(seen.add(chunk))
+                on_tick(overview.add(chunk))
                 if stored and not ticks.first:
                     stored.add(chunk, regenerated)
         except (MismatchError, ProtocolError):
             if not ticks.first:
                 raise
-            seen = _RunOverview(head)
+            overview = _RunOverview(head)
             for chunk in source.chunks():
-                seen.add(chunk)
+                overview.add(chunk)
         result = Verification(
-            ticks=seen.ticks,
-            complete=seen.last.complete,
-            other_arithmetic=other_arithmetic(seen.last.facts),
+            ticks=overview.ticks,
+            complete=overview.last.complete,
+            other_arithmetic=other_arithmetic(overview.last.facts),
             other_engine=_other_engine(head),
             emulated=[head.scenario.joints[board] for board in sorted(head.scenario.emulated)],
             not_executed=custom.standing_in,
@@ -172,8 +172,8 @@ def verify(
             result.realtime = replay.boards.finish()
             result.deviation = result.realtime.deviation
         if result.mismatches:
-            until = ticks.first.tick if ticks.first else seen.ticks
-            events = [event for tick, event in seen.events if tick <= until]
+            until = ticks.first.tick if ticks.first else overview.ticks
+            events = [event for tick, event in overview.events if tick <= until]
             result.fixes = Origin(head.facts).fixes(head.scenario, events)
         elif stored:
             result.difference = stored.finish()
@@ -184,11 +184,11 @@ def _other_engine(head: Spool) -> str | None:
     versions = head.facts.get("versions")
     if not head.scenario.run.free_foot or not isinstance(versions, dict):
         return None
-    recorded, here = versions.get("mujoco"), installed("mujoco")
-    if recorded == here or not re.fullmatch(r"[\w.+]{1,40}", str(recorded or "")):
+    recorded, current = versions.get("mujoco"), installed("mujoco")
+    if recorded == current or not re.fullmatch(r"[\w.+]{1,40}", str(recorded or "")):
         return None
     return (
-        f"the run used MuJoCo {recorded}, but {here} is installed, and results differ between"
+        f"the run used MuJoCo {recorded}, but {current} is installed, and results differ between"
         f" versions; to verify it: pip install 'mujoco=={recorded}'"
     )
 

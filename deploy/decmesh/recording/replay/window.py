@@ -13,7 +13,7 @@ HISTORY_S, HISTORY_TICKS_MIN = 5.0, 5000
 
 
 def history_ticks(scenario: Scenario) -> int:
-    """Return for how many ticks past frames are kept."""
+    """Return the number of ticks for which past frames are kept."""
     return max(HISTORY_TICKS_MIN, round(HISTORY_S / scenario.run.tick_s))
 
 

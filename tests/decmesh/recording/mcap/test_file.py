@@ -1,4 +1,4 @@
-"""`run.mcap` holds the whole recording, byte for byte, and says what it holds."""
+"""`run.mcap` holds the whole recording, byte for byte, and describes its own content."""
 
 import json
 import re
@@ -41,58 +41,58 @@ from tests.recorded import logical_sha256, read_spool_of, write_mcap
 pytestmark = pytest.mark.slow
 
 Found = dict[str, list[tuple[int, dict[str, Any]]]]
-"""By topic: time and body of each message."""
+"""Log time and body of each message, by topic."""
 
 
-def written(of: Spool, folder: Path) -> Path:
+def written(records: Spool, folder: Path) -> Path:
     path = folder / "run.mcap"
-    write_mcap(of, path)
+    write_mcap(records, path)
     return path
 
 
-def assert_same(back: Spool, of: Spool) -> None:
-    """To the bit and to the type; only names in a dictionary have no order."""
-    assert (back.scenario, back.facts) == (of.scenario, of.facts)
-    for name, now, then in zip(Spool._fields[2:], back[2:], of[2:], strict=True):
-        assert repr(now) == repr(then), name
+def assert_same(restored: Spool, records: Spool) -> None:
+    """Assert that values and types are bit-identical; only dictionary order may differ."""
+    assert (restored.scenario, restored.facts) == (records.scenario, records.facts)
+    for name, actual, expected in zip(Spool._fields[2:], restored[2:], records[2:], strict=True):
+        assert repr(actual) == repr(expected), name
 
 
 def contents(path: Path) -> Found:
-    """What the library's own reader finds in a file, checksums checked."""
-    found: Found = {}
+    """Read a file with the library's reader, validating the checksums."""
+    by_topic: Found = {}
     with path.open("rb") as file:
         for _, channel, message in make_reader(file, validate_crcs=True).iter_messages():
             assert channel.message_encoding == "json"
             body = json.loads(message.data, parse_constant=_refuse)
-            assert message.publish_time == message.log_time, "one time base for all"
-            found.setdefault(channel.topic, []).append((message.log_time, body))
-    return found
+            assert message.publish_time == message.log_time, "all messages use one time base"
+            by_topic.setdefault(channel.topic, []).append((message.log_time, body))
+    return by_topic
 
 
-def _refuse(word: str) -> None:
-    raise AssertionError(f"{word} is no JSON")
+def _refuse(constant: str) -> None:
+    raise AssertionError(f"{constant} is not valid JSON")
 
 
 @pytest.mark.parametrize("name", SHORT)
-@pytest.mark.parametrize("clothed", [timed, lambda of: of], ids=["processes", "twin"])
-def test_what_is_read_back_is_the_spool_byte_for_byte(
-    tmp_path: Path, name: str, clothed: Callable[[Spool], Spool]
+@pytest.mark.parametrize("prepare", [timed, lambda records: records], ids=["processes", "twin"])
+def test_round_trip_restores_the_spool_byte_for_byte(
+    tmp_path: Path, name: str, prepare: Callable[[Spool], Spool]
 ) -> None:
-    of = clothed(spool(name))
-    back = read_spool_of(written(of, tmp_path))
-    assert_same(back, of)
+    records = prepare(spool(name))
+    restored = read_spool_of(written(records, tmp_path))
+    assert_same(restored, records)
 
 
-def test_s20_the_file_of_a_scenario_differs_in_its_facts_alone(tmp_path: Path) -> None:
+def test_s20_runs_with_the_same_facts_give_identical_files(tmp_path: Path) -> None:
     first, second = tmp_path / "1", tmp_path / "2"
     for folder in (first, second):
         folder.mkdir()
     assert written(spool(), first).read_bytes() == written(spool(), second).read_bytes()
 
 
-def odd(of: Spool) -> Spool:
-    """The same body, fallen into numbers that are none; and a board that writes long integers."""
-    ticks = list(of.ticks)
+def odd(records: Spool) -> Spool:
+    """Add non-finite states, and a torque frame whose integers are encoded non-canonically."""
+    ticks = list(records.ticks)
     last = ticks[-1]
     frame = decode(TorqueFrame, last.answers[0])._replace(torque_nm=nan, controlled_rad=-inf)
     fields = msgpack.unpackb(last.answers[2][:-4])
@@ -103,32 +103,38 @@ def odd(of: Spool) -> Spool:
         answers=(encode(frame), b"", seal(long)),
         events=(EnergyLoss(1, nan), MidwayDeparture(1, "died")),
     )
-    assert of.outcome is not None
+    assert records.outcome is not None
     undriven = UndrivenJoint("knee", -3, "braked", has_board=False)
-    outcome = of.outcome._replace(ending=FELL, angles_rad=(nan, nan, nan), undriven=(undriven,))
-    return of._replace(ticks=ticks, outcome=outcome)
+    outcome = records.outcome._replace(
+        ending=FELL, angles_rad=(nan, nan, nan), undriven=(undriven,)
+    )
+    return records._replace(ticks=ticks, outcome=outcome)
 
 
 def _long(value: float) -> bytes:
-    """An integer in nine bytes: right, and not how we would write it."""
+    """Encode a non-negative integer in nine bytes, which is valid but not canonical."""
     if type(value) is int and value >= 0:
         return b"\xcf" + value.to_bytes(8, "big")
     return bytes(msgpack.packb(value))
 
 
-def test_what_is_no_number_or_written_by_another_hand_comes_back_too(tmp_path: Path) -> None:
-    of = odd(spool())
-    path = written(of, tmp_path)
-    assert_same(read_spool_of(path), of)
+def test_round_trip_keeps_non_finite_values_and_non_canonical_frames(tmp_path: Path) -> None:
+    records = odd(spool())
+    path = written(records, tmp_path)
+    assert_same(read_spool_of(path), records)
     body = contents(path)["/plant/tick"][-1][1]
     assert body["angles_rad"] == {"ankle": "NaN", "knee": "Infinity", "hip": 0.0}
     assert "frame_hex" in contents(path)["/hip/torque"][-1][1]
 
 
-def test_a_recording_that_was_cut_off_says_so(tmp_path: Path) -> None:
-    of = timed(spool("storm"))
-    cut = of._replace(
-        ticks=of.ticks[:137], walls=of.walls[:137], outcome=None, complete=False, reports=[]
+def test_truncated_recording_is_marked_incomplete(tmp_path: Path) -> None:
+    records = timed(spool("storm"))
+    cut = records._replace(
+        ticks=records.ticks[:137],
+        walls=records.walls[:137],
+        outcome=None,
+        complete=False,
+        reports=[],
     )
     path = written(cut, tmp_path)
     assert read_spool_of(path) == cut
@@ -140,27 +146,27 @@ def metadata(path: Path) -> dict[str, dict[str, str]]:
         return {record.name: record.metadata for record in make_reader(file).iter_metadata()}
 
 
-def test_the_metadata_say_what_it_is_without_reading_on(tmp_path: Path) -> None:
-    of = timed(spool())
-    found = metadata(written(of, tmp_path))
-    about = found[METADATA]
-    assert about.pop("logical_sha256") == logical_sha256(of)
-    assert len(about.pop("digest")) == 64
-    assert about.pop("version") == RELEASE
-    assert about.pop("wire") == str(VERSION)
-    assert about == {"format": "4", "complete": "true", "scenario": "paper", "ticks": "300"}
-    assert found["facts"]["mode"] == "processes"
-    assert found["facts"]["clock"] == "7"
+def test_metadata_describe_the_recording(tmp_path: Path) -> None:
+    records = timed(spool())
+    stored = metadata(written(records, tmp_path))
+    description = stored[METADATA]
+    assert description.pop("logical_sha256") == logical_sha256(records)
+    assert len(description.pop("digest")) == 64
+    assert description.pop("version") == RELEASE
+    assert description.pop("wire") == str(VERSION)
+    assert description == {"format": "4", "complete": "true", "scenario": "paper", "ticks": "300"}
+    assert stored["facts"]["mode"] == "processes"
+    assert stored["facts"]["clock"] == "7"
 
 
 KINDS = {"array": list, "boolean": bool, "integer": int, "number": float, "object": dict}
 
 
 def misfit(value: Any, schema: dict[str, Any]) -> str | None:
-    """What a value ought to be and is not."""
+    """Return the expected type or values if a value violates its schema, otherwise None."""
     if "oneOf" in schema:
-        known = [one["const"] for one in schema["oneOf"]]
-        return None if value in known else f"one of {known}"
+        constants = [option["const"] for option in schema["oneOf"]]
+        return None if value in constants else f"one of {constants}"
     if schema["type"] == ["number", "string"]:
         spelled = isinstance(value, str) and re.search(schema["pattern"], value)
         return None if spelled else misfit(value, {"type": "number"})
@@ -170,23 +176,23 @@ def misfit(value: Any, schema: dict[str, Any]) -> str | None:
     return None if type(value) in allowed else str(schema["type"])
 
 
-def problems(value: Any, schema: dict[str, Any], where: str) -> Iterator[str]:
-    """What a JSON schema finds wrong; fields that it does not list are wrong too."""
+def problems(value: Any, schema: dict[str, Any], location: str) -> Iterator[str]:
+    """Yield the violations of a JSON schema. A field that it does not list is one too."""
     for part in schema.get("allOf", ()):
-        yield from problems(value, part, where)
-    if (wanted := misfit(value, schema)) is not None:
-        yield f"{where} is {value!r}, not {wanted}"
+        yield from problems(value, part, location)
+    if (expected := misfit(value, schema)) is not None:
+        yield f"{location} is {value!r}, not {expected}"
     elif isinstance(value, list):
         for i, item in enumerate(value):
-            yield from problems(item, schema["items"], f"{where}[{i}]")
-    elif schema.get("properties"):  # Without any, it is an object of many shapes.
+            yield from problems(item, schema["items"], f"{location}[{i}]")
+    elif schema.get("properties"):  # An object without properties may have any fields.
         properties, required = schema["properties"], schema.get("required", ())
-        yield from (f"{where} lacks {name}" for name in required if name not in value)
+        yield from (f"{location} lacks {name}" for name in required if name not in value)
         for name, item in value.items():
             if name in properties:
-                yield from problems(item, properties[name], f"{where}.{name}")
+                yield from problems(item, properties[name], f"{location}.{name}")
             else:
-                yield f"{where} has {name}"
+                yield f"{location} has {name}"
 
 
 def sensors_off() -> Spool:
@@ -196,20 +202,20 @@ def sensors_off() -> Spool:
 
 
 @pytest.mark.parametrize(
-    "made",
+    "make_spool",
     [lambda: timed(spool("storm")), lambda: odd(spool()), by_the_wall, sensors_off],
     ids=["storm", "odd", "realtime", "sensors-off"],
 )
-def test_every_message_is_what_its_schema_says(tmp_path: Path, made: Callable[[], Spool]) -> None:
-    of = made()
-    path = written(of, tmp_path)
+def test_every_message_matches_its_schema(tmp_path: Path, make_spool: Callable[[], Spool]) -> None:
+    records = make_spool()
+    path = written(records, tmp_path)
     with path.open("rb") as file:
         reader = make_reader(file)
         summary, stored = reader.get_summary(), list(reader.iter_messages())
     assert summary is not None
     schemas = {number: json.loads(schema.data) for number, schema in summary.schemas.items()}
     assert {channel.topic for channel in summary.channels.values()} == set(
-        channels(["ankle", "knee", "hip"], in_line(3).near, in_realtime=of.in_realtime)
+        channels(["ankle", "knee", "hip"], in_line(3).near, in_realtime=records.in_realtime)
     )
     wrong = [
         problem
@@ -234,23 +240,23 @@ def test_non_finite_messages_keep_their_topic_and_order_and_replay(tmp_path: Pat
     assert decmesh("replay", str(path)).returncode == 0
 
 
-def descriptions(schema: dict[str, Any], where: str) -> Iterator[tuple[str, str]]:
-    """Of every field; that a joint's value is that joint's goes without saying."""
+def descriptions(schema: dict[str, Any], location: str) -> Iterator[tuple[str, str]]:
+    """Yield the description of every field, except the per-joint entries of a dictionary."""
     for name, inner in schema["properties"].items():
-        yield f"{where}.{name}", inner.get("description", "")
+        yield f"{location}.{name}", inner.get("description", "")
         if inner["type"] == "array" and inner["items"]["type"] == "object":
-            yield from descriptions(inner["items"], f"{where}.{name}")
+            yield from descriptions(inner["items"], f"{location}.{name}")
 
 
 def test_every_field_is_described() -> None:
-    found = [
+    described = [
         field
         for in_realtime in (False, True)
         for kind in channels(["knee", "hip"], in_line(2).near, in_realtime=in_realtime).values()
         for field in descriptions(kind.schema(["knee", "hip"]), kind.name)
     ]
-    assert len(found) > 160
-    assert [name for name, about in found if not about] == []
+    assert len(described) > 160
+    assert [name for name, description in described if not description] == []
 
 
 @cache
@@ -263,21 +269,21 @@ def found(tmp_path_factory: pytest.TempPathFactory) -> Found:
     return contents(written(storm(), tmp_path_factory.mktemp("storm")))
 
 
-def test_every_tick_of_everybody_is_there_and_at_its_time(found: Found) -> None:
-    """Its time is the body's; times of the wall are in messages."""
+def test_every_tick_of_plant_and_boards_is_logged_at_its_time(found: Found) -> None:
+    """The log time is simulated time; wall times are inside the messages."""
     ticks = [record.tick for record in storm().ticks]
     assert [at_ns for at_ns, _ in found["/plant/tick"]] == [10**12 + t * 10**6 for t in ticks]
     closed_ns = [body["closed_ns"] for _, body in found["/timing"]]
     assert closed_ns == [opened_ns(t) + 600_000 for t in ticks]
     for board, joint in enumerate(("ankle", "knee", "hip")):
-        there = [record.tick for record in storm().ticks if record.answers[board]]
+        present_ticks = [record.tick for record in storm().ticks if record.answers[board]]
         for topic in (f"/{joint}/observation", f"/{joint}/torque"):
-            assert [body["tick"] for *_, body in found[topic]] == there
+            assert [body["tick"] for *_, body in found[topic]] == present_ticks
         assert {log_ns - 10**12 - body["tick"] * 10**6 for log_ns, body in found[topic]} == {0}
 
 
 def test_observations_and_link_frames_are_those_of_the_run(found: Found) -> None:
-    """Link frames by the CRC-32 in the receipt; observations by what the plant's tick says."""
+    """Link frames are checked against the receipt's CRC-32, observations against the plant tick."""
     for *_, body in found["/knee/link/hip"]:
         frame = {name: body[name] for name in LinkFrame._fields[:23] if name != "heard_tick"}
         payload = encode(LinkFrame(**frame, heard_tick=body["echo_tick"]))
@@ -285,8 +291,8 @@ def test_observations_and_link_frames_are_those_of_the_run(found: Found) -> None
     angles = {body["tick"]: body["angles_rad"] for *_, body in found["/plant/tick"]}
     for *_, body in found["/knee/observation"]:
         assert body["joint_rad"] == angles[body["tick"]]["knee"]
-        told = {*Observation._fields, *Readings._fields, "command_hex"}
-        assert set(body) == told - {"command", "readings"}
+        names = {*Observation._fields, *Readings._fields, "command_hex"}
+        assert set(body) == names - {"command", "readings"}
 
 
 def test_compact_link_frames_are_stored_as_received(tmp_path: Path) -> None:
@@ -313,9 +319,9 @@ def test_payload_and_silence_are_stored(
     assert key not in bodies[0]
 
 
-def test_fates_are_told_in_words(found: Found) -> None:
-    fates = Counter(body["fate"] for *_, body in found["/knee/link/hip"])
-    assert set(fates) == {"heard", "late", "lost", "corrupt", "cut", "nobody", "pending"}
+def test_delivery_statuses_are_stored_by_name(found: Found) -> None:
+    statuses = Counter(body["fate"] for *_, body in found["/knee/link/hip"])
+    assert set(statuses) == {"heard", "late", "lost", "corrupt", "cut", "nobody", "pending"}
     for *_, body in found["/knee/link/hip"]:
         if body["fate"] == "heard":
             assert body["heard_tick"] == body["tick"] + 1
@@ -325,7 +331,7 @@ def test_fates_are_told_in_words(found: Found) -> None:
             assert body["heard_tick"] == -(2**31)
 
 
-def test_every_epoch_and_event_is_told(found: Found) -> None:
+def test_every_epoch_and_event_is_stored(found: Found) -> None:
     assert [body["epoch"] for *_, body in found["/epoch"]] == list(range(5))
     first = found["/epoch"][0][1]
     assert (first["began_tick"], first["members"]) == (0, ["ankle", "knee", "hip"])
@@ -347,41 +353,41 @@ def test_ten_seconds_take_less_than_30_mb(tmp_path: Path) -> None:
     assert size < 30e6 / 10_000 * len(storm().ticks) / 2, "with room to spare"
 
 
-def test_a_file_appears_when_it_is_whole_and_not_before(tmp_path: Path) -> None:
+def test_interrupted_write_leaves_no_file(tmp_path: Path) -> None:
     def stop(tick: int) -> None:
         if tick >= 100:
             raise KeyboardInterrupt
 
-    of, path = spool(), tmp_path / "run.mcap"
+    records, path = spool(), tmp_path / "run.mcap"
     with pytest.raises(KeyboardInterrupt):
-        write_mcap(of, path, stop)
+        write_mcap(records, path, stop)
     assert list(tmp_path.iterdir()) == []
 
 
 @pytest.mark.parametrize("share", [0.001, 0.1, 0.5, 0.9, 0.999])
-def test_a_file_that_was_cut_is_refused_and_read_as_far_as_it_is_whole(
+def test_truncated_file_is_rejected_but_its_intact_part_is_readable(
     tmp_path: Path, share: float
 ) -> None:
-    of = timed(spool("storm"))
-    path = written(of, tmp_path)
+    records = timed(spool("storm"))
+    path = written(records, tmp_path)
     content = path.read_bytes()
     path.write_bytes(content[: int(share * len(content))])
     with pytest.raises(UnreadableError, match="corrupt or truncated"):
         read_spool_of(path)
     try:
-        back = read_spool_of(path, whole=False)
+        restored = read_spool_of(path, whole=False)
     except UnreadableError:
         assert share < 0.5
         return
     assert share >= 0.1
-    assert not back.complete
-    assert back.outcome in (None, of.outcome)
-    assert back.ticks == of.ticks[: len(back.ticks)]
-    assert len(back.ticks) > 0.8 * share * len(of.ticks) - 200
+    assert not restored.complete
+    assert restored.outcome in (None, records.outcome)
+    assert restored.ticks == records.ticks[: len(restored.ticks)]
+    assert len(restored.ticks) > 0.8 * share * len(records.ticks) - 200
 
 
 @pytest.mark.parametrize("share", [0.3, 0.6])
-def test_a_flipped_bit_is_found(tmp_path: Path, share: float) -> None:
+def test_a_flipped_bit_is_detected(tmp_path: Path, share: float) -> None:
     path = written(spool(), tmp_path)
     content = bytearray(path.read_bytes())
     content[int(share * len(content))] ^= 16
@@ -390,7 +396,7 @@ def test_a_flipped_bit_is_found(tmp_path: Path, share: float) -> None:
         read_spool_of(path)
 
 
-def test_other_files_are_told_from_ours(tmp_path: Path) -> None:
+def test_other_mcap_files_and_unknown_formats_are_rejected(tmp_path: Path) -> None:
     path = tmp_path / "other.mcap"
     with path.open("wb") as file:
         writer = Writer(file)

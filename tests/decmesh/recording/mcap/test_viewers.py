@@ -1,4 +1,4 @@
-"""What `run.mcap` has for people's own viewers: by the published schemas, and true.
+"""The viewer channels of `run.mcap` follow the published schemas and match the run.
 
 `foxglove/schemas.json` has the schemas that Foxglove publishes, without their descriptions.
 """
@@ -49,7 +49,9 @@ def recorded(*name: str) -> Spool:
     return timed(spool(*name))
 
 
-@pytest.fixture(scope="module", params=[("two-arms",), TILTED, ("storm",)], ids=lambda of: of[0])
+@pytest.fixture(
+    scope="module", params=[("two-arms",), TILTED, ("storm",)], ids=lambda case: case[0]
+)
 def of(request: pytest.FixtureRequest) -> Spool:
     return recorded(*request.param)
 
@@ -60,56 +62,59 @@ def found(of: Spool, tmp_path: Path) -> Found:
 
 
 @pytest.mark.parametrize(
-    "made",
+    "make_spool",
     [lambda: recorded("storm"), lambda: odd(spool()), by_the_wall],
     ids=["storm", "odd", "realtime"],
 )
-def test_messages_are_what_the_published_schemas_say(tmp_path: Path, made: Any) -> None:
-    """Also of a body that ends in numbers that are none."""
-    path = written(made(), tmp_path)
+def test_messages_match_the_published_schemas(tmp_path: Path, make_spool: Any) -> None:
+    """This includes a run that ends in a non-finite state."""
+    path = written(make_spool(), tmp_path)
     with path.open("rb") as file:
         summary = make_reader(file).get_summary()
     assert summary is not None
-    names = {one.topic: summary.schemas[one.schema_id].name for one in summary.channels.values()}
+    names = {
+        channel.topic: summary.schemas[channel.schema_id].name
+        for channel in summary.channels.values()
+    }
     assert {topic: names[topic] for topic in FOR_VIEWERS} == FOR_VIEWERS
-    found = contents(path)
-    assert set(FOR_VIEWERS) <= set(found)
+    by_topic = contents(path)
+    assert set(FOR_VIEWERS) <= set(by_topic)
     wrong = [
         problem
         for topic, name in FOR_VIEWERS.items()
-        for *_, body in found[topic]
+        for *_, body in by_topic[topic]
         for problem in problems(body, PUBLISHED[name], topic)
     ]
     assert wrong == []
-    assert "NaN" not in json.dumps([found[topic] for topic in FOR_VIEWERS])
+    assert "NaN" not in json.dumps([by_topic[topic] for topic in FOR_VIEWERS])
 
 
-def types(schema: dict[str, Any], where: str) -> Iterator[tuple[str, str | None]]:
-    """Of every field that a schema lists, its type."""
-    yield where, "integer" if "oneOf" in schema else schema["type"]
+def types(schema: dict[str, Any], location: str) -> Iterator[tuple[str, str | None]]:
+    """Yield the path and type of every field that a schema lists."""
+    yield location, "integer" if "oneOf" in schema else schema["type"]
     for name, inner in schema.get("properties", {}).items():
-        yield from types(inner, f"{where}.{name}")
+        yield from types(inner, f"{location}.{name}")
     if "items" in schema:
-        yield from types(schema["items"], f"{where}[]")
+        yield from types(schema["items"], f"{location}[]")
 
 
-def test_the_schemas_in_the_file_are_parts_of_the_published_ones() -> None:
+def test_stored_schemas_are_subsets_of_the_published_ones() -> None:
     for kind in channels(["knee", "hip"], in_line(2).near).values():
         if kind.name in PUBLISHED:
             published = set(types(PUBLISHED[kind.name], kind.name))
             assert set(types(kind.schema(["knee", "hip"]), kind.name)) <= published
 
 
-def test_every_schema_is_one_that_viewers_take() -> None:
-    """Objects that list their properties, and arrays of anything but arrays."""
+def test_every_schema_uses_only_constructs_that_viewers_accept() -> None:
+    """Every object lists its properties, and no array contains arrays."""
 
-    def check(schema: dict[str, Any], where: str) -> None:
+    def check(schema: dict[str, Any], location: str) -> None:
         if schema["type"] == "object":
             for name, inner in schema["properties"].items():
-                check(inner, f"{where}.{name}")
+                check(inner, f"{location}.{name}")
         elif schema["type"] == "array":
-            assert schema["items"]["type"] != "array", where
-            check(schema["items"], f"{where}[]")
+            assert schema["items"]["type"] != "array", location
+            check(schema["items"], f"{location}[]")
 
     for in_realtime in (False, True):
         for topic, kind in channels(["a", "b"], in_line(2).near, in_realtime=in_realtime).items():
@@ -117,23 +122,23 @@ def test_every_schema_is_one_that_viewers_take() -> None:
 
 
 def placed(transforms: list[dict[str, Any]]) -> dict[str, np.ndarray[Any, Any]]:
-    """Each frame on the earth, (4, 4), as the schema defines transforms."""
-    found = {EARTH: np.eye(4)}
-    for one in transforms:
-        x, y, z, w = (one["rotation"][name] for name in "xyzw")
-        within = np.eye(4)
-        within[:3, :3] = [
+    """Return the earth-fixed pose of each frame, (4, 4), as the schema defines transforms."""
+    poses = {EARTH: np.eye(4)}
+    for transform in transforms:
+        x, y, z, w = (transform["rotation"][name] for name in "xyzw")
+        relative = np.eye(4)
+        relative[:3, :3] = [
             [1 - 2 * (y * y + z * z), 2 * (x * y - z * w), 2 * (x * z + y * w)],
             [2 * (x * y + z * w), 1 - 2 * (x * x + z * z), 2 * (y * z - x * w)],
             [2 * (x * z - y * w), 2 * (y * z + x * w), 1 - 2 * (x * x + y * y)],
         ]
-        within[:3, 3] = [one["translation"][name] for name in "xyz"]
-        found[one["child_frame_id"]] = found[one["parent_frame_id"]] @ within
-    return found
+        relative[:3, 3] = [transform["translation"][name] for name in "xyz"]
+        poses[transform["child_frame_id"]] = poses[transform["parent_frame_id"]] @ relative
+    return poses
 
 
-def test_frames_are_where_the_links_are(of: Spool, found: Found) -> None:
-    """A hundred times a second, on a support that moves and of a body that branches."""
+def test_transforms_match_the_segment_poses(of: Spool, found: Found) -> None:
+    """Poses are logged at 100 Hz, also for a moving support and a branching body."""
     run = recorded_trajectory(of)
     joints_m = joint_positions_m(run.scenario.boards, run.orientations_rad)
     shown = [tick for tick in (record.tick for record in of.ticks) if tick % 10 == 0]
@@ -158,11 +163,11 @@ def test_joint_states_are_those_of_the_plant(found: Found) -> None:
         for name, field in (
             ("position", "angles_rad"), ("velocity", "rates_rad_s"), ("effort", "torques_nm"),
         ):  # fmt: skip
-            assert {one["name"]: one[name] for one in body["joints"]} == ticks[at_ns][field]
+            assert {joint["name"]: joint[name] for joint in body["joints"]} == ticks[at_ns][field]
 
 
-def test_a_halo_is_around_each_board_that_may_move(of: Spool, found: Found) -> None:
-    """Whoever begins to look anywhere finds the whole scene in the last message before."""
+def test_a_halo_marks_each_enabled_board(of: Spool, found: Found) -> None:
+    """Each scene is complete, so playback can start at any time."""
     scenes = dict(found["/scene"])
     latest = found["/scene"][0][1]
     names = of.scenario.link_names
@@ -170,22 +175,24 @@ def test_a_halo_is_around_each_board_that_may_move(of: Spool, found: Found) -> N
         if body["tick"] % 10:
             continue
         latest = scenes.get(at_ns, latest)
-        haloed = {one["id"] for one in latest["entities"] if len(one["spheres"]) > 1}
-        answers = {
+        haloed = {entity["id"] for entity in latest["entities"] if len(entity["spheres"]) > 1}
+        enabled = {
             name
             for joint, name in zip(of.scenario.joints, names, strict=True)
             if dict(found[f"/{joint}/torque"]).get(at_ns, {}).get("enabled")
         }
-        assert haloed == answers
-        assert [one["id"] for one in latest["entities"]] == [SUPPORT, *names]
+        assert haloed == enabled
+        assert [entity["id"] for entity in latest["entities"]] == [SUPPORT, *names]
 
 
-def test_the_log_tells_what_the_report_tells(of: Spool, found: Found) -> None:
-    told = [body["message"] for _, body in found["/log"] if not body["message"].startswith("epoch")]
-    assert sorted(told) == sorted(one.words for one in happenings(recorded_trajectory(of)))
-    unclear = [body["epoch"] for _, body in found["/epoch"] if sum(body["y"].values()) != 1]
+def test_log_has_the_same_events_as_the_report(of: Spool, found: Found) -> None:
+    logged = [
+        body["message"] for _, body in found["/log"] if not body["message"].startswith("epoch")
+    ]
+    assert sorted(logged) == sorted(entry.words for entry in happenings(recorded_trajectory(of)))
+    failed = [body["epoch"] for _, body in found["/epoch"] if sum(body["y"].values()) != 1]
     warned = [body["message"] for _, body in found["/log"] if body["message"].startswith("epoch")]
-    assert [int(words.split()[1].rstrip(":")) for words in warned] == unclear
+    assert [int(text.split()[1].rstrip(":")) for text in warned] == failed
 
 
 def test_viewers_cost_less_than_a_tenth_of_the_file(tmp_path: Path) -> None:
