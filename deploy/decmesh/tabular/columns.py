@@ -24,7 +24,7 @@ Flags = NDArray[np.bool_]
 
 BLOCK_ROWS = 32_768
 RESIDENT_BYTES_MAX = 1 << 20
-"""A longer column moves to disk."""
+"""A column larger than this moves to disk."""
 DISK_FOLDER = "/var/tmp"  # noqa: S108 - the files have no name; /tmp is often held in memory
 _mappings: WeakSet[mmap.mmap] = WeakSet()
 

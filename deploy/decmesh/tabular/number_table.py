@@ -40,16 +40,16 @@ class NumberTable:
     """The cells of a table."""
 
     names: list[str]
-    """One for each column; empty where the file has none."""
+    """Name of each column; empty where the file has none."""
     rows: list[TableRow]
     delimiter: str
 
     def has_numbers(self, column: int) -> bool:
-        """Whether any cell of a column is a number."""
+        """Return whether any cell of a column is a number."""
         return any(is_number(row.cell(column)) for row in self.rows)
 
     def is_index(self, column: int) -> bool:
-        """Whether a column is named like an index and counts the rows."""
+        """Return whether a column is named like an index and counts the rows."""
         named = _INDEX_NAME.fullmatch(column_key(self.names[column])) is not None
         return named and _counts([row.cell(column) for row in self.rows])
 
@@ -95,7 +95,7 @@ class NumberTable:
 
 
 def is_number(cell: str) -> bool:
-    """Whether a cell is a number with either decimal mark."""
+    """Return whether a cell is a number with either decimal mark."""
     return _NUMBER.fullmatch(_plain(cell)) is not None
 
 
@@ -105,13 +105,13 @@ def read_named_table(path: Path, keys: Container[str], rows_max: int) -> NumberT
     The header may be a comment, as numpy writes it. Raises OSError and `TableError`.
     """
     lines = read_lines(path, rows_max)
-    found = _find_header(lines, keys)
-    if found is None:
+    header = _find_header(lines, keys)
+    if header is None:
         return _with_unit_row(lines, keys, rows_max)
-    place, delimiter = found
-    names, body = _names(lines[place], delimiter), lines[place + 1 :]
+    index, delimiter = header
+    names, body = _names(lines[index], delimiter), lines[index + 1 :]
     first = next((line for line in body if not line.is_comment), None)
-    if first and lines[place].is_comment and len(cells_of(first, delimiter)) == 1:
+    if first and lines[index].is_comment and len(cells_of(first, delimiter)) == 1:
         fitting = (other for other in DELIMITERS if len(cells_of(first, other)) == len(names))
         delimiter = next(fitting, delimiter)
     return _table(names, _rows(body, delimiter, rows_max), delimiter)
@@ -132,14 +132,14 @@ def _with_unit_row(
     lines: Sequence[TextLine], keys: Container[str], rows_max: int
 ) -> NumberTable | None:
     """Read a table whose header is a row of names above a row of units, as loggers write it."""
-    for place, (above, below) in enumerate(pairwise(leading(lines))):
+    for index, (above, below) in enumerate(pairwise(leading(lines))):
         for delimiter in DELIMITERS:
             bare, units = cells_of(above, delimiter), cells_of(below, delimiter)
             if len(units) > len(bare) or (delimiter == SPACES and len(units) < len(bare)):
                 continue
             names = [" ".join(pair).strip() for pair in zip_longest(bare, units, fillvalue="")]
             if len(names) >= _PAIR and any(column_key(name) in keys for name in names):
-                return _table(names, _rows(lines[place + 2 :], delimiter, rows_max), delimiter)
+                return _table(names, _rows(lines[index + 2 :], delimiter, rows_max), delimiter)
     return None
 
 
@@ -149,13 +149,13 @@ def read_matrix(path: Path, width: int, rows_max: int) -> NumberTable | None:
     Raises OSError and `TableError`.
     """
     lines = read_lines(path, rows_max)
-    for place, line in enumerate(leading(lines)):
+    for index, line in enumerate(leading(lines)):
         for delimiter in () if line.is_comment else DELIMITERS:
             cells = cells_of(line, delimiter)
             count = sum(map(is_number, cells))
             if count >= width // 2 or count == len(cells) >= _PAIR:
-                above = cells_of(lines[place - 1], delimiter) if place else []
-                return _matrix(above, _rows(lines[place:], delimiter, rows_max), delimiter, width)
+                above = cells_of(lines[index - 1], delimiter) if index else []
+                return _matrix(above, _rows(lines[index:], delimiter, rows_max), delimiter, width)
     return None
 
 
@@ -168,27 +168,27 @@ def _matrix(above: list[str], rows: list[TableRow], delimiter: str, width: int) 
 
 def _find_header(lines: Sequence[TextLine], keys: Container[str]) -> tuple[int, str] | None:
     """Find the last header above the data; a comment counts only if there is no other."""
-    found = None
-    for place, line in enumerate(leading(lines)):
-        if line.is_comment and found and not lines[found[0]].is_comment:
+    header = None
+    for index, line in enumerate(leading(lines)):
+        if line.is_comment and header and not lines[header[0]].is_comment:
             continue
         splits = {delimiter: _names(line, delimiter) for delimiter in DELIMITERS}
         for delimiter, cells in splits.items():
             if len(cells) >= _PAIR and any(column_key(cell) in keys for cell in cells):
-                found = place, delimiter
+                header = index, delimiter
                 break
         else:
             numeric = any(sum(map(is_number, cells)) >= _PAIR for cells in splits.values())
-            if found and numeric and not line.is_comment:
+            if header and numeric and not line.is_comment:
                 break
-    return found
+    return header
 
 
 def _rows(lines: Sequence[TextLine], delimiter: str, rows_max: int) -> list[TableRow]:
-    found = rows_of(lines, delimiter)
-    rows = list(islice(found, 1))
+    all_rows = rows_of(lines, delimiter)
+    rows = list(islice(all_rows, 1))
     unit_rows = sum(not any(map(is_number, row.cells)) for row in rows)
-    rows += islice(found, rows_max + unit_rows)
+    rows += islice(all_rows, rows_max + unit_rows)
     if len(rows) > rows_max + unit_rows:
         raise TableError(f"line {rows[-1].line}: more than {rows_max:,} rows; shorten the file")
     return rows
@@ -220,7 +220,7 @@ def _table(names: list[str], rows: list[TableRow], delimiter: str) -> NumberTabl
 
 
 def _counts(cells: Sequence[str]) -> bool:
-    """Whether cells are consecutive integers."""
+    """Return whether cells are consecutive integers."""
     if len(cells) < _PAIR or not re.fullmatch(r"[0-9]{1,18}", cells[0]):
         return False
     return all(cell == str(number) for number, cell in enumerate(cells, int(cells[0])))

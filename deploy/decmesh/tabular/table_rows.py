@@ -13,11 +13,11 @@ TITLE_LINES_MAX, TITLE_CHARACTERS_MAX = 1000, 200_000
 COLUMNS_MAX = 4096
 SPACES = " "
 DELIMITERS = ("\t", ";", "|", ",", SPACES)
-"""In the order of trial: the later ones also occur within the cells of the earlier ones."""
+"""Tried in this order, because the later ones also occur within cells of the earlier ones."""
 _COMMENT = re.compile(r'\s*(?:%\s|"?#(?!N/A|NV\b|NAME\?|[A-Z/0]+!))')
-"""Spreadsheet errors such as #DIV/0! are cells."""
+"""Start of a comment. Spreadsheet errors such as #DIV/0! are cells, not comments."""
 _FENCE = "```"
-"""Around a table that was copied from Markdown."""
+"""The delimiter around a table that was copied from Markdown."""
 _AFTER_QUOTE = re.compile(r'" ++(?=[,;|\t])')
 
 
@@ -78,7 +78,7 @@ def leading(lines: Sequence[TextLine]) -> Iterator[TextLine]:
 
 
 def cells_of(line: TextLine, delimiter: str) -> list[str]:
-    """Split one line on trial, ignoring a comment sign; an invalid line has no cells."""
+    """Split one line with a candidate delimiter, ignoring a comment sign; empty if invalid."""
     text = line.text.lstrip("#% ") if line.is_comment else line.text
     try:
         rows = list(rows_of([TextLine(line.number, text)], delimiter))
@@ -89,7 +89,7 @@ def cells_of(line: TextLine, delimiter: str) -> list[str]:
 
 def rows_of(lines: Iterable[TextLine], delimiter: str) -> Iterator[TableRow]:
     """Yield all rows but comments and empty ones. Raises `TableError`."""
-    numbers: list[int] = []  # Of the current row: a quoted cell can span lines.
+    numbers: list[int] = []  # Lines of the current row; a quoted cell can span several.
 
     def texts() -> Iterator[str]:
         for line in lines:

@@ -1,4 +1,4 @@
-"""The load of emulated boards in words."""
+"""Text for the CPU load and memory use of emulated boards."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -60,9 +60,9 @@ def _consensus_rows(run: Summary) -> Iterator[tuple[str, str]]:
     yield "Consensus", f"{agreed.total():,} of {elections} reached agreement"
     yield "Winners", _winners(consensus)
     if agreed:
-        median, most = histogram_percentiles(agreed, (50, 100))
+        median, maximum = histogram_percentiles(agreed, (50, 100))
         covered = coverage_text(agreed.total(), consensus["epochs"])
-        yield "Rounds", f"median {median}, max {most} to reach agreement ({covered})"
+        yield "Rounds", f"median {median}, max {maximum} to reach agreement ({covered})"
     yield from _latency_rows(consensus)
     yield from _leader_rows(consensus)
     if messages := consensus.get("messages_per_election"):

@@ -1,4 +1,4 @@
-"""How a run in realtime kept its time, for a terminal: a row for each board, and a verdict."""
+"""The timing of a realtime run for the terminal: a row for each board, and a conclusion."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -10,7 +10,7 @@ from rich.text import Text
 from decmesh.text.overview import coverage_text
 
 MISSED_SHARE_MAX = 0.01
-"""With more deadlines missed than this, the host was too slow for the rates that were asked for."""
+"""If a larger share of deadlines is missed, the host was too slow for the configured rates."""
 
 
 COLUMNS = {
@@ -60,9 +60,9 @@ def verdict(realtime: dict[str, Any]) -> str:
         for joint, board in boards.items()
         if (board["missed_share"] or 0.0) > MISSED_SHARE_MAX
     }
-    troubles = [f"{joint} missed {share:.1%} of its deadlines" for joint, share in slow.items()]
+    problems = [f"{joint} missed {share:.1%} of its deadlines" for joint, share in slow.items()]
     if realtime["slipped_s"]:
-        troubles.append(f"the plant slipped {realtime['slipped_s']:.2f} s behind the wall clock")
+        problems.append(f"the plant slipped {realtime['slipped_s']:.2f} s behind the wall clock")
     stale = sum(board["torque_stale_ticks"] for board in boards.values())
     links = list(dict.fromkeys(entry["link"] for entry in realtime.get("silent_links", ())))
     untraced = [joint for joint, board in boards.items() if board.get("periods") == 0]
@@ -70,10 +70,10 @@ def verdict(realtime: dict[str, Any]) -> str:
     if links:
         noun = "Link" if len(links) == 1 else "Links"
         sentences.append(f"{noun} {', '.join(links)} went silent while the boards were running.")
-    if troubles:
+    if problems:
         lead = "Separately, the" if links else "The"
         sentences.append(
-            f"{lead} host was too slow for the configured rates: {'; '.join(troubles)}."
+            f"{lead} host was too slow for the configured rates: {'; '.join(problems)}."
         )
     elif not untraced:
         sentences.append("The host kept up with the configured rates.")
@@ -82,7 +82,7 @@ def verdict(realtime: dict[str, Any]) -> str:
             f"No traces arrived from {', '.join(untraced)}, so timing is unknown there."
         )
     if stale:
-        cause = "" if troubles else ", after a short stall or a fault on a link to the plant"
+        cause = "" if problems else ", after a short stall or a fault on a link to the plant"
         sentences.append(f"A torque command had expired in {stale} ticks{cause}.")
     return " ".join(sentences)
 

@@ -31,7 +31,7 @@ NOTES_PAGE = "deploy/docs/paper-reproduction.md"
 
 
 class PublishedIndex(NamedTuple):
-    """What Table II prints for one index."""
+    """The published values of one index in Table II."""
 
     original: float
     distributed: float
@@ -52,17 +52,17 @@ PAPER: dict[tuple[str, str], PublishedIndex] = {
 """Lippi, Molinari, Seel: "Distributed Bio-inspired Humanoid Posture Control", Table II.
 
 Its energy, "the integral of the mechanical power provided at the joints", is compared with the
-positive one.
+positive work.
 """
 
 
 class IndexRow(NamedTuple):
-    """One index: its key in a summary, what the table calls it, and how it is written."""
+    """The summary key, label and format of one index."""
 
     key: str
     label: str
     unit: str
-    """Written straight after the number."""
+    """Suffix of the number, including any space."""
     decimals: int
 
 
@@ -85,7 +85,7 @@ PATH_ROWS = (
     IndexRow("path_over_chord", "path/chord ratio", "", 3),
     IndexRow("backtrack_cm", "backtrack", " cm", 2),
 )
-"""No part of the paper's table, which has no number for the shape that it speaks of."""
+"""Additional rows. The paper describes the shape of the path but does not quantify it."""
 
 NOT_THE_PAPERS = "This run differs from the paper's experiment, so published values are not shown."
 
@@ -98,14 +98,14 @@ class ColumnRun(NamedTuple):
 
 
 class Footnote(NamedTuple):
-    """A footnote: its mark and what it says."""
+    """The mark and text of a footnote."""
 
     mark: str
     text: str
 
 
 def performance_table(original: Summary | None, distributed: Summary | None) -> Table:
-    """Table II with the paper's value beside ours, for either controller or both."""
+    """Build Table II with published and measured values, for one or both controllers."""
     runs = _runs(original, distributed)
     compared = any(run.summary["papers"] for run in runs)
     table = Table(
@@ -117,8 +117,8 @@ def performance_table(original: Summary | None, distributed: Summary | None) -> 
         title = _TITLES[run.column]
         if compared:
             table.add_column(f"{title}\npaper", justify="right", no_wrap=True)
-        ours = "\ndecmesh\u00a0\u00a0" if compared else f"{title}\u00a0\u00a0"
-        table.add_column(ours, justify="right", no_wrap=True)
+        heading = "\ndecmesh\u00a0\u00a0" if compared else f"{title}\u00a0\u00a0"
+        table.add_column(heading, justify="right", no_wrap=True)
     for name, rows in sections(runs):
         for row in rows:
             pairs = [cells(name, row, run) for run in runs]
@@ -135,17 +135,17 @@ def notes(original: Summary | None, distributed: Summary | None) -> list[Footnot
 
 def notes_on(runs: Sequence[ColumnRun]) -> list[Footnote]:
     """Explain the marks in a table of any number of runs."""
-    found = [Footnote(MISSING, "Reference not reached, or not settled when the run ended.")]
+    footnotes = [Footnote(MISSING, "Reference not reached, or not settled when the run ended.")]
     if any(run.summary["papers"] for run in runs):
-        found.append(Footnote(MET, "Within 10 % or 0.05 s of the paper."))
+        footnotes.append(Footnote(MET, "Within 10 % or 0.05 s of the paper."))
     if _any_not_met(runs):
-        found.append(Footnote(NOT_MET, f"Differs from the paper; see {NOTES_PAGE}."))
+        footnotes.append(Footnote(NOT_MET, f"Differs from the paper; see {NOTES_PAGE}."))
     changed = [
         run.summary["scenario"] in PAPERS_SHA256 and not run.summary["papers"] for run in runs
     ]
     if any(changed):
-        found.append(Footnote("Note", NOT_THE_PAPERS))
-    return found
+        footnotes.append(Footnote("Note", NOT_THE_PAPERS))
+    return footnotes
 
 
 def path_line(original: dict[str, float | None], distributed: dict[str, float | None]) -> str:
@@ -172,7 +172,7 @@ def report(original: Summary | None, distributed: Summary | None) -> Group:
 
 
 def text(original: Summary | None, distributed: Summary | None) -> str:
-    """Write the report as plain text, without colours."""
+    """Render the report as plain text, without colours."""
     out = StringIO()
     console = PlainConsole(file=out, width=TEXT_COLUMNS, color_system=None, force_terminal=False)
     console.print(report(original, distributed))
@@ -180,13 +180,13 @@ def text(original: Summary | None, distributed: Summary | None) -> str:
     return "\n".join(lines).replace("\u00a0", " ") + "\n"
 
 
-def meets(key: str, ours: float | None, paper: float) -> bool:
-    """Whether one of our numbers is within 10 % or, for a time, 0.05 s of the paper's."""
-    return ours is not None and abs(ours - paper) <= margin(key, paper) + ROUNDING
+def meets(key: str, value: float | None, paper: float) -> bool:
+    """Return whether a measured value is within 10 % or, for a time, 0.05 s of the paper's."""
+    return value is not None and abs(value - paper) <= margin(key, paper) + ROUNDING
 
 
 def margin(key: str, paper: float) -> float:
-    """How far off one of our numbers may be to meet the paper's."""
+    """Return the largest accepted deviation from a published value."""
     relative = RELATIVE * abs(paper)
     return max(relative, ABSOLUTE_S) if key.endswith("_s") else relative
 
@@ -203,7 +203,7 @@ def _runs(original: Summary | None, distributed: Summary | None) -> list[ColumnR
 
 
 def sections(runs: Sequence[ColumnRun]) -> Iterator[tuple[str, tuple[IndexRow, ...]]]:
-    """Names of the controlled variables, then "" for energies and `COM`, with the rows of each."""
+    """Yield the name and rows of each section: the variables, "" for energy, and `COM`."""
     for name in dict.fromkeys(name for run in runs for name in run.summary["indices"]):
         yield name, ROWS
     yield "", ENERGY_ROWS
@@ -211,10 +211,12 @@ def sections(runs: Sequence[ColumnRun]) -> Iterator[tuple[str, tuple[IndexRow, .
 
 
 def value_of(name: str, key: str, run: ColumnRun) -> float | None:
-    """Our number for one row of a section."""
-    beside = {"": "energy_j", COM: "com_path"}
-    found = run.summary
-    values = found[beside[name]] if name in beside else found["indices"].get(name, {})
+    """Return the measured value for one row of a section."""
+    summary_keys = {"": "energy_j", COM: "com_path"}
+    summary = run.summary
+    values = (
+        summary[summary_keys[name]] if name in summary_keys else summary["indices"].get(name, {})
+    )
     value: float | None = values.get(key)
     return abs(value) if key == "net" and value is not None else value
 
@@ -244,16 +246,16 @@ def _any_not_met(runs: Sequence[ColumnRun]) -> bool:
 
 
 def cells(name: str, row: IndexRow, run: ColumnRun) -> tuple[Text, Text]:
-    """Write the paper's value and ours, with a mark where there is something to compare."""
+    """Format the published and the measured value, with a mark if they can be compared."""
     value = value_of(name, row.key, run)
-    ours = Text(measured(name, row, run))
+    cell = Text(measured(name, row, run))
     published = _published(name, row.key, run)
     if published is None:
-        return Text(), ours.append("\u00a0\u00a0")
+        return Text(), cell.append("\u00a0\u00a0")
     paper = Text(written(row, published), style="dim")
     if meets(row.key, value, published):
-        return paper, ours.append(f" {MET}", style="green")
-    return paper, ours.append(f" {NOT_MET}", style="yellow")
+        return paper, cell.append(f" {MET}", style="green")
+    return paper, cell.append(f" {NOT_MET}", style="yellow")
 
 
 def measured(name: str, row: IndexRow, run: ColumnRun) -> str:
@@ -264,12 +266,12 @@ def measured(name: str, row: IndexRow, run: ColumnRun) -> str:
 
 
 def written(row: IndexRow, value: float | None) -> str:
-    """Write a value with its unit."""
+    """Format a value with its unit."""
     return MISSING if value is None else f"{value:.{row.decimals}f}{row.unit}"
 
 
 def _listed(lines: Sequence[Footnote], style: str) -> Table:
-    """Write marks on the left, text on the right."""
+    """Lay out footnotes with the marks on the left and the text on the right."""
     grid = Table.grid(padding=(0, 2, 0, 0), pad_edge=False)
     grid.add_column(no_wrap=True)
     grid.add_column()

@@ -52,6 +52,6 @@ def test_summary_and_report_give_the_same_loop_periods(tmp_path):
     assert decmesh("report", REALTIME, "--out", tmp_path).returncode == 0
     page = re.sub(r"(<[^>]+>|\s)+", " ", (tmp_path / "report.html").read_text("utf-8"))
     for joint, board in boards.items():
-        p50, _, p99, most = map(float, page.split(f"{joint}: period ")[1].split()[1:5])
-        assert board["period_ms"] == {"p50": p50, "p99": p99, "max": most}
+        p50, _, p99, maximum = map(float, page.split(f"{joint}: period ")[1].split()[1:5])
+        assert board["period_ms"] == {"p50": p50, "p99": p99, "max": maximum}
     assert 10.9 in {round(board["period_ms"]["p99"], 1) for board in boards.values()}

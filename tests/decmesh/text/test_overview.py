@@ -36,10 +36,10 @@ def consensus(rounds):
 
 
 def test_the_termination_reason_comes_first(run):
-    found = rows(run)
-    assert "complete" in found[0][1]
-    assert numbers(found[0][1]) == [500, 0.5]
-    assert "Warning" not in dict(found)
+    table = rows(run)
+    assert "complete" in table[0][1]
+    assert numbers(table[0][1]) == [500, 0.5]
+    assert "Warning" not in dict(table)
 
 
 def test_simulated_and_wall_clock_times_are_named(run):
@@ -47,9 +47,9 @@ def test_simulated_and_wall_clock_times_are_named(run):
     keys += ("messages_per_election", "bytes_per_election")
     times = {key: {"p50": i, "p99": 10 + i, "max": 20 + i} for i, key in enumerate(keys, 1)}
     times["elections_covered"] = dict(zip(keys, (8, 7, 10, 9, 10, 10), strict=True))
-    found = rows(run, consensus=consensus({"1": 1, "2": 6, "5": 1, "never": 2}) | times)
-    assert [numbers(line) for _, line in found[1:4]] == [[8, 10], [8, 2], [2, 5, 8, 10]]
-    lines = [" ".join(row) for row in found[4:10]]
+    table = rows(run, consensus=consensus({"1": 1, "2": 6, "5": 1, "never": 2}) | times)
+    assert [numbers(line) for _, line in table[1:4]] == [[8, 10], [8, 2], [2, 5, 8, 10]]
+    lines = [" ".join(row) for row in table[4:10]]
     covered = [[8, 10], [7, 10], [10], [9, 10], [], []]
     expected = [[50, i, 99, 10 + i, 20 + i, *counts] for i, counts in enumerate(covered, 1)]
     assert [numbers(line) for line in lines] == expected
@@ -60,11 +60,11 @@ def test_simulated_and_wall_clock_times_are_named(run):
 def test_the_time_to_leader_marks_its_lower_bounds(run):
     assert "≥" not in dict(rows(run))["Leader"]
     cut = 'event=[{at_s=0.3, do="cut", link="all"}]'
-    found = rows(summary(recordings.run("paper", "run.duration_s=0.5", cut), mode="twin"))
-    at = [label for label, _ in found].index("Leader")
-    assert found[at][1].startswith("p50 2, p99 ≥200, max ≥200 ms")
-    assert "lower bound" in found[at + 1][1]
-    assert numbers(found[at + 1][1]) == [2]
+    table = rows(summary(recordings.run("paper", "run.duration_s=0.5", cut), mode="twin"))
+    row = [label for label, _ in table].index("Leader")
+    assert table[row][1].startswith("p50 2, p99 ≥200, max ≥200 ms")
+    assert "lower bound" in table[row + 1][1]
+    assert numbers(table[row + 1][1]) == [2]
 
 
 def test_a_heal_shows_its_recovery_time(run):
@@ -74,14 +74,14 @@ def test_a_heal_shows_its_recovery_time(run):
 
 @pytest.mark.parametrize("elections", [None, consensus({"never": 0}), consensus({"never": 10})])
 def test_no_latency_is_shown_without_agreement(run, elections):
-    found = dict(rows(run, consensus=elections))
-    assert "Consensus" in found
-    assert not {"Rounds", "Latency"} & found.keys()
+    table = dict(rows(run, consensus=elections))
+    assert "Consensus" in table
+    assert not {"Rounds", "Latency"} & table.keys()
 
 
 def test_warnings_precede_the_consensus_and_are_limited_per_kind(run):
     deaths = [{"kind": "board-death", "message": f"board {i}"} for i in range(20)]
-    found = rows(run, verdicts=[*deaths, {"kind": "chatter", "message": "[bold]99"}])
-    assert [label for label, _ in found[1:12]] == ["Warning"] * 10 + ["Consensus"]
-    assert [numbers(line) for _, line in found[8:11]] == [[7], [12], [99]]
-    assert found[10][1] == "[bold]99"
+    table = rows(run, verdicts=[*deaths, {"kind": "chatter", "message": "[bold]99"}])
+    assert [label for label, _ in table[1:12]] == ["Warning"] * 10 + ["Consensus"]
+    assert [numbers(line) for _, line in table[8:11]] == [[7], [12], [99]]
+    assert table[10][1] == "[bold]99"

@@ -31,9 +31,9 @@ def distributed() -> Summary:
     return run()
 
 
-def as_printed(found: Summary, column: int) -> Summary:
-    """The same run with the paper's own numbers."""
-    printed = {**deepcopy(found), "papers": True}
+def as_printed(original: Summary, column: int) -> Summary:
+    """Return a copy of a summary with the paper's published values."""
+    printed = {**deepcopy(original), "papers": True}
     for (name, key), values in PAPER.items():
         (printed["indices"][name] if name else printed["energy_j"])[key] = values[column]
     return printed
@@ -50,7 +50,7 @@ def test_the_variables_are_explained(original: Summary, distributed: Summary) ->
         assert explanation in printed
 
 
-def test_it_has_the_rows_and_columns_of_table_2(original: Summary, distributed: Summary) -> None:
+def test_table_has_the_rows_and_columns_of_table_2(original: Summary, distributed: Summary) -> None:
     original, distributed = as_printed(original, 0), as_printed(distributed, 1)
     table = performance_table(original, distributed)
     assert [str(column.header).split("\n")[0] for column in table.columns] == [
@@ -62,7 +62,7 @@ def test_it_has_the_rows_and_columns_of_table_2(original: Summary, distributed: 
         assert number in printed
 
 
-def test_the_papers_own_numbers_are_all_met(original: Summary, distributed: Summary) -> None:
+def test_published_values_all_match(original: Summary, distributed: Summary) -> None:
     runs = as_printed(original, 0), as_printed(distributed, 1)
     assert [note.mark for note in notes(*runs)] == ["—", "✓"]
     assert text(*runs).count("✓") == 2 * len(PAPER) + 1
@@ -83,8 +83,8 @@ def test_deviations_are_marked_and_refer_to_the_docs(
     assert "— *" in printed
 
 
-def test_what_is_not_the_papers_run_is_not_compared_with_it(distributed: Summary) -> None:
-    """Half a second of its scenario: no column of the paper's, no tick and no reason."""
+def test_a_different_run_is_not_compared_with_the_paper(distributed: Summary) -> None:
+    """A run of half a second gets no published values and no comparison marks."""
     assert [note.mark for note in notes(None, distributed)] == ["—", "Note"]
     assert notes(None, distributed)[-1].text == NOT_THE_PAPERS
     printed = text(None, distributed)
@@ -92,7 +92,7 @@ def test_what_is_not_the_papers_run_is_not_compared_with_it(distributed: Summary
     assert "2.1166" not in printed
 
 
-def test_beside_the_papers_run_another_has_no_paper_column_filled(
+def test_published_values_are_shown_only_for_the_matching_run(
     original: Summary, distributed: Summary
 ) -> None:
     printed = text(as_printed(original, 0), distributed)
@@ -101,13 +101,13 @@ def test_beside_the_papers_run_another_has_no_paper_column_filled(
     assert printed.count("✓") == len(PAPER) + 1
 
 
-def test_nothing_is_met_by_what_is_void(distributed: Summary) -> None:
-    """The knee that never rises has no overshoot to be as small as the printed one."""
-    found = as_printed(distributed, 1)
+def test_a_missing_value_never_matches(distributed: Summary) -> None:
+    """A knee that never rises has no overshoot, which must not match the published 0."""
+    values = as_printed(distributed, 1)
     for key in ("overshoot_deg", "rise_s"):
-        found["indices"]["KNEE"][key] = None
-    assert text(None, found).count("✓") == len(PAPER) - 2 + 1
-    assert text(None, found).count("— *") == 2
+        values["indices"]["KNEE"][key] = None
+    assert text(None, values).count("✓") == len(PAPER) - 2 + 1
+    assert text(None, values).count("— *") == 2
 
 
 @pytest.mark.parametrize(("ending", "cells"), [("fell", 6), ("diverged", 6), ("complete", 0)])
@@ -115,7 +115,7 @@ def test_a_fallen_body_has_no_settling_time(distributed: Summary, ending: str, c
     assert text(None, {**distributed, "ending": ending}).count(NOT_SETTLED) == cells
 
 
-def test_the_shape_of_the_path_is_compared_between_both_runs_of_the_papers(
+def test_path_shapes_are_compared_only_between_two_paper_runs(
     original: Summary, distributed: Summary
 ) -> None:
     left, right = as_printed(original, 0), as_printed(distributed, 1)
@@ -147,7 +147,9 @@ def test_another_body_is_not_compared(distributed: Summary) -> None:
     assert "68.25" not in printed
 
 
-def test_plain_text_is_plain(original: Summary, distributed: Summary) -> None:
+def test_plain_text_has_no_escapes_or_trailing_spaces(
+    original: Summary, distributed: Summary
+) -> None:
     printed = text(original, distributed)
     assert "\x1b" not in printed
     assert "\u00a0" not in printed
@@ -155,7 +157,7 @@ def test_plain_text_is_plain(original: Summary, distributed: Summary) -> None:
 
 
 @pytest.mark.parametrize(
-    ("key", "ours", "paper", "met"),
+    ("key", "value", "paper", "met"),
     [
         ("overshoot_deg", 2.75, 2.5, True),
         ("overshoot_deg", 2.76, 2.5, False),
@@ -169,7 +171,7 @@ def test_plain_text_is_plain(original: Summary, distributed: Summary) -> None:
         ("positive", 76.0, 68.25, False),
     ],
 )
-def test_met_is_within_a_tenth_or_five_hundredths_of_a_second(
-    key: str, ours: float | None, paper: float, met: bool
+def test_a_match_is_within_ten_percent_or_50_ms(
+    key: str, value: float | None, paper: float, met: bool
 ) -> None:
-    assert meets(key, ours, paper) is met
+    assert meets(key, value, paper) is met
