@@ -1,6 +1,6 @@
-"""The links of a person of some mass and stature, and a scenario whose boards are given no gains.
+"""The segments of a human body of given mass and stature, and a scenario for that body.
 
-A joint that is left out is stiff: what is above moves with what is below.
+An omitted joint is rigid: the segments above and below it move as one.
 """
 
 from collections.abc import Mapping, Sequence
@@ -15,9 +15,9 @@ from protocol.robot.sole import sole_for_height
 Joint = Literal["ankle", "knee", "hip", "neck"]
 JOINTS: tuple[Joint, ...] = get_args(Joint)
 LINKS: dict[Joint, str] = {"ankle": "shank", "knee": "thigh", "hip": "trunk", "neck": "head"}
-"""The link above a joint; with a joint left out it is longer, and has another name."""
+"""The segment above each joint. A segment that spans an omitted joint gets another name."""
 BENT: dict[Joint, float] = {"ankle": -4.0, "knee": -8.0, "hip": 33.0, "neck": 20.0}
-"""The bow of the paper's experiment: orientations of links at first, in degrees."""
+"""Initial segment orientations in degrees: the bow of the paper's experiment."""
 LEANING: dict[Joint, float] = {"ankle": 2.0, "knee": 3.0, "neck": 20.0}
 """Initial orientations without a hip, where the bow's legs would put the mass behind the heel."""
 CONTROLS: dict[Joint, str] = {
@@ -27,17 +27,17 @@ CONTROLS: dict[Joint, str] = {
     "neck": "link-orientation",
 }
 DAMPING_S: dict[str, float] = {"knee": 0.06}
-"""K_d/K_p of joints that would oscillate with that of the others, as in the paper's table I."""
+"""K_d/K_p of joints that would oscillate with the default value, as in the paper's table I."""
 TORQUE_LIMIT_NM = 1000.0
 """Default of `servo.torque_limit_nm`. A body whose sole can bear more gets a higher limit."""
 
 
 class BodyError(ValueError):
-    """There is no such body; the message is what the user should read."""
+    """The requested body is invalid. The message is shown to the user."""
 
 
 class BodyLink(NamedTuple):
-    """A link of a person, and the joint below it."""
+    """A body segment and the joint below it."""
 
     joint: Joint
     name: str
@@ -48,36 +48,36 @@ class BodyLink(NamedTuple):
 
 
 def source_for(joints: Sequence[str]) -> Source:
-    """The table that has all segments between these joints."""
+    """Return the anthropometric table that has all segments between these joints."""
     return "de-leva" if "neck" in joints else "winter"
 
 
 def body(mass_kg: float, stature_m: float, joints: Sequence[str], source: Source) -> list[BodyLink]:
-    """The links of a person, from the ground up. Raises `BodyError`."""
+    """Return the segments of a human body, from the ground up. Raises `BodyError`."""
     chosen = _joints(joints)
     table = TABLES[source]
-    segments = [table.shank, table.thigh, table.trunk]
+    proportions = [table.shank, table.thigh, table.trunk]
     if table.head is not None:
-        segments.append(table.head)
+        proportions.append(table.head)
     if "neck" in chosen and table.head is None:
         raise BodyError(
             f"the table {source} has no separate head segment; use --table de-leva for a neck"
         )
-    ends = [*(JOINTS.index(joint) for joint in chosen), len(segments)]
-    links = []
+    ends = [*(JOINTS.index(joint) for joint in chosen), len(proportions)]
+    segments = []
     for joint, (first, last) in zip(chosen, pairwise(ends), strict=True):
-        segment = _joined(segments[first:last])
-        links.append(
+        combined = _joined(proportions[first:last])
+        segments.append(
             BodyLink(
                 joint,
                 LINKS[joint] if last - first == 1 else "body" if first == 0 else f"{joint}_up",
-                mass_kg * segment.mass,
-                stature_m * segment.length,
-                stature_m * segment.com,
-                mass_kg * stature_m**2 * segment.inertia,
+                mass_kg * combined.mass,
+                stature_m * combined.length,
+                stature_m * combined.com,
+                mass_kg * stature_m**2 * combined.inertia,
             )
         )
-    return links
+    return segments
 
 
 def _joints(names: Sequence[str]) -> list[Joint]:
@@ -91,7 +91,7 @@ def _joints(names: Sequence[str]) -> list[Joint]:
 
 
 def _joined(segments: Sequence[SegmentProportions]) -> SegmentProportions:
-    """Segments that stand on one another."""
+    """Combine stacked segments into one rigid segment."""
     parts, height = [], 0.0
     for segment in segments:
         parts.append((segment, height))
@@ -99,17 +99,17 @@ def _joined(segments: Sequence[SegmentProportions]) -> SegmentProportions:
     return lumped(parts, height) if len(parts) > 1 else segments[0]
 
 
-def com_height_m(links: Sequence[BodyLink]) -> float:
+def com_height_m(segments: Sequence[BodyLink]) -> float:
     """Return the height of the centre of mass above the ankle with all segments upright."""
     base_m = moment_kg_m = 0.0
-    for link in links:
-        moment_kg_m += link.mass_kg * (base_m + link.com_m)
-        base_m += link.length_m
-    return moment_kg_m / sum(link.mass_kg for link in links)
+    for segment in segments:
+        moment_kg_m += segment.mass_kg * (base_m + segment.com_m)
+        base_m += segment.length_m
+    return moment_kg_m / sum(segment.mass_kg for segment in segments)
 
 
 def scenario(
-    links: Sequence[BodyLink],
+    segments: Sequence[BodyLink],
     *,
     mass_kg: float,
     stature_m: float,
@@ -135,45 +135,45 @@ duration_s = 10.0
 arithmetic = "portable"
 
 [election]
-rounds = {max(1, len(links) - 1)}
+rounds = {max(1, len(segments) - 1)}
 """
-    sole = sole_for_height(com_height_m(links))
+    sole = sole_for_height(com_height_m(segments))
     sole_nm = GRAVITY_M_S2 * mass_kg * sole.ahead_m
     shared = {"ki_per_s": 0.2, "gravity_weight": 0.8}
     if 2.0 * sole_nm > TORQUE_LIMIT_NM:
         shared["torque_limit_nm"] = float(f"{2.0 * sole_nm:.3g}")
-    posture = BENT if any(link.joint == "hip" for link in links) else LEANING
+    posture = BENT if any(segment.joint == "hip" for segment in segments) else LEANING
     boards = []
-    for link in links:
-        damping = {"kd_s": damping_s[link.joint]} if link.joint in damping_s else {}
-        servo = {**damping, **shared, **(gains or {}).get(link.joint, {})}
-        keys: dict[str, float | bool] = {"initial_deg": posture[link.joint]}
+    for segment in segments:
+        damping = {"kd_s": damping_s[segment.joint]} if segment.joint in damping_s else {}
+        servo = {**damping, **shared, **(gains or {}).get(segment.joint, {})}
+        keys: dict[str, float | bool] = {"initial_deg": posture[segment.joint]}
         if delay_ms is not None:
             keys["lumped_delay_ms"] = delay_ms
-        if link is links[-1]:
+        if segment is segments[-1]:
             keys["imu"] = True
-        boards.append(_board(link, keys, servo, sole))
+        boards.append(_board(segment, keys, servo, sole))
     return head + "".join(boards)
 
 
 def _board(
-    link: BodyLink, keys: Mapping[str, float | bool], servo: Mapping[str, float], sole: FootSpec
+    segment: BodyLink, keys: Mapping[str, float | bool], servo: Mapping[str, float], sole: FootSpec
 ) -> str:
     foot = ""
-    if link.joint == "ankle":
+    if segment.joint == "ankle":
         foot = (
             "force_plate = true\n[board.foot]\n"
             f"ahead_m = {sole.ahead_m}\nbehind_m = {sole.behind_m}\n"
         )
     return f"""
 [[board]]
-joint = "{link.joint}"
-controls = "{CONTROLS[link.joint]}"
+joint = "{segment.joint}"
+controls = "{CONTROLS[segment.joint]}"
 {toml(keys)}{foot}[board.servo]
 {toml(servo)}[board.link]
-name = "{link.name}"
-mass_kg = {link.mass_kg:.6g}
-length_m = {link.length_m:.6g}
-com_m = {link.com_m:.6g}
-inertia_kg_m2 = {link.inertia_kg_m2:.6g}
+name = "{segment.name}"
+mass_kg = {segment.mass_kg:.6g}
+length_m = {segment.length_m:.6g}
+com_m = {segment.com_m:.6g}
+inertia_kg_m2 = {segment.inertia_kg_m2:.6g}
 """

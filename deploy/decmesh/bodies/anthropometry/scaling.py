@@ -26,7 +26,7 @@ DELAYS_MS = (None, 5, 3)
 
 
 def scaled_scenario(
-    links: Sequence[BodyLink], *, mass_kg: float, stature_m: float, source: Source
+    segments: Sequence[BodyLink], *, mass_kg: float, stature_m: float, source: Source
 ) -> "partial[str]":
     """Return `bodies.scenario` bound to this body and to a stabilising damping and delay.
 
@@ -34,10 +34,11 @@ def scaled_scenario(
     """
     scale = sqrt(stature_m / REFERENCE_STATURE_M)
     scaled_s: dict[str, float] = {
-        link.joint: _rounded(scale * DAMPING_S.get(link.joint, ServoTable().kd_s)) for link in links
+        segment.joint: _rounded(scale * DAMPING_S.get(segment.joint, ServoTable().kd_s))
+        for segment in segments
     }
     text = partial(
-        scenario, links, mass_kg=mass_kg, stature_m=stature_m, source=source, damping_s=scaled_s
+        scenario, segments, mass_kg=mass_kg, stature_m=stature_m, source=source, damping_s=scaled_s
     )
     for delay_ms in DELAYS_MS:
         body = resolved(WrittenScenario(Path("body"), tomllib.loads(text(delay_ms=delay_ms)), []))

@@ -1,13 +1,14 @@
-"""Segment tables: how mass and length of a person are shared among the segments of the body.
+"""Anthropometric tables: the distribution of body mass and stature over the segments.
 
     winter      Winter, Biomechanics and Motor Control of Human Movement, 4th ed. (2009), table 4.1,
                 after Dempster (1955); lengths by Drillis and Contini (1966), its figure 4.1
     de-leva     de Leva, J. Biomech. 29 (1996) 1223-1230, table 4, males, after Zatsiorsky and
-                Seluyanov; lengths as shares of the mean stature of 1.741 m
+                Seluyanov; lengths as fractions of the mean stature of 1.741 m
 
-Masses are shares of the body's mass, lengths of its stature. Centres of mass are counted from the
-lower end of a segment, radii of gyration about it for a turn in the sagittal plane; both are shares
-of the segment's length. What there is twice (legs, arms) is here as one.
+Masses are fractions of the body mass, and lengths are fractions of the stature. A centre of mass is
+measured from the lower end of its segment. A radius of gyration is about the centre of mass, for
+rotation in the sagittal plane. Both are fractions of the segment's length. Paired limbs (legs,
+arms) are merged into one.
 """
 
 from collections.abc import Iterable
@@ -17,37 +18,40 @@ Source = Literal["winter", "de-leva"]
 
 
 class SegmentProportions(NamedTuple):
-    """One segment, or several that move as one; of a body of 1 kg and 1 m, in these units."""
+    """A segment, or a rigid group of segments, scaled to a body of 1 kg and 1 m."""
 
     mass: float
     length: float
-    """From its joint below to the one above."""
+    """Distance from the lower joint to the upper joint."""
     com: float
-    """From the joint below."""
+    """Distance of the centre of mass from the lower joint."""
     inertia: float
-    """About the centre of mass."""
+    """Moment of inertia about the centre of mass."""
 
 
 class BodyTable(NamedTuple):
-    """What a person consists of, from the ground up."""
+    """The segments of one anthropometric table, from the ground up."""
 
     foot: float
-    """Mass of the feet, which stand on the ground and move with nothing."""
+    """Mass of the feet, which are fixed to the ground."""
     shank: SegmentProportions
     thigh: SegmentProportions
     trunk: SegmentProportions
-    """With the arms, which hang down, and without the head."""
+    """The trunk with hanging arms. It excludes the head if `head` is given."""
     head: SegmentProportions | None
-    """None: the table has it with the trunk."""
+    """The head, or None if the table includes it in the trunk."""
 
 
 def _segment(mass: float, length: float, com: float, gyration: float) -> SegmentProportions:
-    """A segment from shares of its own length."""
+    """Build a segment; `com` and `gyration` are fractions of its length."""
     return SegmentProportions(mass, length, com * length, mass * (gyration * length) ** 2)
 
 
 def lumped(parts: Iterable[tuple[SegmentProportions, float]], length: float) -> SegmentProportions:
-    """Segments that move as one, each with the height of its lower end; parallel axes."""
+    """Combine segments into one rigid segment with the parallel-axis theorem.
+
+    Each part is paired with the height of its lower end.
+    """
     placed = [(part, height + part.com) for part, height in parts]
     mass = sum(part.mass for part, _ in placed)
     com = sum(part.mass * height for part, height in placed) / mass
@@ -67,28 +71,30 @@ def _winter() -> BodyTable:
 
 
 STATURE_MM = 1741.0
-"""Mean of the men of de Leva's table."""
+"""Mean stature of the male subjects in de Leva's table."""
 
 
 def _de_leva() -> BodyTable:
-    def of(mass: float, length_mm: float, from_above: float, gyration: float) -> SegmentProportions:
-        """Both arms, or legs, come with twice the mass; the table counts from the upper end."""
+    def from_row(
+        mass: float, length_mm: float, from_above: float, gyration: float
+    ) -> SegmentProportions:
+        """Convert a table row, which measures the centre of mass from the upper end."""
         return _segment(mass, length_mm / STATURE_MM, 1.0 - from_above, gyration)
 
-    upper_arm = of(2 * 0.0271, 281.7, 0.5772, 0.269)
-    forearm = of(2 * 0.0162, 268.9, 0.4574, 0.265)
-    hand = of(2 * 0.0061, 86.2, 0.7900, 0.513)
-    torso = of(0.4346, 603.3, 0.5138, 0.306)
+    upper_arm = from_row(2 * 0.0271, 281.7, 0.5772, 0.269)
+    forearm = from_row(2 * 0.0162, 268.9, 0.4574, 0.265)
+    hand = from_row(2 * 0.0061, 86.2, 0.7900, 0.513)
+    torso = from_row(0.4346, 603.3, 0.5138, 0.306)
     shoulder = 515.5 / STATURE_MM
     elbow = shoulder - upper_arm.length
     wrist = elbow - forearm.length
     arms = [(upper_arm, elbow), (forearm, wrist), (hand, wrist - hand.length)]
     return BodyTable(
         foot=2 * 0.0137,
-        shank=of(2 * 0.0433, 434.0, 0.4459, 0.249),
-        thigh=of(2 * 0.1416, 422.2, 0.4095, 0.329),
+        shank=from_row(2 * 0.0433, 434.0, 0.4459, 0.249),
+        thigh=from_row(2 * 0.1416, 422.2, 0.4095, 0.329),
         trunk=lumped([(torso, 0.0), *arms], torso.length),
-        head=of(0.0694, 242.9, 0.5002, 0.315),
+        head=from_row(0.0694, 242.9, 0.5002, 0.315),
     )
 
 

@@ -29,7 +29,7 @@ SNAP_LEFT, SNAP_UP = cos(radians(10.0)), cos(radians(40.0))
 KNEE_BIAS_RAD = 0.3
 """A knee indicates the front if the middle of its range is this far from straight."""
 TOE_BIAS = 0.01
-"""A foot indicates the front if its middle is this share of the leg's reach from the ankle."""
+"""A foot indicates the front if its middle is this fraction of the leg's reach from the ankle."""
 _SIDES = {
     1.0: re.compile(r"(?i:left)|(?<![A-Za-z])[lL]{1,2}(?![a-z])"),
     -1.0: re.compile(r"(?i:right)|(?<![A-Za-z])(?:[rR]|LR)(?![a-z])"),
@@ -69,8 +69,8 @@ def find_frame(
         ahead, basis = _front(
             model, data, legs, RobotAxes(ahead, np.cross(above, ahead), above, ""), base
         )
-    remark = f"forward is {_name(ahead)} ({basis}), up is {_name(above)}"
-    return RobotAxes(ahead, np.cross(above, ahead), above, remark)
+    note = f"forward is {_name(ahead)} ({basis}), up is {_name(above)}"
+    return RobotAxes(ahead, np.cross(above, ahead), above, note)
 
 
 def _unit(vector: Floats) -> Floats:
@@ -130,9 +130,9 @@ def _biped_up(model: Any, data: Any, legs: tuple[Limb, Limb], base: Floats) -> F
     world = np.vstack([_gravity_up(model), np.eye(3)])
     nearest = [_nearest(axes, rough) for axes in (world, base, np.vstack(feet))]
     options = [_level(axis, left) for axis in nearest]
-    for one, other in ((0, 2), (1, 2), (0, 1)):
-        if options[one] @ options[other] > SAME and options[one] @ rough > SNAP_UP:
-            return options[one]
+    for first, second in ((0, 2), (1, 2), (0, 1)):
+        if options[first] @ options[second] > SAME and options[first] @ rough > SNAP_UP:
+            return options[first]
     best = max(options[:2], key=lambda axis: float(axis @ rough))
     return best if best @ rough > SNAP_UP else rough
 
@@ -194,7 +194,7 @@ def _toes(model: Any, data: Any, leg: Limb, frame: RobotAxes) -> float:
     ankle = int(model.jnt_bodyid[joints[2]])
     foot = [body for body in leg.bodies if ankle in ancestors(model, body)]
     points = [
-        one for body in foot for one in contact_points(model, data, body, frame.ahead, frame.up)
+        point for body in foot for point in contact_points(model, data, body, frame.ahead, frame.up)
     ]
     along_m = np.array(points or [data.subtree_com[ankle]]) @ frame.ahead
     bias_m = (along_m.min() + along_m.max()) / 2.0 - data.xanchor[joints[2]] @ frame.ahead

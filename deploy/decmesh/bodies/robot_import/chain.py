@@ -1,12 +1,12 @@
-"""The chain of links that a robot is in its sagittal plane, from the ground up.
+"""Reduce a robot to a chain of segments in its sagittal plane, from the ground up.
 
-Rule 1: joints of the chain move, all others stay as they are in the robot's file. Bodies that
-        cannot move against each other are one link.
-Rule 2: legs side by side are one leg: joints in the same place are one joint with the strength of
-        both, and masses and inertias of what they carry add up.
-Rule 3: what is below the lowest joint, the feet, stands on the ground.
-Rule 4: a link goes from its joint to the next one, and the last link to its centre of mass and as
-        far again. A joint is at zero when its two links are in line.
+1. The joints of the chain move; all others are locked in the file's zero pose. Bodies that cannot
+   move relative to each other form one segment.
+2. Parallel legs are merged. Coincident joints become one joint with the combined torque, and the
+   masses and inertias that they carry are added.
+3. The bodies below the lowest joint are the feet, which stand on the ground.
+4. A segment runs from its joint to the next joint. The last segment runs through its centre of
+   mass, which is at half its length. A joint angle is zero when its two segments are aligned.
 """
 
 from collections.abc import Iterator, Sequence
@@ -28,43 +28,43 @@ NO_MOTOR_NM = 1e-6
 """The torque limit of a joint without a motor; a scenario requires a positive one."""
 ROUNDING_M = 1e-9
 SAME_PLACE_M = 0.01
-"""Joints of two legs may be so far apart, seen from the side; and no link is as short."""
+"""Joints closer than this in the side view coincide. It is also the minimum segment length."""
 
 
 class IncompatibleJointError(RobotError):
-    """A joint that cannot be one of the chain, though the others could."""
+    """A joint cannot be part of the chain, although the remaining joints may form one."""
 
-    def __init__(self, joint: ModelJoint, why: str) -> None:
-        super().__init__(f"{joint.name} {why}")
+    def __init__(self, joint: ModelJoint, reason: str) -> None:
+        super().__init__(f"{joint.name} {reason}")
         self.joint = joint
 
 
 class Lump(NamedTuple):
-    """Bodies that move as one."""
+    """The mass properties of a rigid group of bodies."""
 
     mass_kg: float
     com: Place
     inertia_kg_m2: float
-    """About the centre of mass."""
+    """Moment of inertia about the centre of mass."""
 
 
 class ChainLink(NamedTuple):
-    """A link, and the joint below it."""
+    """A segment of the chain and the joint below it."""
 
     joints: tuple[ModelJoint, ...]
-    """One of each leg; the first one has given its place."""
+    """The merged joints, one per leg. The first defines the position."""
     bodies: tuple[ModelBody, ...]
-    """What moves as one."""
+    """The model's bodies that form the segment."""
     mass_kg: float
     length_m: float
     com_m: float
-    """From the joint, along the line to the next one."""
+    """Distance of the centre of mass from the joint, along the line to the next joint."""
     com_forward_m: float
-    """In front of that line."""
+    """Forward offset of the centre of mass from that line."""
     inertia_kg_m2: float
-    """About the centre of mass."""
+    """Moment of inertia about the centre of mass."""
     stops_rad: tuple[float, float] | None
-    """Of the joint; positive is the link forward of the one below."""
+    """The joint's end stops. A positive angle leans the segment forward of the one below."""
     passive: Passive = Passive()
 
     @property
@@ -74,27 +74,27 @@ class ChainLink(NamedTuple):
 
     @property
     def torque_limit_nm(self) -> float | None:
-        """Of all legs together; None if the file specifies no limit."""
+        """The torque limit of all legs together, or None if the file specifies no limit."""
         limits_nm = [joint.torque_limit_nm for joint in self.joints]
-        known_nm = [limit_nm for limit_nm in limits_nm if limit_nm is not None]
-        return max(sum(known_nm), NO_MOTOR_NM) if len(known_nm) == len(limits_nm) else None
+        specified_nm = [limit_nm for limit_nm in limits_nm if limit_nm is not None]
+        return max(sum(specified_nm), NO_MOTOR_NM) if len(specified_nm) == len(limits_nm) else None
 
 
 class SagittalChain(NamedTuple):
-    """A robot as it stands on the ground."""
+    """The feet and the segments of a standing robot."""
 
     feet: tuple[ModelBody, ...]
     links: tuple[ChainLink, ...]
-    """From the ground up."""
+    """The segments, from the ground up."""
 
 
 def is_sagittal(joint: ModelJoint) -> bool:
-    """Whether a joint leans what it carries forward and backward, and does nothing else."""
+    """Return whether a joint is a hinge that rotates in the sagittal plane."""
     return joint.kind == "hinge" and abs(joint.leans) >= SAGITTAL
 
 
 def line_to_world(model: RobotModel, body: int) -> list[int]:
-    """A body, what it hangs on, and so on; the world is left out."""
+    """Return a body and its ancestors, without the world."""
     line = []
     while body != WORLD:
         line.append(body)
@@ -117,9 +117,13 @@ def beside(model: RobotModel, joint: ModelJoint) -> list[ModelJoint]:
     A biped's legs are matched joint by joint, other limbs by their position.
     """
     if model.legs:
-        one, other = (pitch_joints(model, leg) for leg in model.legs)
-        if len(one) == len(other) and joint in (*one, *other):
-            return [other[one.index(joint)] if joint in one else one[other.index(joint)]]
+        first_leg, second_leg = (pitch_joints(model, leg) for leg in model.legs)
+        if len(first_leg) == len(second_leg) and joint in (*first_leg, *second_leg):
+            return [
+                second_leg[first_leg.index(joint)]
+                if joint in first_leg
+                else first_leg[second_leg.index(joint)]
+            ]
     return [
         other
         for other in model.joints
@@ -132,29 +136,38 @@ def beside(model: RobotModel, joint: ModelJoint) -> list[ModelJoint]:
 
 
 def chain_of(model: RobotModel, joints: Sequence[ModelJoint]) -> SagittalChain:
-    """The chain that moves by these joints, given from the ground up. Raises `RobotError`."""
+    """Build the chain with these joints, given from the ground up. Raises `RobotError`."""
     legs = [(joint, *beside(model, joint)) for joint in joints]
     orders: dict[int, int] = {}
     for order, leg in enumerate(legs):
-        for one in leg:
-            if orders.setdefault(one.body, order) != order:
-                first = joints[orders[one.body]].name
+        for leg_joint in leg:
+            if orders.setdefault(leg_joint.body, order) != order:
+                first = joints[orders[leg_joint.body]].name
                 raise IncompatibleJointError(joints[order], f"moves the same body as {first}")
     levels = _levels(model, joints, orders)
     parts = [
-        tuple(sorted(model.bodies[body] for body, own in levels.items() if body and own == level))
+        tuple(
+            sorted(
+                model.bodies[body]
+                for body, body_level in levels.items()
+                if body and body_level == level
+            )
+        )
         for level in range(len(joints) + 1)
     ]
-    links: list[ChainLink] = []
+    segments: list[ChainLink] = []
     below_rad = 0.0
     for order, (joint, line) in enumerate(zip(joints, _lines(joints, parts[1:]), strict=True)):
         lump = lump_of(parts[order + 1])
         towards = line_between(joint.place, lump.com)
         off_rad = towards.leans_rad - line.leans_rad
         bent_rad = remainder(line.leans_rad - below_rad, tau)
-        signs = {one: _sign(one, carried=levels[one.body] > order) for one in legs[order]}
-        stops = [_stops_rad(one, bent_rad, sign) for one, sign in signs.items()]
-        links.append(
+        signs = {
+            leg_joint: _sign(leg_joint, carried=levels[leg_joint.body] > order)
+            for leg_joint in legs[order]
+        }
+        stops = [_stops_rad(leg_joint, bent_rad, sign) for leg_joint, sign in signs.items()]
+        segments.append(
             ChainLink(
                 joints=legs[order],
                 bodies=parts[order + 1],
@@ -168,7 +181,7 @@ def chain_of(model: RobotModel, joints: Sequence[ModelJoint]) -> SagittalChain:
             )
         )
         below_rad = line.leans_rad
-    return SagittalChain(parts[0], tuple(links))
+    return SagittalChain(parts[0], tuple(segments))
 
 
 class SideLine(NamedTuple):
@@ -176,7 +189,7 @@ class SideLine(NamedTuple):
 
     length_m: float
     leans_rad: float
-    """Forward from upright."""
+    """Forward lean from the vertical."""
 
 
 def line_between(start: Place, end: Place) -> SideLine:
@@ -188,7 +201,7 @@ def line_between(start: Place, end: Place) -> SideLine:
 def _lines(
     joints: Sequence[ModelJoint], parts: Sequence[Sequence[ModelBody]]
 ) -> Iterator[SideLine]:
-    """From each joint to the next. Raises `IncompatibleJointError` where no link can be between them."""
+    """Yield the line of each segment. Raises `IncompatibleJointError` for an invalid segment."""
     below: SideLine | None = None
     for joint, above, part in zip(joints, [*joints[1:], None], parts, strict=True):
         if not any(body.mass_kg for body in part):
@@ -210,8 +223,8 @@ def _lines(
                 or not ROUNDING_M < along_m <= line.length_m + ROUNDING_M
             ):
                 names = ", ".join(body.name for body in part if body.mass_kg)
-                why = f"and {joint.name} do not have the centre of mass of {names} between them"
-                raise IncompatibleJointError(above, why)
+                reason = f"and {joint.name} do not have the centre of mass of {names} between them"
+                raise IncompatibleJointError(above, reason)
         yield line
         below = line
 
@@ -219,9 +232,9 @@ def _lines(
 def _levels(
     model: RobotModel, joints: Sequence[ModelJoint], orders: dict[int, int]
 ) -> dict[int, int]:
-    """The number of the link that each body is in, with the feet as 0. Raises `RobotError`.
+    """Map each body to the number of its segment, with the feet as 0. Raises `RobotError`.
 
-    `orders` has the place in the chain of the joint that moves a body.
+    `orders` maps a body to the chain position of the joint that moves it.
     """
     root = line_to_world(model, joints[0].body)[-1]
     parts = {WORLD: WORLD}
@@ -230,14 +243,14 @@ def _levels(
             parts[body] = body if body in orders else parts[model.bodies[body].parent]
     ends = {body: (parts[model.bodies[body].parent], body) for body in orders}
     top = ends[joints[-1].body][0 if _is_above_what_hangs(model, joints, parts) else 1]
-    levels, known = {top: len(joints)}, [top]
-    for part in known:
+    levels, visited = {top: len(joints)}, [top]
+    for part in visited:
         for body, pair in ends.items():
             if part in pair:
                 other = pair[0] if part == pair[1] else pair[1]
                 if other not in levels:
                     levels[other] = orders[body] + (levels[part] <= orders[body])
-                    known.append(other)
+                    visited.append(other)
     for order, joint in enumerate(joints):
         if {levels[part] for part in ends[joint.body]} != {order, order + 1}:
             raise IncompatibleJointError(
@@ -249,7 +262,7 @@ def _levels(
 def _is_above_what_hangs(
     model: RobotModel, joints: Sequence[ModelJoint], parts: dict[int, int]
 ) -> bool:
-    """Whether the last joint carries what its body hangs on, as a hip does, and not that body."""
+    """Return whether the last joint carries its parent body, as a hip does, and not its child."""
     last = joints[-1]
     if len(joints) > 1:
         return last.body in line_to_world(model, joints[-2].body)
@@ -261,7 +274,7 @@ def _is_above_what_hangs(
 
 
 def lump_of(bodies: Sequence[ModelBody]) -> Lump:
-    """Bodies as one, of which some have a mass; parallel axes."""
+    """Combine bodies with the parallel-axis theorem. At least one of them must have a mass."""
     mass_kg = sum(body.mass_kg for body in bodies)
     com = Place(
         sum(body.mass_kg * body.com.forward_m for body in bodies) / mass_kg,
@@ -290,8 +303,8 @@ def _common_stops_rad(
     joint: ModelJoint, stops: Sequence[tuple[float, float] | None]
 ) -> tuple[float, float] | None:
     """Return the range that all legs can reach, within one revolution in each direction."""
-    low_rad = max([-tau, *(one[0] for one in stops if one)])
-    high_rad = min([tau, *(one[1] for one in stops if one)])
+    low_rad = max([-tau, *(limits[0] for limits in stops if limits)])
+    high_rad = min([tau, *(limits[1] for limits in stops if limits)])
     if low_rad >= high_rad:
         raise RobotError(
             f"the limits of {joint.name} leave no range that all legs can reach within one"

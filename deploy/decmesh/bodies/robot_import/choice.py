@@ -25,69 +25,75 @@ LEVEL_M = 0.001
 
 
 def named(model: RobotModel, names: Sequence[str]) -> SagittalChain:
-    """The chain of the joints with these names, from the ground up. Raises `RobotError`."""
+    """Build the chain of the named joints, given from the ground up. Raises `RobotError`."""
     by_name = {joint.name: joint for joint in model.joints}
     for name in names:
         if name not in by_name or not is_sagittal(by_name[name]):
-            there = ", ".join(joint.name for joint in model.joints if is_sagittal(joint)) or "none"
-            wrong = (
+            available = (
+                ", ".join(joint.name for joint in model.joints if is_sagittal(joint)) or "none"
+            )
+            problem = (
                 "does not rotate in the sagittal plane"
                 if name in by_name
                 else "is not a joint of this robot"
             )
-            raise RobotError(f"{name} {wrong}; sagittal joints: {there}")
+            raise RobotError(f"{name} {problem}; sagittal joints: {available}")
     return chain_of(model, [by_name[name] for name in dict.fromkeys(names)])
 
 
 def guessed(model: RobotModel) -> tuple[SagittalChain, list[str]]:
-    """The chain from the lowest joint up through the trunk, and which joints did not fit into it.
+    """Detect the chain from the lowest joint up through the trunk. Raises `RobotError`.
 
-    Raises `RobotError`.
+    Return the chain and one message for each joint that had to be dropped from it.
     """
-    joints, misfits = _likely(model), list[str]()
+    joints, conflicts = _likely(model), list[str]()
     while True:
         try:
-            return chain_of(model, joints), misfits
+            return chain_of(model, joints), conflicts
         except IncompatibleJointError as error:
             joints.remove(error.joint)
             if not joints:
                 raise
-            misfits.append(str(error))
+            conflicts.append(str(error))
 
 
 def _likely(model: RobotModel) -> list[ModelJoint]:
     """Return the pitch joints of one leg and then those of the trunk, from the ground up."""
     carriers = floating_base(model)
-    turning = [one for one in model.joints if is_sagittal(one) and one.body not in carriers]
+    turning = [joint for joint in model.joints if is_sagittal(joint) and joint.body not in carriers]
     if model.has_loops:  # A closed chain determines the angles of its passive joints.
-        turning = [one for one in turning if one.torque_limit_nm != 0.0]
+        turning = [joint for joint in turning if joint.torque_limit_nm != 0.0]
     if not turning:
         raise RobotError(
             f"no joint rotates in the sagittal plane: {model.orientation}; correct this with"
             " --forward or --up"
         )
-    in_legs = [one for one in turning if set(model.legs) & set(line_to_world(model, one.body))]
+    in_legs = [
+        joint for joint in turning if set(model.legs) & set(line_to_world(model, joint.body))
+    ]
     lowest = _lowest(in_legs or turning)
     line = line_to_world(model, lowest.body)
-    leg = sorted((one for one in turning if one.body in line), key=lambda one: line.index(one.body))
-    found = _without_toes(leg)
-    powered = [joint for joint in found if joint.torque_limit_nm != 0.0]
+    leg = sorted(
+        (joint for joint in turning if joint.body in line), key=lambda joint: line.index(joint.body)
+    )
+    selected = _without_toes(leg)
+    powered = [joint for joint in selected if joint.torque_limit_nm != 0.0]
     if len(powered) >= LEG_JOINTS:  # The others belong to springs or linkages.
-        found = powered
+        selected = powered
     # A biped's trunk joints lie between its hips.
-    hips_m = [abs(one.left_m) for one in model.joints if one.body in model.legs]
+    hips_m = [abs(joint.left_m) for joint in model.joints if joint.body in model.legs]
     aside_m = max([*hips_m, SAME_PLACE_M]) if hips_m else inf
-    for joint in sorted(turning, key=lambda one: (round(one.place.up_m, 6), one.name)):
-        own = line_to_world(model, joint.body)
-        follows = own[-1] == line[-1] and found[-1].body in (*line, *own)
-        above = joint.place.up_m > found[-1].place.up_m + ROUNDING_M
+    for joint in sorted(turning, key=lambda joint: (round(joint.place.up_m, 6), joint.name)):
+        path = line_to_world(model, joint.body)
+        follows = path[-1] == line[-1] and selected[-1].body in (*line, *path)
+        above = joint.place.up_m > selected[-1].place.up_m + ROUNDING_M
         free = joint not in (*leg, *in_legs) and joint.torque_limit_nm != 0.0
         if follows and above and free and abs(joint.left_m) < aside_m and not beside(model, joint):
-            found.append(joint)
-    trunk = [joint for joint in found if joint not in in_legs]
+            selected.append(joint)
+    trunk = [joint for joint in selected if joint not in in_legs]
     if in_legs and len(trunk) > TRUNK_JOINTS_MAX:
-        return [joint for joint in found if joint in in_legs]
-    return found
+        return [joint for joint in selected if joint in in_legs]
+    return selected
 
 
 def _lowest(joints: Sequence[ModelJoint]) -> ModelJoint:
@@ -116,7 +122,7 @@ def floating_base(model: RobotModel) -> set[int]:
         for joint in model.joints
         if joint.kind in {"free", "slide"} and model.bodies[joint.body].parent == WORLD
     }
-    for leg in model.legs:  # A chain of massless links can stand for a free joint.
+    for leg in model.legs:  # A chain of massless bodies can represent a free joint.
         for body in reversed(line_to_world(model, leg)[1:]):
             carriers.add(body)
             if model.bodies[body].mass_kg:

@@ -62,7 +62,7 @@ class RestingBody(NamedTuple):
     joints_m: Floats
     """The joints and the end of the last segment, (n + 1, 2)."""
     coms_m: Floats
-    """(n, 2)"""
+    """The centre of mass of each segment, (n, 2)."""
     masses_kg: Floats
 
     @property
@@ -74,14 +74,18 @@ class RestingBody(NamedTuple):
 def stance_of(scenario_text: str) -> RestingBody:
     """Return the initial posture of a scenario, without the lean that it starts with."""
     boards = tomllib.loads(scenario_text)["board"]
-    links = [board["link"] for board in boards]
-    masses_kg = np.array([link["mass_kg"] for link in links])
+    segments = [board["link"] for board in boards]
+    masses_kg = np.array([segment["mass_kg"] for segment in segments])
     # Points are up + i forward, so that a forward lean is a multiplication.
     turns = np.exp(1j * np.radians([board["initial_deg"] for board in boards]))
-    joints = np.append(0.0, np.cumsum(turns * [link["length_m"] for link in links]))
-    coms = joints[:-1] + turns * [complex(link["com_m"], link["com_forward_m"]) for link in links]
+    joints = np.append(0.0, np.cumsum(turns * [segment["length_m"] for segment in segments]))
+    coms = joints[:-1] + turns * [
+        complex(segment["com_m"], segment["com_forward_m"]) for segment in segments
+    ]
     back = np.exp(1j * (radians(boards[0].get("reference_deg", 0.0)) - np.angle(masses_kg @ coms)))
-    joints_m, coms_m = (np.c_[(one * back).imag, (one * back).real] for one in (joints, coms))
+    joints_m, coms_m = (
+        np.c_[(points * back).imag, (points * back).real] for points in (joints, coms)
+    )
     return RestingBody(joints_m, coms_m, masses_kg)
 
 

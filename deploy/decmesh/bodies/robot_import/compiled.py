@@ -56,7 +56,7 @@ def compiled(text: str, folder: Path, notes: Findings, warnings: Findings) -> Co
             if (count := len(getattr(spec, kind))) > limit:
                 raise RobotError(f"{count} {kind} exceed the limit of {limit}; simplify the model")
         has_loops |= _name_constraints(spec, notes, warnings)
-        others = [one for one in spec.actuators if one.trntype not in _ON_JOINTS]
+        others = [actuator for actuator in spec.actuators if actuator.trntype not in _ON_JOINTS]
         for actuator in others:
             spec.delete(actuator)
         _strip(spec, folder, warnings)
@@ -118,23 +118,34 @@ def _prepare(
 
 
 def _mesh_folder(root: Element) -> str:
-    options = {key: value for one in root.findall("compiler") for key, value in one.items()}
+    options = {
+        key: value for compiler in root.findall("compiler") for key, value in compiler.items()
+    }
     return options.get("meshdir", options.get("assetdir", ""))
 
 
 def _name_constraints(spec: Any, notes: Findings, warnings: Findings) -> bool:
-    """Report the constraints and tendons. Returns whether a constraint closes a chain."""
+    """Report the constraints and tendons. Return whether a constraint closes a chain."""
     loops = []
-    for tie in spec.equalities:
-        if tie.type in (mujoco.mjtEq.mjEQ_JOINT, mujoco.mjtEq.mjEQ_TENDON):
-            notes.add(urdf.COUPLED, [f"{tie.name1} follows {tie.name2 or 'a constant'}"])
-        elif tie.active and tie.name2 not in ("", "world") and tie.name1 != "world":
-            loops.append(f"{tie.name1} to {tie.name2}")
+    for constraint in spec.equalities:
+        if constraint.type in (mujoco.mjtEq.mjEQ_JOINT, mujoco.mjtEq.mjEQ_TENDON):
+            notes.add(
+                urdf.COUPLED, [f"{constraint.name1} follows {constraint.name2 or 'a constant'}"]
+            )
+        elif (
+            constraint.active
+            and constraint.name2 not in ("", "world")
+            and constraint.name1 != "world"
+        ):
+            loops.append(f"{constraint.name1} to {constraint.name2}")
         else:
-            notes.add("equality constraints ignored", [f"{tie.name1}-{tie.name2 or 'world'}"])
+            notes.add(
+                "equality constraints ignored",
+                [f"{constraint.name1}-{constraint.name2 or 'world'}"],
+            )
     warnings.add(urdf.CLOSED_CHAINS, loops)
     notes.add("tendons ignored", [tendon.name or "unnamed" for tendon in spec.tendons])
-    notes.add("gravity compensation ignored", [one.name for one in spec.bodies if one.gravcomp])
+    notes.add("gravity compensation ignored", [body.name for body in spec.bodies if body.gravcomp])
     return bool(loops)
 
 
@@ -151,8 +162,8 @@ def _strip(spec: Any, folder: Path, warnings: Findings) -> None:
     for tendon in spec.tendons:
         tendon.material = ""
     for kind in (*_UNUSED, "tendons", *_ASSETS):
-        for one in list(getattr(spec, kind)):
-            spec.delete(one)
+        for element in list(getattr(spec, kind)):
+            spec.delete(element)
     for mesh in list(spec.meshes):
         if _mesh_name(mesh) not in needed:
             spec.delete(mesh)
@@ -168,10 +179,10 @@ def _keep_massive_meshes(spec: Any, folder: Path, warnings: Findings) -> set[str
     first_group, last_group = spec.compiler.inertiagrouprange
     for index, body in enumerate(spec.bodies):
         from_shapes = index > 0 and not never and not _has_inertial(spec, body)
-        for geom in [one for one in body.geoms if one.meshname or one.hfieldname]:
-            weighs = geom.density if isnan(geom.mass) else geom.mass
+        for geom in [shape for shape in body.geoms if shape.meshname or shape.hfieldname]:
+            has_mass = geom.density if isnan(geom.mass) else geom.mass
             mesh = meshes.get(geom.meshname)
-            if mesh and from_shapes and weighs and first_group <= geom.group <= last_group:
+            if mesh and from_shapes and has_mass and first_group <= geom.group <= last_group:
                 path = (folder / spec.meshdir / mesh.file).resolve()
                 if not mesh.file or path.is_file():
                     mesh.file = mesh.file and str(path)

@@ -3,15 +3,14 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from decmesh.bodies.robot_import import choice
-from decmesh.bodies.robot_import import diagnostics as remarks
+from decmesh.bodies.robot_import import choice, diagnostics
 from decmesh.bodies.robot_import.comparison import Comparison, RestingBody, compared, stance_of
 from decmesh.bodies.robot_import.model import RobotModel
 from decmesh.bodies.robot_import.scenario import StandingRobot, scenario, simplifications, standing
 
 
 class Conversion(NamedTuple):
-    """An imported robot and the account of how it differs from its source."""
+    """An imported robot, with a report of its differences from the source."""
 
     robot: StandingRobot
     text: str
@@ -30,13 +29,15 @@ def converted(
     delay_ms: float | None = None,
 ) -> Conversion:
     """Convert a model from the file named `source`. Raises `RobotError`."""
-    chain, misfits = choice.guessed(model) if joints is None else (choice.named(model, joints), [])
+    chain, conflicts = (
+        choice.guessed(model) if joints is None else (choice.named(model, joints), [])
+    )
     robot = standing(chain, delay_ms)
-    notes = [*misfits, *remarks.remarks(model, chain), *simplifications(chain)]
+    notes = [*conflicts, *diagnostics.remarks(model, chain), *simplifications(chain)]
     notes += [] if robot.sole is None else [robot.sole.remark]
     notes += robot.notes
     stance = stance_of(scenario(robot, source, []))
     comparison = compared(model, chain, stance)
-    warnings = [*remarks.warnings(model, chain), *comparison.warnings()]
+    warnings = [*diagnostics.warnings(model, chain), *comparison.warnings()]
     notes += [f"Warning: {warning}" for warning in warnings]
     return Conversion(robot, scenario(robot, source, notes), notes, warnings, stance, comparison)

@@ -1,4 +1,4 @@
-"""Name every difference between a robot's file and its chain.
+"""Report every difference between a robot's file and its chain.
 
 A note reports a simplification that is inherent in a planar model. A warning reports one that is
 likely to change results, or a probable error in the file.
@@ -26,22 +26,26 @@ SIZE_MAX_M = 20.0
 
 def remarks(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
     """Yield the notes, one line for each kind."""
-    moving, there, notes = _joints(chain), {*chain.feet, *_carried(chain)}, Findings()
+    moving, included, notes = _joints(chain), {*chain.feet, *_carried(chain)}, Findings()
     notes.add("standing on the ground", [body.name for body in chain.feet if body.mass_kg])
     carriers = floating_base(model)
     for joint in model.joints:
         body = model.bodies[joint.body]
-        if joint not in moving and body in there:
+        if joint not in moving and body in included:
             notes.add(_why_locked(joint, carriers), [joint.name])
             if joint.range_rad and not joint.range_rad[0] <= 0.0 <= joint.range_rad[1]:
                 notes.add("joints locked at zero, outside their limits", [joint.name])
-        if not body.mass_kg and body in there:
+        if not body.mass_kg and body in included:
             notes.add("massless bodies", [body.name])
     for joint in moving:
         _joint_notes(joint, notes)
     notes.add(
         "the legs' limits differ; the end stops enclose the range that both legs reach",
-        [" and ".join(one.name for one in link.joints) for link in chain.links if _differ(link)],
+        [
+            " and ".join(joint.name for joint in segment.joints)
+            for segment in chain.links
+            if _differ(segment)
+        ],
     )
     yield model.orientation
     yield from model.left_out
@@ -50,17 +54,17 @@ def remarks(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
 
 def warnings(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
     """Yield the warnings, one line for each kind."""
-    found, there = Findings(), {*chain.feet, *_carried(chain)}
-    found.add(
+    groups, included = Findings(), {*chain.feet, *_carried(chain)}
+    groups.add(
         "bodies ignored (not attached to the robot)",
-        [body.name for body in model.bodies if body not in there and body.mass_kg],
+        [body.name for body in model.bodies if body not in included and body.mass_kg],
     )
-    found.add(
+    groups.add(
         "joints without a motor get no torque; add an actuator or effort to the file, or lock them"
         " by leaving them out of --joints",
         [joint.name for joint in _joints(chain) if joint.torque_limit_nm == 0.0],
     )
-    found.add(
+    groups.add(
         "passive leg joints are locked; the springs or closed chains that hold them cannot be"
         " represented",
         [
@@ -72,37 +76,37 @@ def warnings(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
             and model.bodies[joint.body] not in chain.feet
         ],
     )
-    for link in chain.links:
-        first, *others = link.joints
+    for segment in chain.links:
+        first, *others = segment.joints
         for other in others:
             apart_m = line_between(first.place, other.place).length_m
             if apart_m >= SAME_PLACE_M:
-                found.add(
+                groups.add(
                     "the legs differ in the side view and are merged at the first joint's position",
                     [f"{first.name} and {other.name} ({apart_m:.3g} m apart)"],
                 )
-    _check_support(model, chain, found)
-    _check_units(chain, found)
+    _check_support(model, chain, groups)
+    _check_units(chain, groups)
     yield from model.warnings
-    yield from found.lines()
+    yield from groups.lines()
 
 
 def _joints(chain: SagittalChain) -> list[ModelJoint]:
-    return [joint for link in chain.links for joint in link.joints]
+    return [joint for segment in chain.links for joint in segment.joints]
 
 
 def _carried(chain: SagittalChain) -> list[ModelBody]:
-    return [body for link in chain.links for body in link.bodies]
+    return [body for segment in chain.links for body in segment.bodies]
 
 
-def _differ(link: ChainLink) -> bool:
-    """Whether the merged joints have different ranges, apart from the sign of their axes."""
+def _differ(segment: ChainLink) -> bool:
+    """Return whether the merged joints have different ranges, apart from the sign of their axes."""
     ranges_deg = {
         joint.range_rad
         and tuple(
             sorted(round(degrees(end) * copysign(1.0, joint.leans)) for end in joint.range_rad)
         )
-        for joint in link.joints
+        for joint in segment.joints
     }
     return len(ranges_deg) > 1
 
@@ -126,8 +130,8 @@ def _joint_notes(joint: ModelJoint, notes: Findings) -> None:
         ("dry friction", joint.friction_nm, "N m"),
     ):
         if value:
-            fate = "imported into [board.passive]" if value > 0.0 else "ignored (negative)"
-            notes.add(f"{kind} {fate}", [f"{joint.name} ({value:.3g} {unit})"])
+            treatment = "imported into [board.passive]" if value > 0.0 else "ignored (negative)"
+            notes.add(f"{kind} {treatment}", [f"{joint.name} ({value:.3g} {unit})"])
     if joint.armature_kg_m2:
         notes.add(
             "rotor inertias (armature) ignored",
@@ -150,34 +154,36 @@ def _joint_notes(joint: ModelJoint, notes: Findings) -> None:
         )
 
 
-def _check_support(model: RobotModel, chain: SagittalChain, found: Findings) -> None:
-    """The plant fixes the feet to the ground, and lets nothing else touch it."""
+def _check_support(model: RobotModel, chain: SagittalChain, groups: Findings) -> None:
+    """Warn about a support that the plant cannot model: only fixed feet touch the ground."""
     lowest, base = chain.links[0], chain.links[0].joints[0].place
     names = [joint.name for joint in lowest.joints]
     points = [point for body in chain.feet for point in body.contacts]
     ground_m = min(
-        point.up_m for point in (base, *points, *(one.com for one in chain.feet if one.mass_kg))
+        point.up_m for point in (base, *points, *(foot.com for foot in chain.feet if foot.mass_kg))
     )
     if (
         model.legs
         and base.up_m - ground_m > 0.45 * lowest.length_m
         and len(chain.links) < LEG_JOINTS
     ):
-        found.add(
+        groups.add(
             "point feet cannot be represented: without an ankle, the legs are fixed to the ground"
             " below",
             names,
         )
     sole_m = [point.forward_m for point in points]
     if sole_m and max(sole_m) - min(sole_m) < SAME_PLACE_M / 2.0:
-        found.add("point feet cannot be represented: the feet are fixed to the ground below", names)
+        groups.add(
+            "point feet cannot be represented: the feet are fixed to the ground below", names
+        )
     carried, moving, carriers = set(_carried(chain)), _joints(chain), floating_base(model)
     if not model.legs and not carriers and model.bodies[lowest.joints[0].body] in chain.feet:
-        found.add(
+        groups.add(
             "no pair of legs was found; the robot stands on the end of a limb and carries its base",
             names,
         )
-    found.add(
+    groups.add(
         "limbs that reach down to the lowest joint are carried, not supported by the ground",
         [
             joint.name
@@ -191,21 +197,21 @@ def _check_support(model: RobotModel, chain: SagittalChain, found: Findings) -> 
     )
 
 
-def _check_units(chain: SagittalChain, found: Findings) -> None:
-    size_m = sum(link.length_m for link in chain.links)
+def _check_units(chain: SagittalChain, groups: Findings) -> None:
+    size_m = sum(segment.length_m for segment in chain.links)
     if size_m > SIZE_MAX_M:
-        found.add("the robot is implausibly tall; lengths must be in metres", [f"{size_m:.4g} m"])
-    found.add(
+        groups.add("the robot is implausibly tall; lengths must be in metres", [f"{size_m:.4g} m"])
+    groups.add(
         "inertias are too large for the robot's size; they must be in kg m²",
         [
             f"{body.name} ({body.inertia_kg_m2:.3g} kg m²)"
             for body in _carried(chain)
             if body.mass_kg
             and sqrt(body.inertia_kg_m2 / body.mass_kg) > size_m
-            and body.inertia_kg_m2 > 1e-3 * sum(link.inertia_kg_m2 for link in chain.links)
+            and body.inertia_kg_m2 > 1e-3 * sum(segment.inertia_kg_m2 for segment in chain.links)
         ],
     )
-    found.add(
+    groups.add(
         'ranges are very narrow; MuJoCo reads degrees unless <compiler angle="radian"/>',
         [
             f"{joint.name} ({degrees(joint.range_rad[1] - joint.range_rad[0]):.2g}°)"

@@ -39,12 +39,12 @@ def take_inertia(body: Any, notes: Findings, warnings: Findings) -> Floats:
     largest = float(np.abs(moments).max())
     violation = max(moments[2] - moments[1] - moments[0], -moments[0])
     if body.mass > 0.0 and violation > ROUNDING * largest:
-        share = min(violation / largest, 1.0)
+        fraction = min(violation / largest, 1.0)
         problem = "negative moment" if moments[0] < 0.0 else "triangle inequality"
-        findings = notes if share <= SLIGHT or largest < PLACEHOLDER_KG_M2 else warnings
-        findings.add(
+        groups = notes if fraction <= SLIGHT or largest < PLACEHOLDER_KG_M2 else warnings
+        groups.add(
             "invalid inertias repaired, keeping the pitch moment where possible",
-            [f"{body.name} ({problem}, by {ceil(100 * share)} %)"],
+            [f"{body.name} ({problem}, by {ceil(100 * fraction)} %)"],
         )
     body.fullinertia = [np.nan, 0.0, 0.0, 0.0, 0.0, 0.0]
     body.inertia = [largest] * 3

@@ -14,13 +14,13 @@ import numpy as np
 from decmesh.tabular.columns import Floats
 
 MISMATCH_MAX = 0.25
-"""Relative difference in mass or reach between two legs."""
+"""The largest relative difference in mass or reach between two legs."""
 MASS_SHARE_MIN = 0.02
-"""Of one leg in the robot's mass."""
+"""The smallest fraction of the robot's mass that a leg can have."""
 RIVAL = 0.9
 """With a second pair of at least this relative mass, the robot is not a biped."""
 STAGGER_MAX = 0.1
-"""The hips of a planar model may be this share of the reach apart."""
+"""The hips of a planar model may be this fraction of the reach apart."""
 ACROSS = 0.9
 """The cosine of the largest angle between a pitch axis and the line from hip to hip."""
 APART_M = 0.002
@@ -34,11 +34,11 @@ class Limb(NamedTuple):
 
     bodies: tuple[int, ...]
     hinges: tuple[int, ...]
-    """From the trunk outwards."""
+    """The hinge joints, from the trunk outwards."""
     mass_kg: float
     start: Floats
     end: Floats
-    """The hinge farthest from the first one."""
+    """The position of the hinge farthest from the first one."""
 
     @property
     def reach_m(self) -> float:
@@ -57,7 +57,7 @@ def ancestors(model: Any, body: int) -> list[int]:
 
 def hinges(model: Any) -> list[int]:
     """Return the numbers of all hinge joints."""
-    return [int(one) for one in np.flatnonzero(model.jnt_type == mujoco.mjtJoint.mjJNT_HINGE)]
+    return [int(joint) for joint in np.flatnonzero(model.jnt_type == mujoco.mjtJoint.mjJNT_HINGE)]
 
 
 def find_legs(model: Any, data: Any) -> tuple[Limb, Limb] | None:
@@ -85,16 +85,21 @@ def _leg(model: Any, data: Any, first: int) -> Limb | None:
     bodies = [first]
     while bodies[-1] + 1 < model.nbody and model.body_parentid[bodies[-1] + 1] >= first:
         bodies.append(bodies[-1] + 1)  # MuJoCo numbers the bodies depth first.
-    own = [joint for joint in hinges(model) if first <= model.jnt_bodyid[joint] <= bodies[-1]]
+    joints = [joint for joint in hinges(model) if first <= model.jnt_bodyid[joint] <= bodies[-1]]
     mass_kg = float(model.body_subtreemass[first])
-    if len(own) < 2 or mass_kg < MASS_SHARE_MIN * model.body_subtreemass[model.body_rootid[first]]:  # noqa: PLR2004
+    if (
+        len(joints) < 2  # noqa: PLR2004
+        or mass_kg < MASS_SHARE_MIN * model.body_subtreemass[model.body_rootid[first]]
+    ):
         return None
-    names = [f"{model.joint(one).name} {model.body(model.jnt_bodyid[one]).name}" for one in own]
+    names = [
+        f"{model.joint(joint).name} {model.body(model.jnt_bodyid[joint]).name}" for joint in joints
+    ]
     if 2 * sum(bool(_ARM.search(name)) for name in names) > len(names):
         return None
-    start = data.xanchor[own[0]]
-    end = max(data.xanchor[own], key=lambda anchor: float(np.linalg.norm(anchor - start)))
-    limb = Limb(tuple(bodies), tuple(own), mass_kg, start, end)
+    start = data.xanchor[joints[0]]
+    end = max(data.xanchor[joints], key=lambda anchor: float(np.linalg.norm(anchor - start)))
+    limb = Limb(tuple(bodies), tuple(joints), mass_kg, start, end)
     return limb if limb.reach_m > _support_m(model, data, first) else None
 
 
@@ -110,13 +115,13 @@ def _support_m(model: Any, data: Any, first: int) -> float:
 
 
 def _abreast(data: Any, pair: tuple[Limb, Limb]) -> bool:
-    """Whether the limbs are side by side, unlike a front and a hind leg."""
+    """Return whether the limbs are side by side, unlike a front and a hind leg."""
     apart_m = float(np.linalg.norm(pair[0].start - pair[1].start))
     return apart_m < STAGGER_MAX * pair[0].reach_m or bends_across(data, pair)
 
 
 def bends_across(data: Any, pair: tuple[Limb, Limb]) -> bool:
-    """Whether a hinge of the limbs turns about the line between their first hinges."""
+    """Return whether a hinge of the limbs turns about the line between their first hinges."""
     apart = pair[0].start - pair[1].start
     along_m = np.abs(data.xaxis[[*pair[0].hinges, *pair[1].hinges]] @ apart)
     return bool(along_m.max() > max(ACROSS * float(np.linalg.norm(apart)), APART_M))
@@ -124,11 +129,11 @@ def bends_across(data: Any, pair: tuple[Limb, Limb]) -> bool:
 
 def _score(pair: tuple[Limb, Limb]) -> float:
     """Return the lighter limb's mass, less for a poor match and 0 for none."""
-    one, other = pair
+    first, second = pair
     mismatch = max(
         1.0 - min(sizes) / max(sizes)
-        for sizes in ((one.mass_kg, other.mass_kg), (one.reach_m, other.reach_m))
+        for sizes in ((first.mass_kg, second.mass_kg), (first.reach_m, second.reach_m))
     )
-    if mismatch > MISMATCH_MAX or abs(len(one.hinges) - len(other.hinges)) > 1:
+    if mismatch > MISMATCH_MAX or abs(len(first.hinges) - len(second.hinges)) > 1:
         return 0.0
-    return min(one.mass_kg, other.mass_kg) * (1.0 - 2.0 * mismatch)
+    return min(first.mass_kg, second.mass_kg) * (1.0 - 2.0 * mismatch)

@@ -38,8 +38,8 @@ def _package(path: Path, name: str) -> str:
     folders = [
         *(folder for folder in path.parents if folder.name == name or _declares(folder, name)),
         *(folder / name for folder in path.parents),
-        *(Path(one, name) for one in _search_path("ROS_PACKAGE_PATH")),
-        *(Path(one, "share", name) for one in _search_path("AMENT_PREFIX_PATH")),
+        *(Path(prefix, name) for prefix in _search_path("ROS_PACKAGE_PATH")),
+        *(Path(prefix, "share", name) for prefix in _search_path("AMENT_PREFIX_PATH")),
     ]
     for folder in folders:
         if folder.is_dir():
@@ -53,4 +53,4 @@ def _declares(folder: Path, name: str) -> bool:
 
 
 def _search_path(variable: str) -> list[str]:
-    return [one for one in environ.get(variable, "").split(pathsep) if one]
+    return [entry for entry in environ.get(variable, "").split(pathsep) if entry]

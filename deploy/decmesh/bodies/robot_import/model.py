@@ -37,33 +37,32 @@ class ModelBody(NamedTuple):
 
     name: str
     parent: int
-    """The number of the body that it hangs on, which is smaller than its own."""
+    """The number of the parent body, which is smaller than this body's number."""
     mass_kg: float
     com: Place
     inertia_kg_m2: float
-    """About the centre of mass, for a turn in the sagittal plane."""
+    """Moment of inertia about the centre of mass, for rotation in the sagittal plane."""
     contacts: tuple[Place, ...] = ()
     """Points with which its collision shapes can touch level ground."""
 
 
 class ModelJoint(NamedTuple):
-    """How a body moves against the one that it hangs on; it may have several joints."""
+    """A joint between a body and its parent. A body may have several joints."""
 
     name: str
     body: int
     kind: Literal["free", "ball", "slide", "hinge"]
     leans: float
-    """Share of its axis that is at right angles to the sagittal plane: 1 leans the body forward, -1
-    backward, and 0 does neither."""
+    """Lateral component of the axis: 1 leans the body forward, -1 backward, and 0 does neither."""
     place: Place
     left_m: float
-    """How far to the left of the robot's middle."""
+    """Offset to the left of the robot's middle."""
     range_rad: tuple[float, float] | None
-    """Of a hinge with stops."""
+    """The range of a hinge with end stops, otherwise None."""
     torque_limit_nm: float | None
-    """Of its motors together: 0 without a motor, None if the file specifies no limit."""
+    """The combined limit of the motors: 0 without a motor, None if the file specifies no limit."""
     has_own: bool
-    """It has a spring, a damper or a rotor, and not its motors alone."""
+    """Whether the joint has a spring, a damper or a rotor inertia."""
     stiffness_nm_rad: float = 0.0
     damping_nm_s_rad: float = 0.0
     friction_nm: float = 0.0
@@ -73,19 +72,19 @@ class ModelJoint(NamedTuple):
 
 
 class RobotModel(NamedTuple):
-    """All that a file says of a robot that matters here."""
+    """The parts of a robot's file that the import uses."""
 
     bodies: tuple[ModelBody, ...]
-    """The first one is the world."""
+    """The bodies, starting with the world."""
     joints: tuple[ModelJoint, ...]
     left_out: tuple[str, ...]
     """Notes on the parts that were omitted or changed, one line for each kind."""
     warnings: tuple[str, ...] = ()
-    """The same for changes that are likely to affect results."""
+    """Warnings about changes that are likely to affect results, one line for each kind."""
     legs: tuple[int, ...] = ()
     """The first body of each leg of a biped."""
     has_loops: bool = False
-    """The file has closed kinematic chains."""
+    """Whether the file has closed kinematic chains."""
     orientation: str = ""
     """A note on the forward and up directions."""
 

@@ -18,7 +18,7 @@ def torque_limits_nm(robot: Compiled) -> list[float | None]:
     A joint has no motor if the file gives one to other joints only.
     """
     model = robot.model
-    own_nm = [
+    joint_limits_nm = [
         float(np.abs(ends).max()) if limited else inf
         for ends, limited in zip(model.jnt_actfrcrange, model.jnt_actfrclimited, strict=True)
     ]
@@ -32,7 +32,7 @@ def torque_limits_nm(robot: Compiled) -> list[float | None]:
         0.0
         if model.joint(joint).name in robot.unpowered
         else min(limit_nm, motors_nm.get(joint, absent_nm))
-        for joint, limit_nm in enumerate(own_nm)
+        for joint, limit_nm in enumerate(joint_limits_nm)
     ]
     return [limit_nm if limit_nm < UNLIMITED_NM else None for limit_nm in limits_nm]
 

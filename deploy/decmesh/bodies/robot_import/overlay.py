@@ -20,8 +20,8 @@ AREA_PT2 = 2500.0
 """The area of a disc that stands for the whole moving mass."""
 
 
-def overlay(model: RobotModel, chain: SagittalChain, stance: RestingBody, ending: str) -> bytes:
-    """Return the picture in the format of a file ending such as "png"."""
+def overlay(model: RobotModel, chain: SagittalChain, stance: RestingBody, extension: str) -> bytes:
+    """Return the picture in the format given by a file extension such as "png"."""
     with style.context(["default", STYLE]):
         figure = Figure(figsize=SIZE_IN, dpi=DOTS_PER_INCH, layout="constrained")
         axes = figure.subplots()
@@ -34,12 +34,12 @@ def overlay(model: RobotModel, chain: SagittalChain, stance: RestingBody, ending
         axes.set_ylabel("Above the lowest joint (m)")
         axes.set_title("Discs are masses; their area is proportional to the mass", loc="left")
         add_legend(figure, loc="outside lower center", ncols=2, frameon=False)
-        return encoded(figure, ending)
+        return encoded(figure, extension)
 
 
 def _draw_source(axes: Axes, model: RobotModel, chain: SagittalChain, area_per_kg: float) -> None:
     origin = np.array(chain.links[0].joints[0].place)
-    carried = [body for link in chain.links for body in link.bodies]
+    carried = [body for segment in chain.links for body in segment.bodies]
     bodies = [body for body in (*chain.feet, *carried) if body.mass_kg]
     bones = np.array(_bones(model, set(bodies))) - origin
     gaps = np.full((len(bones), 1, 2), np.nan)
@@ -59,7 +59,9 @@ def _bones(model: RobotModel, bodies: set[ModelBody]) -> list[Floats]:
     bones = []
     for index, body in enumerate(model.bodies):
         if body in bodies:
-            places = [hinges[one] for one in line_to_world(model, index) if one in hinges]
+            places = [
+                hinges[ancestor] for ancestor in line_to_world(model, index) if ancestor in hinges
+            ]
             root = model.bodies[line_to_world(model, index)[-1]]
             points = [body.com, *places, *([root.com] if root.mass_kg else [])]
             bones += [np.array(pair) for pair in pairwise(points[:3])]
@@ -71,8 +73,8 @@ def _draw_result(axes: Axes, chain: SagittalChain, stance: RestingBody, area_per
     axes.plot(*joints_m.T, "o-", color=RESULT, markevery=slice(-1), label="Result, standing")
     areas = area_per_kg * stance.masses_kg
     axes.scatter(coms_m[:, 0], coms_m[:, 1], s=areas, facecolors="none", edgecolors=RESULT)
-    for link, point in zip(chain.links, joints_m, strict=False):
-        name = link.joints[0].name
+    for segment, point in zip(chain.links, joints_m, strict=False):
+        name = segment.joints[0].name
         axes.annotate(name, point, (24, -2), textcoords="offset points", color=RESULT)
     _draw_com(axes, stance.com_m, "+", "#d55e00", "Result CoM")
 

@@ -16,7 +16,7 @@ class Passive(NamedTuple):
 
 
 def in_parallel(signs: Mapping[ModelJoint, float], bent_rad: float) -> Passive:
-    """Add up joints that move together. Negative coefficients are left out.
+    """Combine the passive elements of merged joints, ignoring negative coefficients.
 
     A joint's angle in the scenario is `bent_rad` plus its sign times its angle in the file.
     """

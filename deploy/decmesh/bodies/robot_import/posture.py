@@ -40,7 +40,7 @@ class Posture(NamedTuple):
 def standing_posture(chain: SagittalChain) -> Posture:
     """Fit the segments' orientations to those in the file, within the stops and in balance."""
     in_file_rad = _segments_in_file_rad(chain)
-    low_rad, high_rad = np.array([_clear_range_rad(link.stops_rad) for link in chain.links]).T
+    low_rad, high_rad = np.array([_clear_range_rad(segment.stops_rad) for segment in chain.links]).T
 
     def residuals(joints_rad: Floats) -> Floats:
         segments_rad = np.cumsum(joints_rad)
@@ -56,20 +56,20 @@ def standing_posture(chain: SagittalChain) -> Posture:
 def carried_moments_kg_m(chain: SagittalChain, segments_rad: Floats) -> Floats:
     """Return the first moment, forward and up, of the mass above each joint, (n, 2)."""
     moments, above_kg = np.zeros((len(chain.links) + 1, 2)), 0.0
-    for i, link in reversed(list(enumerate(chain.links))):
-        along = link.mass_kg * link.com_m + above_kg * link.length_m
-        across = link.mass_kg * link.com_forward_m
+    for i, segment in reversed(list(enumerate(chain.links))):
+        along = segment.mass_kg * segment.com_m + above_kg * segment.length_m
+        across = segment.mass_kg * segment.com_forward_m
         sin, cos = np.sin(segments_rad[i]), np.cos(segments_rad[i])
         moments[i] = moments[i + 1] + (along * sin + across * cos, along * cos - across * sin)
-        above_kg += link.mass_kg
+        above_kg += segment.mass_kg
     return moments[:-1]
 
 
 def _segments_in_file_rad(chain: SagittalChain) -> Floats:
-    """Each segment points at the next joint, and the last one at its centre of mass."""
+    """Return the segment orientations: towards the next joint, or the last centre of mass."""
     top = chain.links[-1].bodies
     com = np.average([body.com for body in top], axis=0, weights=[body.mass_kg for body in top])
-    points = np.array([*(link.joints[0].place for link in chain.links), com])
+    points = np.array([*(segment.joints[0].place for segment in chain.links), com])
     return np.unwrap([atan2(forward_m, up_m) for forward_m, up_m in np.diff(points, axis=0)])
 
 

@@ -34,7 +34,7 @@ LEAN_DEG = 2.0
 LEAN_MIN_DEG = 0.1
 """Without any lean, even a robot without motors would appear to stand."""
 RECOVERY_SHARE = 0.5
-"""Share of the lowest joint's torque, sole and travel that the initial lean may use."""
+"""Fraction of the lowest joint's torque, sole and travel that the initial lean may use."""
 GRAVITY_WEIGHT = 1.0
 """With less, a joint that carries a static load sags further each time it is disabled."""
 INTEGRAL_PER_S = 0.2
@@ -63,7 +63,7 @@ class StandingRobot(NamedTuple):
     """K_d/K_p of each joint."""
     sole: Sole | None = None
     notes: tuple[str, ...] = ()
-    """The choice of the delay and, if the robot cannot stand, what to change."""
+    """Notes on the choice of the delay and, if the robot cannot stand, on possible remedies."""
 
 
 def standing(chain: SagittalChain, delay_ms: float | None = None) -> StandingRobot:
@@ -73,19 +73,21 @@ def standing(chain: SagittalChain, delay_ms: float | None = None) -> StandingRob
     Raises `RobotError` if the chain is too long or no tick suits the delay.
     """
     chain = with_flat_feet(chain)
-    joints = _names(min(joint.name for joint in link.joints) for link in chain.links)
-    links = _names(max(link.bodies, key=lambda one: one.mass_kg).name for link in chain.links)
+    joints = _names(min(joint.name for joint in segment.joints) for segment in chain.links)
+    segment_names = _names(
+        max(segment.bodies, key=lambda part: part.mass_kg).name for segment in chain.links
+    )
     count = len(joints)
     if count > JOINTS_MAX:
         raise RobotError(f"{count} joints exceed the limit of {JOINTS_MAX}; select with --joints")
-    usable_ms = [one for one in DELAYS_MS if _tick_ms(one, count)]
+    usable_ms = [candidate_ms for candidate_ms in DELAYS_MS if _tick_ms(candidate_ms, count)]
     if delay_ms is not None and not _tick_ms(delay_ms, count):
         raise RobotError(
             f"--delay {delay_ms:g}ms does not suit {count} joints; use e.g. a whole number from"
             f" {usable_ms[-1]:g}ms to {DELAYED_TORQUES_MAX // count}ms"
         )
     posture = standing_posture(chain)
-    robot = StandingRobot(chain, joints, links, posture, usable_ms[0], (0.0,) * count)
+    robot = StandingRobot(chain, joints, segment_names, posture, usable_ms[0], (0.0,) * count)
     body = _resolved(robot)
     robot = robot._replace(sole=sole_of(chain, body))
 
@@ -106,14 +108,14 @@ def standing(chain: SagittalChain, delay_ms: float | None = None) -> StandingRob
     return robot._replace(**choice.servos._asdict(), notes=tuple(notes))
 
 
-def scenario(robot: StandingRobot, source: str, remarks: Iterable[str]) -> str:
+def scenario(robot: StandingRobot, source: str, notes: Iterable[str]) -> str:
     """Return the scenario file of a robot that was read from the file named `source`."""
-    about = (
+    introduction = (
         f"Created from {source} by decmesh import. K_p is not set: each board uses m g h of the"
         " mass above its joint, as reported by its neighbours."
     )
-    notes = [f"- {remark}" for remark in remarks]
-    head = [about, *(["Import notes:", *notes] if notes else [])]
+    items = [f"- {note}" for note in notes]
+    head = [introduction, *(["Import notes:", *items] if items else [])]
     lines = "".join(f"{_comment(one_line(line))}\n" for line in head)
     description = f"The robot of {one_line(source)} stands up from a lean of {_lean_deg(robot):g}°."
     return f"{lines}\n{toml({'format': 2, 'description': description, **_tables(robot)})}"
@@ -135,8 +137,8 @@ def simplifications(chain: SagittalChain) -> Iterator[str]:
     posture = standing_posture(with_flat_feet(chain))
     changes_deg = np.degrees(posture.joints_rad - posture.in_file_rad)
     turned = [
-        f"{link.joints[0].name} {change_deg:+.1f}°"
-        for link, change_deg in zip(chain.links, changes_deg, strict=True)
+        f"{segment.joints[0].name} {change_deg:+.1f}°"
+        for segment, change_deg in zip(chain.links, changes_deg, strict=True)
         if abs(change_deg) >= NOTED_DEG
     ]
     if turned:
@@ -152,7 +154,9 @@ def simplifications(chain: SagittalChain) -> Iterator[str]:
 def _tick_ms(delay_ms: float, joints: int) -> float | None:
     """Return the longest tick that divides the delay and allows one tick per hop to the top."""
     allowed = range(max(1, joints - 1), DELAYED_TORQUES_MAX // joints + 1)
-    return next((one for one in TICKS_MS if (whole_ticks(delay_ms, one) or 0) in allowed), None)
+    return next(
+        (tick_ms for tick_ms in TICKS_MS if (whole_ticks(delay_ms, tick_ms) or 0) in allowed), None
+    )
 
 
 def _delay_note(delay_ms: float, joints: int, *, is_given: bool) -> str:
@@ -171,20 +175,22 @@ def _gains_advice(chain: SagittalChain, choice: ServoChoice, other: ServoChoice)
     )
     if other.accepted:
         return f"{problem}; --delay {other.servos.delay_ms:g}ms works"
-    lightest = min(chain.links, key=lambda one: one.inertia_kg_m2 + one.mass_kg * one.com_m**2)
-    others = ",".join(link.joints[0].name for link in chain.links if link is not lightest)
+    lightest = min(
+        chain.links, key=lambda segment: segment.inertia_kg_m2 + segment.mass_kg * segment.com_m**2
+    )
+    others = ",".join(segment.joints[0].name for segment in chain.links if segment is not lightest)
     fewer = f", or lock its joint with --joints {others}" if others else ""
     return f"{problem}; check the inertia of the segment above {lightest.joints[0].name}{fewer}"
 
 
 def _overloads(robot: StandingRobot) -> Iterator[str]:
-    """Name the joints whose motors cannot hold the standing posture."""
+    """Yield a note for each joint whose motors cannot hold the standing posture."""
     moments_kg_m = carried_moments_kg_m(robot.chain, robot.posture.segments_rad)
-    for link, (forward_kg_m, _) in zip(robot.chain.links, moments_kg_m, strict=True):
-        needed_nm, limit_nm = GRAVITY_M_S2 * abs(forward_kg_m), link.torque_limit_nm
+    for segment, (forward_kg_m, _) in zip(robot.chain.links, moments_kg_m, strict=True):
+        needed_nm, limit_nm = GRAVITY_M_S2 * abs(forward_kg_m), segment.torque_limit_nm
         if limit_nm is not None and needed_nm > limit_nm:
             yield (
-                f"{link.joints[0].name} needs {needed_nm:.3g} N m to hold the posture, but its"
+                f"{segment.joints[0].name} needs {needed_nm:.3g} N m to hold the posture, but its"
                 f" limit is {limit_nm:g} N m; raise torque_limit_nm, or lock it with --joints"
             )
 
@@ -194,14 +200,14 @@ def _lean_deg(robot: StandingRobot) -> float:
     chain, lowest = robot.chain, robot.chain.links[0]
     limit_nm = lowest.torque_limit_nm or inf
     if robot.sole is not None:
-        weight_n = GRAVITY_M_S2 * sum(link.mass_kg for link in chain.links)
+        weight_n = GRAVITY_M_S2 * sum(segment.mass_kg for segment in chain.links)
         limit_nm = min(limit_nm, weight_n * robot.sole.extent.ahead_m)
     moment_kg_m = np.hypot(*carried_moments_kg_m(chain, robot.posture.segments_rad)[0])
-    most_rad = limit_nm / ((1.0 + GRAVITY_WEIGHT) * GRAVITY_M_S2 * moment_kg_m)
-    most_rad = max(most_rad, radians(LEAN_MIN_DEG) / RECOVERY_SHARE)
+    max_rad = limit_nm / ((1.0 + GRAVITY_WEIGHT) * GRAVITY_M_S2 * moment_kg_m)
+    max_rad = max(max_rad, radians(LEAN_MIN_DEG) / RECOVERY_SHARE)
     if lowest.stops_rad is not None:
-        most_rad = min(most_rad, lowest.stops_rad[1] - robot.posture.joints_rad[0])
-    return float(f"{min(LEAN_DEG, RECOVERY_SHARE * degrees(most_rad)):.2g}")
+        max_rad = min(max_rad, lowest.stops_rad[1] - robot.posture.joints_rad[0])
+    return float(f"{min(LEAN_DEG, RECOVERY_SHARE * degrees(max_rad)):.2g}")
 
 
 def _lean_against_spring_rad(robot: StandingRobot) -> float:
@@ -215,7 +221,7 @@ def _lean_against_spring_rad(robot: StandingRobot) -> float:
     chain, sole, spring = robot.chain, robot.sole.extent, robot.chain.links[0].passive
     pull_nm = spring.stiffness_nm_rad * (robot.posture.joints_rad[0] - spring.rest_rad)
     moment_kg_m = np.hypot(*carried_moments_kg_m(chain, robot.posture.segments_rad)[0])
-    mass_kg = sum(link.mass_kg for link in chain.links)
+    mass_kg = sum(segment.mass_kg for segment in chain.links)
     middle_rad = 0.5 * (sole.ahead_m - sole.behind_m) * mass_kg / moment_kg_m
     return float(np.median([0.0, pull_nm / (GRAVITY_M_S2 * moment_kg_m), middle_rad]))
 
@@ -245,8 +251,8 @@ def _tables(robot: StandingRobot) -> dict[str, Any]:
 
 
 def _board(robot: StandingRobot, order: int) -> dict[str, Any]:
-    link, is_top = robot.chain.links[order], order == len(robot.joints) - 1
-    limit_nm = link.torque_limit_nm
+    segment, is_top = robot.chain.links[order], order == len(robot.joints) - 1
+    limit_nm = segment.torque_limit_nm
     controls, reference_rad = _controlled(robot.posture, order)
     if order == 0:
         reference_rad += _lean_against_spring_rad(robot)
@@ -265,29 +271,29 @@ def _board(robot: StandingRobot, order: int) -> dict[str, Any]:
         },
         "link": {
             "name": robot.links[order],
-            "mass_kg": _rounded(link.mass_kg),
-            "length_m": _rounded(link.length_m),
-            "com_m": _rounded(link.com_m),
-            "com_forward_m": _rounded(link.com_forward_m),
-            "inertia_kg_m2": _rounded(link.inertia_kg_m2),
+            "mass_kg": _rounded(segment.mass_kg),
+            "length_m": _rounded(segment.length_m),
+            "com_m": _rounded(segment.com_m),
+            "com_forward_m": _rounded(segment.com_forward_m),
+            "inertia_kg_m2": _rounded(segment.inertia_kg_m2),
         },
     }
     if order == 0 and robot.sole is not None:
         sole = robot.sole.extent
         board["foot"] = {"ahead_m": sole.ahead_m, "behind_m": sole.behind_m}
-    if stops := _stops_deg(link):
+    if stops := _stops_deg(segment):
         board["stops"] = stops
-    if passive := _passive(link):
+    if passive := _passive(segment):
         board["passive"] = passive
     return board
 
 
-def _passive(link: ChainLink) -> dict[str, float]:
+def _passive(segment: ChainLink) -> dict[str, float]:
     """Return the non-zero keys of `[board.passive]`."""
-    stiffness_nm_rad, rest_rad, damping_nm_s_rad, friction_nm = link.passive
+    stiffness_nm_rad, rest_rad, damping_nm_s_rad, friction_nm = segment.passive
     if stiffness_nm_rad and abs(degrees(rest_rad)) > STOP_MAX_DEG:
         raise RobotError(
-            f"the spring of {link.joints[0].name} is at rest at {degrees(rest_rad):.0f}°, beyond"
+            f"the spring of {segment.joints[0].name} is at rest at {degrees(rest_rad):.0f}°, beyond"
             " one revolution; check the unit of springref"
         )
     values = {
@@ -308,10 +314,10 @@ def _controlled(posture: Posture, order: int) -> tuple[str, float]:
     return "joint-angle", posture.joints_rad[order]
 
 
-def _stops_deg(link: ChainLink) -> dict[str, float]:
-    if link.stops_rad is None:
+def _stops_deg(segment: ChainLink) -> dict[str, float]:
+    if segment.stops_rad is None:
         return {}
-    stops = zip(("low_deg", "high_deg"), map(degrees, link.stops_rad), strict=True)
+    stops = zip(("low_deg", "high_deg"), map(degrees, segment.stops_rad), strict=True)
     return {key: _rounded(stop_deg) for key, stop_deg in stops if abs(stop_deg) <= STOP_MAX_DEG}
 
 
@@ -322,20 +328,22 @@ def _angle_deg(angle_deg: float) -> float:
 
 def _names(names: Iterable[str]) -> tuple[str, ...]:
     """Return valid, distinct scenario names without the side of a leg."""
-    found: list[str] = []
+    unique: list[str] = []
     for name in names:
         letters = unicodedata.normalize("NFKD", name.casefold())
         unaccented = "".join(letter for letter in letters if not unicodedata.combining(letter))
-        words = re.findall(r"[a-z0-9]+", unaccented)
-        middle = [word for word in words if word not in SIDES] or words
+        parts = re.findall(r"[a-z0-9]+", unaccented)
+        middle = [part for part in parts if part not in SIDES] or parts
         plain = "_".join(middle).lstrip("0123456789_") or "part"
-        tries = (f"{plain[: NAME_MAX - 3]}_{number}" for number in range(2, 1000))
-        taken = {*found, *ROLES}
+        numbered = (f"{plain[: NAME_MAX - 3]}_{number}" for number in range(2, 1000))
+        taken = {*unique, *ROLES}
         short = plain[:NAME_MAX]
-        found.append(
-            short if short not in taken else next(one for one in tries if one not in taken)
+        unique.append(
+            short
+            if short not in taken
+            else next(candidate for candidate in numbered if candidate not in taken)
         )
-    return tuple(found)
+    return tuple(unique)
 
 
 def _rounded(value: float) -> float:

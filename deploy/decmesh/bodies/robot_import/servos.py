@@ -57,7 +57,7 @@ class ServoChoice(NamedTuple):
     reserve: float
     """The smallest reserve of any mode; negative if one grows within the gain margin."""
     accepted: bool
-    """The reserve is at least 1, and the loop is not unstable with elections."""
+    """Whether the reserve is at least 1 and the loop is not unstable with elections."""
 
 
 def chosen_servos(
@@ -68,27 +68,31 @@ def chosen_servos(
     `build` returns the scenario `body` with other servos.
     """
     scale_s = _time_scale_s(body)
-    most_s, attempts = DAMPING_MAX * scale_s, []
+    max_damping_s, attempts = DAMPING_MAX * scale_s, []
     loads = zip(body.boards, load_stiffness_nm_rad(body.boards), strict=True)
-    slowest_s = max(scale_s, *(one.passive.damping_nm_s_rad / load for one, load in loads if load))
+    slowest_s = max(
+        scale_s, *(board.passive.damping_nm_s_rad / load for board, load in loads if load)
+    )
     for delay_ms in delays_ms:
-        start = Servos(delay_ms, (most_s,) * len(body.boards))
+        start = Servos(delay_ms, (max_damping_s,) * len(body.boards))
         loop = ClosedLoop(_without_integrals(build(start)))
         factors = _best_factors(loop, scale_s)
         reserve = float(_reserves(loop, factors, slowest_s).min())
-        servos = Servos(delay_ms, tuple(float(f"{most_s * one:.3g}") for one in factors))
+        servos = Servos(
+            delay_ms, tuple(float(f"{max_damping_s * factor:.3g}") for factor in factors)
+        )
         if reserve >= 1.0 and switched_stability(build(servos)).stable is not False:
             return ServoChoice(servos, reserve, accepted=True)
         attempts.append(ServoChoice(servos, reserve, accepted=False))
     # A negligible gain does not justify a shorter delay.
-    return max(attempts, key=lambda one: round(min(one.reserve, 1.0), 1))
+    return max(attempts, key=lambda attempt: round(min(attempt.reserve, 1.0), 1))
 
 
 def _time_scale_s(body: Scenario) -> float:
     inertia_kg_m2 = height_m = 0.0
-    for link in (board.link for board in body.boards):
-        inertia_kg_m2 += link.inertia_kg_m2 + link.mass_kg * (height_m + link.com_m) ** 2
-        height_m += link.length_m
+    for segment in (board.link for board in body.boards):
+        inertia_kg_m2 += segment.inertia_kg_m2 + segment.mass_kg * (height_m + segment.com_m) ** 2
+        height_m += segment.length_m
     return sqrt(inertia_kg_m2 / load_stiffness_nm_rad(body.boards)[0])
 
 
@@ -109,8 +113,11 @@ def _best_factors(loop: ClosedLoop, scale_s: float) -> Floats:
 
     per_tick = np.diag(loop.servo_rows(loop.modes[0]).damping @ loop.plant.torques)
     crossovers_rad = np.abs(per_tick) * loop.tuning.delay_ticks
-    best = min((one / np.maximum(crossovers_rad, one) for one in CROSSOVERS_RAD), key=cost)
-    least, candidates, unit = cost(best), WORK_MAX / loop.states**2, np.eye(len(best))
+    best = min(
+        (target_rad / np.maximum(crossovers_rad, target_rad) for target_rad in CROSSOVERS_RAD),
+        key=cost,
+    )
+    best_cost, candidates, unit = cost(best), WORK_MAX / loop.states**2, np.eye(len(best))
     for step in STEPS:
         improved = True
         while improved:
@@ -120,8 +127,8 @@ def _best_factors(loop: ClosedLoop, scale_s: float) -> Floats:
                 if candidates <= 0 or np.array_equal(tried, best):
                     continue
                 candidates -= 1
-                if (found := cost(tried)) < least - IMPROVEMENT_MIN:
-                    best, least, improved = tried, found, True
+                if (tried_cost := cost(tried)) < best_cost - IMPROVEMENT_MIN:
+                    best, best_cost, improved = tried, tried_cost, True
     return best
 
 

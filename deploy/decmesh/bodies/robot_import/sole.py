@@ -34,13 +34,13 @@ def sole_of(chain: SagittalChain, scenario: Scenario) -> Sole:
     pitch_rad = foot_pitch_rad(chain)
     measured = _measured(chain, pitch_rad)
     if measured is not None and _supports(measured):
-        remark = f"sole from the collision shapes of the feet: {_extent(measured)}"
+        note = f"sole from the collision shapes of the feet: {_extent(measured)}"
         if pitch_rad:
-            remark += (
+            note += (
                 f"; the toes were {'raised' if pitch_rad > 0.0 else 'lowered'} by"
                 f" {abs(degrees(pitch_rad)):.1f}° to lay the feet flat"
             )
-        return Sole(measured, remark)
+        return Sole(measured, note)
     plausible = plausible_sole(scenario.boards)
     reason = (
         "the feet have no primitive collision shapes"
@@ -60,7 +60,7 @@ def foot_pitch_rad(chain: SagittalChain) -> float:
         (end.forward_m - start.forward_m, start.up_m - end.up_m)
         for start, end in pairwise(_underside(_points(chain)))
     ]
-    leg_joints = sum(len(link.joints) == len(chain.links[0].joints) for link in chain.links)
+    leg_joints = sum(len(segment.joints) == len(chain.links[0].joints) for segment in chain.links)
     if not edges or leg_joints == KNEE_AND_HIP or _supports(_measured(chain, 0.0)):
         return 0.0
     ahead_m, down_m = max(edges, key=lambda edge: hypot(*edge))

@@ -79,8 +79,8 @@ def _parse(text: str) -> Element:
         builder.end(tag)
 
     parser.StartElementHandler, parser.EndElementHandler = start, end
-    # Line breaks stay, so that errors have the file's line numbers.
-    plain = _IGNORED.sub(lambda found: "\n" * found[0].count("\n"), text)
+    # Line breaks are kept, so that errors have the file's line numbers.
+    plain = _IGNORED.sub(lambda match: "\n" * match[0].count("\n"), text)
     try:
         parser.Parse(plain.rstrip("\0\x1a \r\n"), True)
     except expat.ExpatError as error:
@@ -107,25 +107,28 @@ def _xacro_uses(root: Element) -> Iterator[str]:
                 yield from filter(_EXPRESSION.search, values)
 
 
-def _insert_includes(parent: Element, folders: tuple[Path, ...], seen: list[Path]) -> None:
-    """Like MuJoCo, search beside the main file first, then beside the including file."""
+def _insert_includes(parent: Element, folders: tuple[Path, ...], visited: list[Path]) -> None:
+    """Replace <include> elements by their files.
+
+    Like MuJoCo, search beside the main file first, then beside the including file.
+    """
     children: list[Element] = []
     for child in parent:
         if child.tag != "include":
-            _insert_includes(child, folders, seen)
+            _insert_includes(child, folders, visited)
             children.append(child)
             continue
         name = child.get("file", "")
         path, text = referenced(name, folders)
-        if path in seen:
+        if path in visited:
             raise RobotError(f"{name} is included twice; MuJoCo allows each file once")
-        if len(seen) >= INCLUDES_MAX:
+        if len(visited) >= INCLUDES_MAX:
             raise RobotError(f"{name}: over {INCLUDES_MAX} included files")
-        seen.append(path)
+        visited.append(path)
         try:
             included = _parse(text)
         except RobotError as error:
             raise RobotError(f"included file {name}: {error}") from error
-        _insert_includes(included, (folders[0], path.parent), seen)
+        _insert_includes(included, (folders[0], path.parent), visited)
         children += included
     parent[:] = children

@@ -28,7 +28,7 @@ _NUMBERS = {
 
 
 def simplify(robot: Element, notes: Findings, warnings: Findings) -> bool:
-    """Edit the tree in place. Returns whether it had closed chains. Raises `RobotError`."""
+    """Simplify the tree in place; return whether it had closed chains. Raises `RobotError`."""
     loops = list(_loops(robot))
     warnings.add(CLOSED_CHAINS, loops)
     robot[:] = [part for part in robot if part.tag in ("link", "joint")]
@@ -59,7 +59,7 @@ def unpowered(robot: Element) -> frozenset[str]:
 
 
 def _loops(robot: Element) -> Iterator[str]:
-    """URDF is a tree; simulators close loops with elements of their own."""
+    """Yield the simulator-specific elements that close loops, which URDF itself cannot."""
     tree_joints = {joint.get("name") for joint in robot.findall("joint")}
     for part in robot:
         if part.tag in ("loop_joint", "constraint", "loop", "drake:ball_constraint"):
@@ -70,11 +70,11 @@ def _loops(robot: Element) -> Iterator[str]:
 
 
 def _check_tree(robot: Element) -> None:
-    """Name the culprit of the errors that MuJoCo reports without a name."""
+    """Reject an invalid tree and name the offending element, which MuJoCo's errors omit."""
     if len(robot) > PARTS_MAX:
         raise RobotError(f"{len(robot)} links and joints exceed the limit of {PARTS_MAX}")
     for kind in ("link", "joint"):
-        for name, count in Counter(one.get("name") for one in robot.findall(kind)).items():
+        for name, count in Counter(element.get("name") for element in robot.findall(kind)).items():
             if count > 1:
                 raise RobotError(f"{count} {kind}s are named {name}; names must be unique")
     links, children = {link.get("name") for link in robot.findall("link")}, set()
@@ -90,7 +90,7 @@ def _check_tree(robot: Element) -> None:
 
 
 def _rename_massive_world(robot: Element) -> None:
-    """MuJoCo would drop the mass of a link named world."""
+    """Rename a link called world that has a mass, because MuJoCo would drop that mass."""
     for link in robot.findall("link[@name='world'][inertial]"):
         link.set("name", "world (link)")
         for end in robot.findall("joint/*[@link='world']"):
@@ -148,7 +148,7 @@ def _check_numbers(part: Element) -> None:
             if text is None:
                 continue
             try:
-                values = [float(word) for word in text.split()]
+                values = [float(token) for token in text.split()]
             except ValueError:
                 values = []
             if element.tag == "limit":  # An infinite limit is no limit.

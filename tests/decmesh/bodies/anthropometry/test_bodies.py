@@ -1,4 +1,4 @@
-"""Bodies by segment tables: as heavy as the person, and they stand up with gains of their own."""
+"""Bodies built from anthropometric tables have the right mass and stand with automatic gains."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -17,7 +17,7 @@ CHAINS = (("ankle",), ("ankle", "hip"), ("ankle", "knee", "hip"), JOINTS)
 
 
 def loaded(folder: Path, joints: Sequence[str]) -> Scenario:
-    """The scenario of 80 kg and 1.80 m, for 2 s."""
+    """Return a 2 s scenario for a body of 80 kg and 1.80 m."""
     source = source_for(joints)
     text = scenario(body(80.0, 1.8, joints, source), mass_kg=80.0, stature_m=1.8, source=source)
     path = folder / "body.toml"
@@ -26,23 +26,23 @@ def loaded(folder: Path, joints: Sequence[str]) -> Scenario:
 
 
 @pytest.mark.parametrize("joints", CHAINS)
-def test_all_but_the_feet_is_carried_by_the_ankle(joints: Sequence[str]) -> None:
+def test_ankle_carries_all_mass_except_the_feet(joints: Sequence[str]) -> None:
     source = source_for(joints)
-    links = body(80.0, 1.8, joints, source)
+    segments = body(80.0, 1.8, joints, source)
     carried_kg = 80.0 * (1.0 - TABLES[source].foot)
-    assert sum(link.mass_kg for link in links) == pytest.approx(carried_kg)
+    assert sum(segment.mass_kg for segment in segments) == pytest.approx(carried_kg)
 
 
 @pytest.mark.parametrize("joints", CHAINS[:3])
-def test_a_joint_that_is_left_out_changes_nothing_of_a_straight_body(joints: Sequence[str]) -> None:
-    """Height, first and second moment about the ankle are those of the table's parts."""
-    links = body(80.0, 1.8, joints, "winter")
+def test_omitting_a_joint_preserves_the_moments_of_a_straight_body(joints: Sequence[str]) -> None:
+    """Height and the first and second moments about the ankle match the table's segments."""
+    segments = body(80.0, 1.8, joints, "winter")
     height = first = second = 0.0
-    for link in links:
-        com = height + link.com_m
-        first += link.mass_kg * com
-        second += link.inertia_kg_m2 + link.mass_kg * com**2
-        height += link.length_m
+    for segment in segments:
+        com = height + segment.com_m
+        first += segment.mass_kg * com
+        second += segment.inertia_kg_m2 + segment.mass_kg * com**2
+        height += segment.length_m
     assert height == pytest.approx(1.8 * (0.818 - 0.039))
     assert first == pytest.approx(77.68 * 1.0104619588)
     assert second == pytest.approx(12.0716171975 + 77.68 * 1.0104619588**2)
@@ -50,19 +50,19 @@ def test_a_joint_that_is_left_out_changes_nothing_of_a_straight_body(joints: Seq
 
 @pytest.mark.slow
 @pytest.mark.parametrize("joints", CHAINS)
-def test_it_is_stable_and_stands_up_though_no_board_is_told_a_gain(
+def test_body_is_stable_and_stands_up_with_automatic_gains(
     joints: Sequence[str], tmp_path: Path
 ) -> None:
-    found = loaded(tmp_path, joints)
-    assert {board.servo.heard for board in found.boards} == {"gains"}
-    assert stability(found).stable
-    records, outcome = run_twin(found)
+    resolved = loaded(tmp_path, joints)
+    assert {board.servo.heard for board in resolved.boards} == {"gains"}
+    assert stability(resolved).stable
+    records, outcome = run_twin(resolved)
     assert outcome.ending == COMPLETE
     assert max(map(abs, records[-1].angles_rad)) < 0.12
 
 
 @pytest.mark.parametrize(
-    ("joints", "table", "complaint"),
+    ("joints", "table", "error"),
     [
         (("knee", "hip"), "winter", "ankle, knee, hip, neck, in this order"),
         (("ankle", "hip", "knee"), "winter", "'ankle, hip, knee"),
@@ -70,8 +70,6 @@ def test_it_is_stable_and_stands_up_though_no_board_is_told_a_gain(
         (("ankle", "neck"), "winter", "--table de-leva"),
     ],
 )
-def test_a_body_that_nobody_has_is_refused(
-    joints: Sequence[str], table: str, complaint: str
-) -> None:
-    with pytest.raises(BodyError, match=complaint):
+def test_invalid_body_is_rejected(joints: Sequence[str], table: str, error: str) -> None:
+    with pytest.raises(BodyError, match=error):
         body(80.0, 1.8, joints, table)  # type: ignore[arg-type]

@@ -4,7 +4,7 @@ import numpy as np
 from scipy.spatial.transform import Rotation
 
 MASSES_KG = [5.0, 9.0, 26.0]
-"""Shanks, thighs with the roll links, and trunk with arms."""
+"""Masses of the shanks, of the thighs with the roll links, and of the trunk with the arms."""
 LEG = [  # Name, origin, axis, range, mass, centre of mass.
     ("hip", (0, 0.1, 0), (0, 1, 0), (-1.5, 0.5), 0.5, (0, 0, 0)),
     ("roll", (0, 0, 0), (1, 0, 0), (-0.4, 0.4), 4.0, (0.01, 0, -0.18)),
@@ -27,17 +27,17 @@ def words(values):
 
 
 def limbs(rng):
-    """The sides are called a and b, so that names give no direction away."""
-    found = [
+    """Return legs and arms. The sides are called a and b, so that names reveal no direction."""
+    all_limbs = [
         [(f"{name}_{side}", (x, sign * y, z), *rest) for name, (x, y, z), *rest in limb]
         for limb in (LEG, ARM)
         for side, sign in (("a", 1), ("b", -1))
     ]
-    return found if rng is None else [found[i] for i in rng.permutation(len(found))]
+    return all_limbs if rng is None else [all_limbs[i] for i in rng.permutation(len(all_limbs))]
 
 
-def mjcf(turn=UPRIGHT, at=(0, 0, 1), rng=None):
-    """The root body is turned and moved."""
+def mjcf(rot=UPRIGHT, pos=(0, 0, 1), rng=None):
+    """Return the biped as MuJoCo XML, with the root body rotated and translated."""
     moments = f'diaginertia="{words(MOMENTS.diagonal())}"'
     bodies = motors = ""
     for limb in limbs(rng):
@@ -50,23 +50,23 @@ def mjcf(turn=UPRIGHT, at=(0, 0, 1), rng=None):
             motors += f'<motor joint="{name}" gear="50" ctrlrange="-2 2"/>'
         bodies += "</body>" * len(limb)
     return f"""<mujoco><compiler angle="radian"/><worldbody>
-    <body name="trunk" pos="{words(at)}" quat="{words(np.roll(turn.as_quat(), 1))}"><freejoint/>
+    <body name="trunk" pos="{words(pos)}" quat="{words(np.roll(rot.as_quat(), 1))}"><freejoint/>
     <inertial pos="0 0 0.25" mass="20" {moments}/>{bodies}</body>
     </worldbody><actuator>{motors}</actuator></mujoco>"""
 
 
-def urdf(turn=UPRIGHT, at=(0, 0, 0), rng=None):
-    """Every vector and tensor is turned, as in an export from a CAD model with other axes."""
-    parts = [link("trunk", 20.0, turn.apply([0, 0, 0.25]) + at, turn)]
+def urdf(rot=UPRIGHT, pos=(0, 0, 0), rng=None):
+    """Return the biped as URDF, with every vector and tensor rotated as in a CAD export."""
+    parts = [link("trunk", 20.0, rot.apply([0, 0, 0.25]) + pos, rot)]
     for limb in limbs(rng):
-        parent, offset = "trunk", np.array(at)
+        parent, offset = "trunk", np.array(pos)
         for name, origin, axis, (low, high), mass_kg, com in limb:
             parts += [
-                link(name, mass_kg, turn.apply(com), turn),
+                link(name, mass_kg, rot.apply(com), rot),
                 f"""<joint name="{name}" type="revolute">
                 <parent link="{parent}"/><child link="{name}"/>
-                <origin xyz="{words(turn.apply(origin) + offset)}"/>
-                <axis xyz="{words(turn.apply(axis))}"/>
+                <origin xyz="{words(rot.apply(origin) + offset)}"/>
+                <axis xyz="{words(rot.apply(axis))}"/>
                 <limit lower="{low}" upper="{high}" effort="100" velocity="5"/></joint>""",
             ]
             parent, offset = name, np.zeros(3)
@@ -74,13 +74,13 @@ def urdf(turn=UPRIGHT, at=(0, 0, 0), rng=None):
     return '<robot name="biped">\n' + "\n".join(parts[i] for i in order) + "\n</robot>"
 
 
-def link(name, mass_kg, com, turn=UPRIGHT):
-    tensor = turn.as_matrix() @ MOMENTS @ turn.as_matrix().T
+def link(name, mass_kg, com, rot=UPRIGHT):
+    tensor = rot.as_matrix() @ MOMENTS @ rot.as_matrix().T
     moments = " ".join(
         f'i{"xyz"[i]}{"xyz"[j]}="{tensor[i, j]:.17g}"' for i in range(3) for j in range(i, 3)
     )
-    rpy = turn.as_euler("xyz", suppress_warnings=True)
-    sole = f"""<collision><origin xyz="{words(turn.apply(SOLE))}" rpy="{words(rpy)}"/>
+    rpy = rot.as_euler("xyz", suppress_warnings=True)
+    sole = f"""<collision><origin xyz="{words(rot.apply(SOLE))}" rpy="{words(rpy)}"/>
     <geometry><box size="0.22 0.08 0.02"/></geometry></collision>"""
     return f"""<link name="{name}"><inertial><origin xyz="{words(com)}"/><mass value="{mass_kg}"/>
     <inertia {moments}/></inertial>{sole if name.startswith("ankle") else ""}</link>"""

@@ -14,16 +14,16 @@ RIGHT_ANGLES = Rotation.create_group("O")
 
 def facts(text, *axes, **options):
     """Return the joints' names, and all numbers that a scenario is made from."""
-    chain, misfits = guessed(read(text, *axes, **options))
-    assert not misfits
+    chain, conflicts = guessed(read(text, *axes, **options))
+    assert not conflicts
     ankle = np.array(chain.links[0].joints[0].place)
     sole = np.array([point for body in chain.feet for point in body.contacts]) - ankle
     numbers = [*sole.min(axis=0), *sole.max(axis=0)]
-    for link in chain.links:
-        numbers += [link.mass_kg, link.length_m, link.com_m, link.com_forward_m]
-        numbers += [link.inertia_kg_m2, link.torque_limit_nm, *link.stops_rad]
-        numbers += list(link.joints[0].place - ankle)
-    return [[joint.name for joint in link.joints] for link in chain.links], numbers
+    for segment in chain.links:
+        numbers += [segment.mass_kg, segment.length_m, segment.com_m, segment.com_forward_m]
+        numbers += [segment.inertia_kg_m2, segment.torque_limit_nm, *segment.stops_rad]
+        numbers += list(segment.joints[0].place - ankle)
+    return [[joint.name for joint in segment.joints] for segment in chain.links], numbers
 
 
 def assert_same(text, reference):
@@ -34,22 +34,22 @@ def assert_same(text, reference):
 
 def test_both_formats_give_ankle_knee_and_hip():
     chain, _ = guessed(read(urdf()))
-    assert [link.joints[0].name for link in chain.links] == ["ankle_b", "knee_b", "hip_b"]
-    assert [link.mass_kg for link in chain.links] == pytest.approx(MASSES_KG)
+    assert [segment.joints[0].name for segment in chain.links] == ["ankle_b", "knee_b", "hip_b"]
+    assert [segment.mass_kg for segment in chain.links] == pytest.approx(MASSES_KG)
     assert chain.links[1].stops_rad == pytest.approx((-2.0, 0.1))
     assert facts(urdf())[1][:4] == pytest.approx([-0.07, -0.06, 0.15, -0.04])
     assert_same(mjcf(), urdf())
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_any_pose_of_the_root_and_any_order(seed):
+def test_import_is_independent_of_root_pose_and_part_order(seed):
     rng = np.random.default_rng(seed)
-    turn = Rotation.from_rotvec(rng.normal(size=3) * (0.05 if seed % 4 == 0 else 2.0))
-    assert_same(mjcf(turn, rng.normal(size=3) * 10.0 ** rng.integers(-3, 2), rng), mjcf())
+    rotation = Rotation.from_rotvec(rng.normal(size=3) * (0.05 if seed % 4 == 0 else 2.0))
+    assert_same(mjcf(rotation, rng.normal(size=3) * 10.0 ** rng.integers(-3, 2), rng), mjcf())
 
 
 @pytest.mark.parametrize("seed", range(len(RIGHT_ANGLES)))
-def test_any_axis_convention_heading_and_order(seed):
+def test_import_is_independent_of_axis_convention_and_heading(seed):
     rng = np.random.default_rng(seed)
     heading = Rotation.from_rotvec([0.0, 0.0, rng.uniform(-3.0, 3.0) * (seed % 2)])
     assert_same(urdf(RIGHT_ANGLES[seed] * heading, rng.normal(size=3), rng), urdf())

@@ -30,8 +30,8 @@ def test_a_crouch_and_a_lost_mass_are_warnings():
 def test_the_command_compares_and_draws(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "biped.urdf").write_text(urdf().replace("knee_b", "$x^$[/b]"))
-    words = ["import", "biped.urdf", "--overlay", "both.svg", "--delay", "5ms", "--json"]
-    facts = json.loads(CliRunner().invoke(app, words).stdout)
+    argv = ["import", "biped.urdf", "--overlay", "both.svg", "--delay", "5ms", "--json"]
+    facts = json.loads(CliRunner().invoke(app, argv).stdout)
     expected = {"mass_kg": 42.0, "moving_mass_kg": 40.0, "com_height_m": HEIGHT_M}
     assert facts["comparison"]["source"] == pytest.approx(expected)
     assert facts["comparison"]["result"] == pytest.approx(expected, rel=1e-3)

@@ -1,4 +1,4 @@
-"""An import keeps the physics of its file, or names the difference."""
+"""An import preserves the physics of its file, or reports the difference."""
 
 import re
 
@@ -33,11 +33,11 @@ def imported(text, **options):
 
 
 def masses(chain):
-    return pytest.approx([one.mass_kg for one in chain.links])
+    return pytest.approx([segment.mass_kg for segment in chain.links])
 
 
 @pytest.mark.parametrize("text", [urdf(), mjcf()], ids=["urdf", "mjcf"])
-def test_a_sound_file_has_no_warning(text):
+def test_a_valid_file_has_no_warning(text):
     assert imported(text)[2] == ""
 
 
@@ -51,9 +51,12 @@ def test_a_link_without_inertial_has_no_mass():
 def test_a_repair_keeps_the_pitch_moment(izz, is_slight):
     part = link("extra", 1.0, (0, 0, 0.3))
     valid, *_ = imported(with_part(part))
-    chain, notes, alarms = imported(with_part(edited(part, 'izz="0.02"', f'izz="{izz}"')))
+    chain, notes, warning_text = imported(with_part(edited(part, 'izz="0.02"', f'izz="{izz}"')))
     assert chain.links[2].inertia_kg_m2 == pytest.approx(valid.links[2].inertia_kg_m2)
-    assert ("extra (triangle" in notes, "extra (triangle" in alarms) == (is_slight, not is_slight)
+    assert ("extra (triangle" in notes, "extra (triangle" in warning_text) == (
+        is_slight,
+        not is_slight,
+    )
 
 
 @pytest.mark.parametrize(
@@ -72,7 +75,7 @@ def test_a_repair_keeps_the_pitch_moment(izz, is_slight):
     ],
     ids=lambda value: value[:12],
 )
-def test_a_simplification_is_named(text, note):
+def test_a_simplification_is_reported(text, note):
     chain, notes, _ = imported(text)
     assert masses(chain) == MASSES_KG
     assert re.search(note, notes)
@@ -99,9 +102,9 @@ def test_a_simplification_is_named(text, note):
     ids=lambda value: value[:12],
 )
 def test_a_likely_change_of_results_is_a_warning(text, warning):
-    chain, _, alarms = imported(text)
+    chain, _, warning_text = imported(text)
     assert masses(chain) == MASSES_KG
-    assert re.search(warning, alarms)
+    assert re.search(warning, warning_text)
 
 
 def test_legs_without_ankles_are_a_warning():
@@ -117,13 +120,15 @@ def test_legs_without_ankles_are_a_warning():
     ids=["mjcf", "urdf"],
 )
 def test_a_joint_without_a_motor_gets_no_torque(text):
-    chain, _, alarms = imported(text)
-    assert [one.torque_limit_nm for one in chain.links] == pytest.approx([0, 200, 200], abs=1e-5)
-    assert re.search("without a motor.*ankle_b, ankle_a", alarms)
+    chain, _, warning_text = imported(text)
+    assert [segment.torque_limit_nm for segment in chain.links] == pytest.approx(
+        [0, 200, 200], abs=1e-5
+    )
+    assert re.search("without a motor.*ankle_b, ankle_a", warning_text)
 
 
 @pytest.mark.parametrize("limits", ["-10 10", "-90 90", "0 0", "-inf inf"])
-def test_wide_or_equal_limits_are_no_stops(limits, tmp_path, monkeypatch, capfd):
+def test_wide_or_equal_limits_give_no_end_stops(limits, tmp_path, monkeypatch, capfd):
     monkeypatch.chdir(tmp_path)
     new = 'lower="{}" upper="{}"'.format(*limits.split())
     chain, notes, _ = imported(edited(urdf(), 'lower="-0.1" upper="2.0"', new))
@@ -137,13 +142,13 @@ def test_a_mesh_gives_its_mass_or_a_warning(tmp_path):
     text = edited(mjcf(), "<worldbody>", '<asset><mesh file="cube.obj"/></asset><worldbody>')
     cube = '<body name="cube"><geom type="mesh" mesh="cube"/></body>'
     text = edited(text, "<freejoint/>", "<freejoint/>" + cube)
-    chain, _, alarms = imported(text, folder=tmp_path)
+    chain, _, warning_text = imported(text, folder=tmp_path)
     assert masses(chain) == MASSES_KG
-    assert "cube (cube.obj)" in alarms
+    assert "cube (cube.obj)" in warning_text
     (tmp_path / "cube.obj").write_text(CUBE)
-    chain, _, alarms = imported(text, folder=tmp_path)
+    chain, _, warning_text = imported(text, folder=tmp_path)
     assert masses(chain) == [5.0, 9.0, 27.0]
-    assert not alarms
+    assert not warning_text
 
 
 @pytest.mark.parametrize("mass", ["-20", "nan", "20,5", ""])
@@ -161,9 +166,9 @@ def test_an_unattached_link_is_a_warning():
     assert re.search("not attached.*battery", imported(text)[2])
 
 
-def test_a_negative_effort_is_no_limit():
+def test_a_negative_effort_means_no_torque_limit():
     chain, *_ = imported(edited(urdf(), 'upper="0.6" effort="100"', 'upper="0.6" effort="-1"'))
-    assert [one.torque_limit_nm for one in chain.links] == [None, 200.0, 200.0]
+    assert [segment.torque_limit_nm for segment in chain.links] == [None, 200.0, 200.0]
 
 
 @pytest.mark.parametrize(

@@ -18,9 +18,9 @@ from tests.decmesh.bodies.robot_import.test_fidelity import KNEE_LIMIT, edited
 KNEE = 'axis="0.0 1.0 0.0" range="-0.1 2.0"'
 
 
-def with_knees(one, other):
+def with_knees(first, second):
     before, between, after = mjcf().split(KNEE)
-    return before + one + between + other + after
+    return before + first + between + second + after
 
 
 def knee(text):
@@ -36,15 +36,15 @@ def knee(text):
     ],
 )
 def test_a_spring_at_rest_at_full_flexion_stays_there(spelling):
-    link = knee(with_knees(*[f'{spelling} stiffness="7"'] * 2))
-    assert link.stops_rad == pytest.approx((-2.0, 0.1))
-    assert link.passive == pytest.approx(Passive(14.0, -2.0))
+    segment = knee(with_knees(*[f'{spelling} stiffness="7"'] * 2))
+    assert segment.stops_rad == pytest.approx((-2.0, 0.1))
+    assert segment.passive == pytest.approx(Passive(14.0, -2.0))
 
 
 def test_unequal_legs_act_in_parallel():
-    one = f'{KNEE} stiffness="3" springref="0.4" damping="1" frictionloss="0.5"'
-    link = knee(with_knees(one, f'{KNEE} stiffness="1" damping="2"'))
-    assert link.passive == pytest.approx(Passive(4.0, -0.3, 3.0, 0.5))
+    first = f'{KNEE} stiffness="3" springref="0.4" damping="1" frictionloss="0.5"'
+    segment = knee(with_knees(first, f'{KNEE} stiffness="1" damping="2"'))
+    assert segment.passive == pytest.approx(Passive(4.0, -0.3, 3.0, 0.5))
 
 
 def test_disabled_elements_are_not_imported():
@@ -53,7 +53,7 @@ def test_disabled_elements_are_not_imported():
     assert knee(edited(text, "<worldbody>", flags + "<worldbody>")).passive == Passive()
 
 
-def test_a_negative_damper_is_named_and_left_out():
+def test_a_negative_damper_is_reported_and_ignored():
     model = read(with_knees(f'{KNEE} damping="-1"', KNEE))
     chain, _ = guessed(model)
     assert chain.links[1].passive == Passive()
@@ -80,7 +80,7 @@ def test_the_reference_leans_against_a_spring_that_pulls_towards_the_heel(spring
     assert board["reference_deg"] == (pytest.approx(0.7, abs=0.2) if leans else 0.0)
 
 
-def test_the_scenario_holds_the_sums_and_enough_substeps(tmp_path):
+def test_scenario_has_summed_coefficients_and_enough_substeps(tmp_path):
     text = edited(urdf(), KNEE_LIMIT, KNEE_LIMIT + '<dynamics damping="300" friction="1.5"/>')
     written = converted(read(text), "biped.urdf").text
     tables = [board.get("passive") for board in tomllib.loads(written)["board"]]

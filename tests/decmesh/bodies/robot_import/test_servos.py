@@ -22,7 +22,7 @@ LONG_SPINE = [(0.3, 0.17), (0.3, 0.17), (0.6, 0.1), (0.4, 0.13), (1, 0.1), (0.2,
 
 
 def mjcf(segments, stops_deg=None, limits_nm=None, top_forward_m=0.0):
-    """A column of rods on a fixed foot, with joints j0, j1, ..."""
+    """Return a column of rods on a fixed foot, with joints j0, j1 and so on."""
     bodies, motors, below_m = "", "", 0.05
     for i, (mass_kg, length_m) in enumerate(segments):
         stops = (stops_deg or {}).get(i, "-90 90")
@@ -49,8 +49,8 @@ def loaded(robot, folder):
     return load(str(path))
 
 
-def assert_stands_within_limits(found):
-    verdict = verdict_on(found, 1.5)
+def assert_stands_within_limits(resolved):
+    verdict = verdict_on(resolved, 1.5)
     assert (verdict.problems, verdict.stable_with_elections) == ((), True)
     assert not [note for note in verdict.notes if "reached" in note]
 
@@ -58,20 +58,20 @@ def assert_stands_within_limits(found):
 @pytest.mark.parametrize(("segments", "delay_ms"), [(TALL, 10), (LIGHT_LEGS, 4), (LONG_SPINE, 4)])
 def test_the_delay_suits_the_body(segments, delay_ms, tmp_path):
     robot = standing(chain(segments))
-    found = loaded(robot, tmp_path)
+    resolved = loaded(robot, tmp_path)
     assert robot.delay_ms == delay_ms
-    for board in found.boards:
-        assert board.lumped_delay_ticks * found.run.tick_s == pytest.approx(delay_ms / 1e3)
-    loop = ClosedLoop(found)
+    for board in resolved.boards:
+        assert board.lumped_delay_ticks * resolved.run.tick_s == pytest.approx(delay_ms / 1e3)
+    loop = ClosedLoop(resolved)
     assert growth_at_margin_per_s(loop, loop.tuning) < 0.0
-    assert_stands_within_limits(found)
+    assert_stands_within_limits(resolved)
 
 
 @pytest.mark.parametrize(("delay_ms", "tick_ms"), [(3, 1), (2.5, 0.5), (1, 0.5), (0.3, 0.1)])
-def test_a_given_delay_is_kept_and_gets_a_tick(delay_ms, tick_ms, tmp_path):
-    found = loaded(standing(chain(LIGHT_LEGS), delay_ms), tmp_path)
-    assert found.run.tick_s == pytest.approx(tick_ms / 1e3)
-    assert {board.lumped_delay_ticks for board in found.boards} == {round(delay_ms / tick_ms)}
+def test_a_given_delay_is_kept_and_gets_a_matching_tick(delay_ms, tick_ms, tmp_path):
+    resolved = loaded(standing(chain(LIGHT_LEGS), delay_ms), tmp_path)
+    assert resolved.run.tick_s == pytest.approx(tick_ms / 1e3)
+    assert {board.lumped_delay_ticks for board in resolved.boards} == {round(delay_ms / tick_ms)}
 
 
 @pytest.mark.parametrize("delay_ms", [0, 0.1, 3.14, 1e6])
@@ -100,31 +100,31 @@ def test_stops_are_kept_and_the_posture_is_clear_of_them(knee_deg, tmp_path):
 
 
 def test_the_verdict_names_a_joint_that_reaches_its_stop(tmp_path):
-    found = loaded(standing(chain(TALL, stops_deg={1: "-2 0"})), tmp_path)
-    assert any("end stop" in note and "j1" in note for note in verdict_on(found, 1.0).notes)
+    resolved = loaded(standing(chain(TALL, stops_deg={1: "-2 0"})), tmp_path)
+    assert any("end stop" in note and "j1" in note for note in verdict_on(resolved, 1.0).notes)
 
 
 def test_a_weak_ankle_starts_from_a_smaller_lean(tmp_path):
     assert_stands_within_limits(loaded(standing(chain(TALL, limits_nm={0: 12})), tmp_path))
 
 
-def test_a_motor_that_cannot_hold_the_posture_is_named(tmp_path):
+def test_a_motor_that_cannot_hold_the_posture_is_reported(tmp_path):
     robot = standing(chain(TALL, limits_nm={2: 5}, top_forward_m=0.1))
     assert all(fact in robot.notes[-1] for fact in ("j2", "5 N m", "torque_limit_nm"))
     verdict = verdict_on(loaded(robot, tmp_path), 1.5)
     assert any("torque limit" in note and "j2" in note for note in verdict.notes)
 
 
-def test_stops_that_prevent_balance_are_named():
+def test_stops_that_prevent_balance_are_reported():
     body = chain(TALL, stops_deg={0: "20 40", 1: "0 40", 2: "0 40"})
     assert "ahead of j0" in list(simplifications(body))[-1]
 
 
-def test_the_command_writes_a_robot_that_falls_and_names_a_working_delay(tmp_path):
+def test_command_writes_a_falling_robot_and_suggests_a_working_delay(tmp_path):
     source, result = tmp_path / "column.xml", tmp_path / "robot.toml"
     source.write_text(mjcf(LIGHT_LEGS), encoding="utf-8")
     options = ["--out", str(result), "--joints", "j0,j1,j2", "--delay", "20ms", "--json"]
     facts = json.loads(CliRunner().invoke(app, ["import", str(source), *options]).stdout)
     assert not facts["stands"]
-    assert any("--delay 4ms" in remark for remark in facts["remarks"])
+    assert any("--delay 4ms" in note for note in facts["remarks"])
     assert {board.lumped_delay_ticks for board in load(str(result)).boards} == {20}

@@ -38,7 +38,7 @@ PLAUSIBLE = (sole_for_height(1.0).ahead_m, sole_for_height(1.0).behind_m)
         ("", "x", PLAUSIBLE),
     ],
 )
-def test_the_sole_is_what_touches_the_ground(shapes, forward, expected_m):
+def test_sole_is_derived_from_the_lowest_contact_points(shapes, forward, expected_m):
     axis = "1 0 0" if forward == "y" else "0 1 0"
     robot = standing(guessed(read(PENDULUM.format(shapes=shapes, axis=axis), forward))[0])
     foot = tomllib.loads(scenario(robot, "pendulum.xml", []))["board"][0]["foot"]
@@ -47,7 +47,7 @@ def test_the_sole_is_what_touches_the_ground(shapes, forward, expected_m):
 
 
 @pytest.mark.parametrize("toes_down_deg", [-20, 10, 45])
-def test_a_pitched_foot_is_laid_flat_and_takes_its_stops_along(toes_down_deg):
+def test_a_pitched_foot_is_laid_flat_and_its_stops_are_shifted(toes_down_deg):
     shapes = f'<frame euler="0 {toes_down_deg} 0">{BOX}</frame>'
     text = PENDULUM.format(shapes=shapes, axis='0 1 0" range="-60 70')
     robot = standing(guessed(read(text, "x"))[0])

@@ -20,7 +20,7 @@ def mass_kg(text, **options):
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be", "cp1252"])
-def test_a_file_as_editors_save_it(encoding, tmp_path):
+def test_common_encodings_and_xml_deviations_are_accepted(encoding, tmp_path):
     head = f'\n<?xml version="1.0" encoding="{encoding}"?><!-- a -- b <include file="x"/> -->'
     text = head + urdf().replace("trunk", "Körper").replace("<robot ", NAMESPACE)
     (tmp_path / "a.urdf").write_text(text, encoding=encoding, newline="\r\n")
@@ -59,7 +59,7 @@ def test_an_attached_model_is_read(tmp_path):
         ("<mujoco>\n<!--\n-->\n<a></mujoco>", "part.xml: line 4"),
     ],
 )
-def test_a_bad_include_is_named(content, problem, tmp_path):
+def test_an_invalid_include_is_reported_by_name(content, problem, tmp_path):
     if content:
         (tmp_path / "part.xml").write_text(content)
     with pytest.raises(RobotError, match=problem):
@@ -67,7 +67,7 @@ def test_a_bad_include_is_named(content, problem, tmp_path):
 
 
 @pytest.mark.parametrize(("old", "new"), [("</robot>", "<xacro:a/></robot>"), ("20.0", "${m}")])
-def test_xacro_is_not_expanded_unasked(old, new):
+def test_xacro_is_not_expanded_without_the_option(old, new):
     with pytest.raises(RobotError, match="--xacro"):
         read(urdf().replace(old, new))
 

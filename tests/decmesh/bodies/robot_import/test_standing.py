@@ -1,4 +1,4 @@
-"""Robots of others stand here, with gains that follow from their bodies."""
+"""Third-party robots stand after import, with gains derived from their bodies."""
 
 from math import degrees
 from pathlib import Path
@@ -29,30 +29,30 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize("name", [HOPPER, WALKER, HUMANOID, JVRC])
-def test_it_stands_up(name: str, tmp_path: Path) -> None:
+def test_imported_robot_stands_up(name: str, tmp_path: Path) -> None:
     chain, _ = guessed(read(text_of(name)))
     path = tmp_path / "robot.toml"
     path.write_text(scenario(standing(chain), name, []), encoding="utf-8")
     # The humanoid's hip spring is preloaded by 8 N m, which the integral must first take up.
-    found = load(str(path), ["run.duration_s=25"] if name == HUMANOID else [])
-    assert {board.servo.heard for board in found.boards} == {"gains"}
-    run = simulated(found)
+    resolved = load(str(path), ["run.duration_s=25"] if name == HUMANOID else [])
+    assert {board.servo.heard for board in resolved.boards} == {"gains"}
+    run = simulated(resolved)
     assert run.ending == COMPLETE
-    for board, controlled_rad in zip(found.boards, run.controlled_rad[-1], strict=True):
+    for board, controlled_rad in zip(resolved.boards, run.controlled_rad[-1], strict=True):
         assert abs(degrees(controlled_rad - board.reference_rad)) < 0.5
 
 
 def test_the_command_writes_a_scenario(tmp_path: Path) -> None:
-    words = ["import", str(path_of(HOPPER)), "--out", str(tmp_path / "robot.toml")]
-    done = CliRunner().invoke(app, words)
-    assert done.exit_code == ExitCode.OK, done.output
-    assert "rootx, rootz, rooty" in done.output
-    assert f"decmesh run {tmp_path}" in done.output
+    argv = ["import", str(path_of(HOPPER)), "--out", str(tmp_path / "robot.toml")]
+    result = CliRunner().invoke(app, argv)
+    assert result.exit_code == ExitCode.OK, result.output
+    assert "rootx, rootz, rooty" in result.output
+    assert f"decmesh run {tmp_path}" in result.output
     assert load(str(tmp_path / "robot.toml")).joints == ["foot_joint", "leg_joint", "thigh_joint"]
 
 
 @pytest.mark.parametrize("name", ["bad.xml", "missing.urdf"])
-def test_a_file_that_is_no_robot_is_bad_input(name: str, tmp_path: Path) -> None:
+def test_invalid_or_missing_robot_file_is_bad_input(name: str, tmp_path: Path) -> None:
     (tmp_path / "bad.xml").write_text("<mujoco>\n<worldbody>", encoding="utf-8")
     with pytest.raises(FailedError) as failed:
         import_robot(tmp_path / name)
