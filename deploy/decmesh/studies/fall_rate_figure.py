@@ -12,13 +12,19 @@ TITLE = "Fall rate, 95 % CI"
 
 
 def draw_fall_rates(
-    axes: Axes, rates: Iterable[tuple[float, FallRate | None]], **look: Any
+    axes: Axes, rates: Iterable[tuple[float, FallRate | None]], **line_style: Any
 ) -> None:
     """Draw a line through fall rates at their x positions, with their intervals as bars."""
-    known = [(x, one) for x, one in rates if one is not None]
-    for x, one in known:
-        axes.plot((x, x), (one.low, one.high), color=look["color"], linewidth=0.8, marker="_")
-    axes.plot([x for x, _ in known], [one.rate for _, one in known], **look)
+    points = [(x, estimate) for x, estimate in rates if estimate is not None]
+    for x, estimate in points:
+        axes.plot(
+            (x, x),
+            (estimate.low, estimate.high),
+            color=line_style["color"],
+            linewidth=0.8,
+            marker="_",
+        )
+    axes.plot([x for x, _ in points], [estimate.rate for _, estimate in points], **line_style)
     axes.set_ylim(-0.05, 1.05)
     axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
 

@@ -10,8 +10,8 @@ from decmesh.plots.figures import encoded
 
 def save_figure(figure: Figure, stem: Path) -> list[Path]:
     """Write `stem.svg` and `stem.png` atomically and return their paths. Raises OSError."""
-    paths = {ending: stem.with_name(f"{stem.name}.{ending}") for ending in ("svg", "png")}
-    for ending, path in paths.items():
+    paths = {extension: stem.with_name(f"{stem.name}.{extension}") for extension in ("svg", "png")}
+    for extension, path in paths.items():
         with atomic_file(path) as file:
-            file.write(encoded(figure, ending))
+            file.write(encoded(figure, extension))
     return list(paths.values())

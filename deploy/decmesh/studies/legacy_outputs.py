@@ -97,9 +97,9 @@ def _select(row: Row, *keys: str) -> Row:
     return {key: row[key] for key in keys}
 
 
-def _epochs(row: Row, share: str) -> int:
-    """Convert a share of the epochs back to their count."""
-    return round(float(row[share] * row["epochs"])) if row["epochs"] else 0
+def _epochs(row: Row, measure: str) -> int:
+    """Convert a fraction of the epochs back to their count."""
+    return round(float(row[measure] * row["epochs"])) if row["epochs"] else 0
 
 
 def _mean_min_max(runs: Sequence[Row], key: str) -> tuple[float, float, float] | None:

@@ -1,11 +1,11 @@
-"""The loss study: what random loss on every link does to agreement and to balance.
+"""The loss study: the effect of random frame loss on every link on agreement and balance.
 
-It is a study like any other (`decmesh.studies.study`), of the paper's experiment over the loss
-and the number R of consensus rounds, with a table and a figure of its own.
+This is an ordinary study (`decmesh.studies.study`) with its own table and figure. It runs the
+paper's experiment over the loss and the number R of consensus rounds.
 
-Balance has two figures. `standing_deg` is how far from upright the body is once it has risen; it
-says whether the robot still does its work. `astray_deg` is how far the motion is from the one
-without loss; it says whether loss is felt at all.
+Balance has two measures. `standing_deg` is the deviation from upright after the body has risen, and
+shows whether the robot still does its task. `astray_deg` is the deviation from the loss-free
+motion, and shows whether the loss has any effect at all.
 """
 
 from collections.abc import Iterable, Sequence
@@ -20,7 +20,7 @@ LOSS, ROUNDS = "link.loss", "election.rounds"
 LOSSES = ("0", "0.05", "0.1", "0.2", "0.3", "0.4", "0.5")
 NUMBERS_OF_ROUNDS = ("2", "3", "5", "8")
 SETTLING = "TS_settling_band_s"
-"""Of the top board's variable."""
+"""The settling time of the top board's controlled variable."""
 MEASURED = (
     "several_enabled",
     "agreed",
@@ -36,10 +36,10 @@ MEASURED = (
 def points(
     losses: Sequence[str] = LOSSES, rounds: Sequence[str] = NUMBERS_OF_ROUNDS
 ) -> list[Point]:
-    """Each loss with each R."""
-    return [{LOSS: loss, ROUNDS: each} for loss, each in product(losses, rounds)]
+    """Return every combination of loss and R."""
+    return [{LOSS: loss, ROUNDS: count} for loss, count in product(losses, rounds)]
 
 
 def summed_up(rows: Iterable[Row]) -> list[StudyGroup]:
-    """All seeds of each loss and R together."""
+    """Summarise the seeds of each combination of loss and R."""
     return grouped(rows, (LOSS, ROUNDS), MEASURED)

@@ -1,8 +1,7 @@
-"""The figure of the loss study: (A) agreement and (B) balance over the loss of frames.
+"""The figure of the loss study: (A) agreement and (B) balance over the frame loss.
 
-If a run fell, a third panel (C) shows the fall rate.
-
-Rule: as in `decmesh.plots.figures`, the same results give the same file, byte for byte.
+If a run fell, a third panel (C) shows the fall rate. As in `decmesh.plots.figures`, the same
+results give a byte-identical file.
 """
 
 from collections.abc import Mapping, Sequence
@@ -35,11 +34,11 @@ CLOSED_FORMS = (
 STANDING = f"filled: from upright, after {STANDING_FROM_S:g} s"
 ASTRAY = "hollow: from the loss-free run"
 ASIDE = 0.004
-"""Lines are moved apart by so much loss, where they would hide each other's ranges."""
+"""Horizontal offset between lines, in units of loss, so that their bars do not overlap."""
 
 
 def loss_figure(groups: Sequence[StudyGroup], stem: Path) -> list[Path]:
-    """Draw all panels; return the files written. Raises OSError."""
+    """Draw all panels and return the files written. Raises OSError."""
     with style.context(["default", STYLE]):
         falls = any(group.fell for group in groups)
         figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN * (2 if falls else 1)), dpi=DOTS_PER_INCH)
@@ -66,9 +65,9 @@ def draw_agreement(axes: Axes, groups: Sequence[StudyGroup]) -> None:
         rate = several_enabled(loss, ends=ends)
         axes.plot(loss, rate, label=label, color=INK, linewidth=0.7, linestyle=dashes, zorder=1)
     for order, (rounds, line) in enumerate(_lines(groups)):
-        found = _spreads(line, "several_enabled")
-        means = [spread.mean for spread in found.values()]
-        axes.plot(list(found), means, label=f"R = {rounds}", **_look(order))
+        spreads = _spreads(line, "several_enabled")
+        means = [spread.mean for spread in spreads.values()]
+        axes.plot(list(spreads), means, label=f"R = {rounds}", **_look(order))
         _mark(axes, line, "several_enabled", 0.0, order)
     axes.set(ylabel="Elections with several winners", ylim=(-0.02, 0.82))
     axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
@@ -77,16 +76,16 @@ def draw_agreement(axes: Axes, groups: Sequence[StudyGroup]) -> None:
 
 
 def draw_balance(axes: Axes, groups: Sequence[StudyGroup]) -> None:
-    """Draw how far from upright the body stands, and how far its motion is astray (B)."""
+    """Draw the deviation from upright and from the loss-free motion (B)."""
     lines, top = _lines(groups), 0.1
     for order, (_rounds, line) in enumerate(lines):
-        aside = ASIDE * (order - (len(lines) - 1) / 2)
+        offset = ASIDE * (order - (len(lines) - 1) / 2)
         for name, hollow in (("standing_deg", False), ("astray_deg", True)):
             spreads = _spreads(line, name)
-            _draw_spreads(axes, spreads, aside, order, hollow=hollow)
-            _mark(axes, line, name, aside, order)
+            _draw_spreads(axes, spreads, offset, order, hollow=hollow)
+            _mark(axes, line, name, offset, order)
             top = max([top, *(spread.most for spread in spreads.values())])
-        fallen = [one.values[LOSS] + aside for one in line if one.complete < one.runs]
+        fallen = [group.values[LOSS] + offset for group in line if group.complete < group.runs]
         axes.plot(fallen, [0.0] * len(fallen), "x", color=_look(order)["color"], markersize=6.0)
     axes.set(ylabel="Largest segment deviation, RMS (°)", ylim=(-0.02 * top, 1.25 * top))
     for text, height in ((STANDING, 1.14), (ASTRAY, 0.8)):
@@ -98,44 +97,47 @@ def draw_falls(axes: Axes, groups: Sequence[StudyGroup]) -> None:
     """Draw the fall rate, one line per R (C)."""
     lines = _lines(groups)
     for order, (_rounds, line) in enumerate(lines):
-        aside = ASIDE * (order - (len(lines) - 1) / 2)
-        rates = [(group.values[LOSS] + aside, group.fall_rate) for group in line]
+        offset = ASIDE * (order - (len(lines) - 1) / 2)
+        rates = [(group.values[LOSS] + offset, group.fall_rate) for group in line]
         draw_fall_rates(axes, rates, **_look(order))
     axes.set_title(rf"$\bf{{C}}$  {TITLE}", loc="left", parse_math=True)
 
 
-def _mark(axes: Axes, line: Sequence[StudyGroup], name: str, aside: float, order: int) -> None:
+def _mark(axes: Axes, line: Sequence[StudyGroup], name: str, offset: float, order: int) -> None:
     """Mark the means that leave runs out or include a fall."""
     for group in line:
         if (spread := group.spreads[name]) is not None:
-            x = group.values[LOSS] + aside
+            x = group.values[LOSS] + offset
             mark_point(axes, x, spread.mean, marks(group, name), _look(order)["color"])
 
 
 def _draw_spreads(
-    axes: Axes, spreads: Mapping[float, MeasureSpread], aside: float, order: int, *, hollow: bool
+    axes: Axes, spreads: Mapping[float, MeasureSpread], offset: float, order: int, *, hollow: bool
 ) -> None:
-    """Draw a line through the means, and from the least to the most of each."""
-    look = _look(order, hollow=hollow)
-    places = [loss + aside for loss in spreads]
-    for x, spread in zip(places, spreads.values(), strict=True):
-        axes.plot((x, x), (spread.least, spread.most), color=look["color"], linewidth=0.8)
-    axes.plot(places, [spread.mean for spread in spreads.values()], **look)
+    """Draw a line through the means, with a bar from each minimum to its maximum."""
+    line_style = _look(order, hollow=hollow)
+    xs = [loss + offset for loss in spreads]
+    for x, spread in zip(xs, spreads.values(), strict=True):
+        axes.plot((x, x), (spread.least, spread.most), color=line_style["color"], linewidth=0.8)
+    axes.plot(xs, [spread.mean for spread in spreads.values()], **line_style)
 
 
 def _spreads(line: Sequence[StudyGroup], name: str) -> dict[float, MeasureSpread]:
-    """A measure over the loss, where it is known."""
-    found = {group.values[LOSS]: group.spreads[name] for group in line}
-    return {loss: spread for loss, spread in found.items() if spread is not None}
+    """Return the statistics of a measure by loss, where the measure is defined."""
+    by_loss = {group.values[LOSS]: group.spreads[name] for group in line}
+    return {loss: spread for loss, spread in by_loss.items() if spread is not None}
 
 
 def _lines(groups: Sequence[StudyGroup]) -> list[tuple[int, list[StudyGroup]]]:
-    """Groups of each R, by loss."""
-    every = sorted({group.values[ROUNDS] for group in groups})
-    return [(rounds, [one for one in groups if one.values[ROUNDS] == rounds]) for rounds in every]
+    """Return each R with its groups, in ascending order of R."""
+    round_counts = sorted({group.values[ROUNDS] for group in groups})
+    return [
+        (rounds, [group for group in groups if group.values[ROUNDS] == rounds])
+        for rounds in round_counts
+    ]
 
 
 def _look(order: int, *, hollow: bool = False) -> dict[str, Any]:
-    look = series_look(order)
-    face = "white" if hollow else look["color"]
-    return {**look, "markersize": 3.4, "markerfacecolor": face, "markeredgewidth": 0.8}
+    line_style = series_look(order)
+    face = "white" if hollow else line_style["color"]
+    return {**line_style, "markersize": 3.4, "markerfacecolor": face, "markeredgewidth": 0.8}

@@ -1,4 +1,4 @@
-"""A study of loss as a table for a terminal."""
+"""The terminal tables of the loss study."""
 
 from collections.abc import Iterator, Sequence
 
@@ -12,7 +12,7 @@ from decmesh.studies.tables import titled_table
 
 
 def loss_table(groups: Sequence[StudyGroup]) -> Table:
-    """The means for a terminal."""
+    """Tabulate the means of each combination of loss and R."""
     table = Table(
         box=box.SIMPLE_HEAD,
         title="Effect of packet loss on every link",
@@ -69,23 +69,23 @@ _HEADINGS = (
 
 
 def _cells(group: StudyGroup, *, first: bool) -> Iterator[str]:
-    def shown(name: str, kind: str) -> str:
+    def mean_cell(name: str, spec: str) -> str:
         spread = group.spreads[name]
-        return "-" if spread is None else format(spread.mean, kind) + marks(group, name)
+        return "-" if spread is None else format(spread.mean, spec) + marks(group, name)
 
     settled = group.spreads[SETTLING]
     yield f"{group.values[LOSS]:.0%}" if first else ""
     yield str(group.values[ROUNDS])
-    yield shown("several_enabled", ".1%")
-    yield shown("agreed", ".1%")
-    yield shown("standing_deg", ".3f")
-    yield shown("astray_deg", ".3f")
+    yield mean_cell("several_enabled", ".1%")
+    yield mean_cell("agreed", ".1%")
+    yield mean_cell("standing_deg", ".3f")
+    yield mean_cell("astray_deg", ".3f")
     if settled is None or settled.never:
         yield "never"
     else:
         yield f"{settled.most:.2f} s{marks(group, SETTLING)}"
     for name in ("holding", "extrapolating", "reckoning"):
-        yield shown(name, ".1%")
+        yield mean_cell(name, ".1%")
     diverged = group.runs - group.complete - group.fell - group.failed
     others = {"failed": group.failed, "diverged": diverged}
     counts = (f"{count} {ending}" for ending, count in others.items() if count)

@@ -1,4 +1,4 @@
-"""How a run counts in any study: its ending, its error and the kinds of its verdicts."""
+"""The status of a run in any study: its ending, its error and the kinds of its verdicts."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
@@ -19,7 +19,7 @@ class RunStatus(NamedTuple):
 
     ending: str
     verdicts: str | None
-    """Kinds, separated by spaces; None if the run did not start or its journal has none."""
+    """Verdict kinds, separated by spaces; None if the run did not start or its journal has none."""
     failure: str | None = None
     """The error, if the ending is `FAILED`."""
 
@@ -30,10 +30,12 @@ class RunStatus(NamedTuple):
 
 
 def status_of(run: Trajectory) -> RunStatus:
-    """Judge a run. A controller fault fails it, because it did not test the intended robot."""
-    found = verdicts(RunEvidence(run, epochs(run)))
-    kinds = joined_kinds(verdict.kind for verdict in found)
-    faults = [one.message for one in found if one.kind == VerdictKind.CONTROLLER_FAULT]
+    """Return a run's status. A controller fault fails it: it did not test the intended robot."""
+    warnings = verdicts(RunEvidence(run, epochs(run)))
+    kinds = joined_kinds(verdict.kind for verdict in warnings)
+    faults = [
+        verdict.message for verdict in warnings if verdict.kind == VerdictKind.CONTROLLER_FAULT
+    ]
     return RunStatus(FAILED, kinds, faults[0]) if faults else RunStatus(run.ending, kinds)
 
 
@@ -68,7 +70,7 @@ def error_lines(runs: Sequence[RunStatus]) -> Iterator[str]:
 
 
 def verdict_counts(runs: Sequence[RunStatus]) -> Iterator[str]:
-    """Yield lines that count the measured runs with each verdict, and those not judged."""
+    """Yield lines that count the measured runs with each verdict, and those without verdicts."""
     measured = [run for run in runs if run.ending != FAILED]
     if kinds := Counter(kind for run in measured for kind in run.kinds):
         counts = ", ".join(f"{kind} in {count:,}" for kind, count in kinds.items())

@@ -1,4 +1,4 @@
-"""Whether a robot stands: a run without warnings, and no instability with its elections."""
+"""Verify that a robot stands: its run has no warnings, and it is not unstable with elections."""
 
 from collections.abc import Iterator
 from typing import NamedTuple
@@ -38,9 +38,9 @@ def standing(scenario: Scenario, duration_s: float) -> StandingVerdict:
     run = simulate(scenario, duration_s)
     warnings = verdicts(RunEvidence(run, epochs(run)))
     if run.scenario.run.ticks < scenario.run.ticks:  # The scenario's own run reaches more events.
-        warnings = [one for one in warnings if one.kind != VerdictKind.LOST_EVENT]
-    problems = [one.message for one in warnings if one.kind not in NOTED_KINDS]
-    notes = [one.message for one in warnings if one.kind in NOTED_KINDS]
+        warnings = [warning for warning in warnings if warning.kind != VerdictKind.LOST_EVENT]
+    problems = [warning.message for warning in warnings if warning.kind not in NOTED_KINDS]
+    notes = [warning.message for warning in warnings if warning.kind in NOTED_KINDS]
     notes += _limits_reached(run)
     stability = switched_stability(scenario)
     if stability.stable is False:
@@ -61,7 +61,7 @@ def standing(scenario: Scenario, duration_s: float) -> StandingVerdict:
 
 
 def _limits_reached(run: Trajectory) -> Iterator[str]:
-    """Name the joints that reached their torque limit or an end stop."""
+    """Yield notes on the joints that reached their torque limit or an end stop."""
     saturated, stopped = [], []
     for i, board in enumerate(run.scenario.boards):
         if (np.abs(run.asked_nm[:, i]) >= board.servo.torque_limit_nm).any():

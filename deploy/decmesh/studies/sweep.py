@@ -44,22 +44,24 @@ def journal_key(scenario: Scenario, **inputs: object) -> str:
 
 @dataclass(frozen=True, kw_only=True)
 class Experiment(Generic[Case, Result]):
-    """How to run, identify and store one kind of case."""
+    """The functions that run, identify and store one kind of case."""
 
     task: Callable[[Case], Result]
-    """Runs in a worker, so it must be picklable."""
+    """The function that runs a case in a worker. It must be picklable."""
     key: Callable[[Case], str]
-    """Must cover every input that affects the result; see `journal_key`."""
+    """The journal key of a case. It must cover every input of the result; see `journal_key`."""
     encode: Callable[[Result], Entry | None]
-    """Returns None for a result that should be retried on resuming."""
+    """The journal entry of a result, or None if the case should be retried on resuming."""
     decode: Callable[[Case, Entry], Result]
-    """Raises KeyError, TypeError or ValueError for an unusable entry; the case then runs again."""
+    """The inverse of `encode`. If it raises KeyError, TypeError or ValueError, the case runs again.
+    """
     lost: Callable[[Case, LostWorkError], Result] = insist
-    """Supplies the result of a case that kills its workers. By default the sweep fails."""
+    """The result of a case that kills its workers. By default, the sweep fails."""
     scenario: Callable[[Case], Scenario] | None = None
-    """Required if a case can have custom code. Must be picklable."""
+    """The scenario of a case. It is required if a case can have custom code, and must be picklable.
+    """
     custom_folder: Callable[[Case], Path | None] | None = None
-    """Replaces `scenario` for cases that have none: the folder of a case's custom code."""
+    """The folder of a case's custom code. It replaces `scenario` for cases that have none."""
 
     @property
     def folder_of(self) -> Callable[[Case], Path | None]:
@@ -79,9 +81,9 @@ def _scenario_folder(scenario: Callable[[Case], Scenario] | None, case: Case) ->
 def _run_case(
     task: Callable[[Case], Result],
     folder_of: Callable[[Case], Path | None],
-    piece: tuple[int, Case],
+    numbered_case: tuple[int, Case],
 ) -> Done[Result]:
-    number, case = piece
+    number, case = numbered_case
     folder = folder_of(case)
     if folder is None:
         return number, task(case), None
@@ -91,21 +93,21 @@ def _run_case(
 
 
 class Sweep(Generic[Case, Result]):
-    """Runs the cases of one experiment."""
+    """A runner for the cases of one experiment."""
 
     def __init__(
         self,
         experiment: Experiment[Case, Result],
         journal: Journal,
-        crew: WorkerPool[tuple[int, Case], Done[Result]],
+        pool: WorkerPool[tuple[int, Case], Done[Result]],
         on_change: Callable[[str], object] = lambda _name: None,
     ) -> None:
-        """`on_change` receives, once each, the changed inputs that invalidate stored results."""
+        """Prepare a sweep. `on_change` is called once per changed input of stored results."""
         self.complete = False
         """Whether the last `run` finished without being interrupted."""
         self._experiment = experiment
         self._journal = journal
-        self._crew = crew
+        self._crew = pool
         self._on_change = on_change
         self._changed: set[str] = set()
 
@@ -143,17 +145,17 @@ class Sweep(Generic[Case, Result]):
             results[number] = result
             on_result(case, result)
 
-        def lost(piece: tuple[int, Case], error: LostWorkError) -> Done[Result]:
-            number, case = piece
+        def lost(numbered_case: tuple[int, Case], error: LostWorkError) -> Done[Result]:
+            number, case = numbered_case
             return number, self._experiment.lost(case, error), None
 
         _, self.complete = self._crew.do(pending(), finish, lost)
         return [results[number] for number in sorted(results)]
 
     def _stored(self, case: Case, key: str) -> Result | None:
-        if (found := self._journal.find(key)) is None:
+        if (stored := self._journal.find(key)) is None:
             return None
-        entry = dict(found)
+        entry = dict(stored)
         inputs = entry.pop(INPUTS, None)
         try:
             return self._experiment.decode(case, entry) if self._current(case, inputs) else None
@@ -161,7 +163,7 @@ class Sweep(Generic[Case, Result]):
             return None
 
     def _current(self, case: Case, inputs: object) -> bool:
-        """Whether the stored inputs of a case's custom code are known and unchanged."""
+        """Return whether the stored inputs of a case's custom code are known and unchanged."""
         folder = self._experiment.folder_of(case)
         if folder is None:
             return True

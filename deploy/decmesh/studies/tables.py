@@ -1,11 +1,11 @@
-"""The look of tables that experiments print: at most 80 columns of a terminal, without a frame."""
+"""The style of the experiments' terminal tables: no frame, and at most 80 columns."""
 
 from rich import box
 from rich.table import Table
 
 
 def titled_table(title: str) -> Table:
-    """Make an empty table with a title; columns are the caller's."""
+    """Return an empty table with a title. The caller adds the columns."""
     return Table(
         box=box.SIMPLE_HEAD,
         title=title,

@@ -70,9 +70,9 @@ def tuned(
             result = evaluate(scenario_with(source, gains, values))
         except ScenarioError:  # For example, gains that are too stiff for `run.substeps`.
             result = Evaluation(INVALID, RESOLVE_WORK)
-        share = min(1.0, (search.work + result.work) / budget)
+        fraction = min(1.0, (search.work + result.work) / budget)
         costs = [*search.costs.values(), result.cost]
-        on_progress(Progress(share, len(costs), min(costs)))
+        on_progress(Progress(fraction, len(costs), min(costs)))
         return result
 
     search = Search(gains, evaluated, budget)

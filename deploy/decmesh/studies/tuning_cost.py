@@ -33,7 +33,7 @@ from protocol.robot.sole import plausible_sole
 FELL, UNSTABLE, INVALID = 1e4, 3e4, 1e5
 RATE_S = 0.25
 SOLE_SHARE = 0.8
-"""Using more than this share of the sole is penalised, which leaves room for disturbances."""
+"""Using more than this fraction of the sole is penalised, to leave a margin for disturbances."""
 PENALTY = 20.0
 """Relative cost of using one more whole sole, of a missing gain margin, or of a lost posture."""
 TRIAL_S, AFTER_EVENT_S, TRIAL_MAX_S = 6.0, 4.0, 30.0
@@ -49,7 +49,7 @@ class Evaluation(NamedTuple):
 
     cost: float
     work: int
-    """Estimated rather than timed, so that a search does not depend on the machine's speed."""
+    """The work is estimated, not timed, so that a search does not depend on the machine's speed."""
 
 
 def evaluate(scenario: Scenario) -> Evaluation:
@@ -88,7 +88,7 @@ def simulate(scenario: Scenario, duration_s: float) -> Trajectory:
 def tick_work(scenario: Scenario) -> int:
     """Estimate the work of one tick."""
     configs = [board_config(scenario, joint) for joint in scenario.joints]
-    in_python = sum(bool(extra_features(one)) or len(one.standing) > 1 for one in configs)
+    in_python = sum(bool(extra_features(config)) or len(config.standing) > 1 for config in configs)
     steps = (scenario.run.substeps + 3) // 4
     return steps * len(configs) + (PYTHON_WORK - 1) * in_python
 
@@ -125,7 +125,7 @@ def _deviation_deg(run: Trajectory) -> float:
 
 
 def _sole_share(run: Trajectory) -> float:
-    """Return the largest share of the sole that the ankle torque needs under the static weight."""
+    """Return the largest fraction of the sole that the ankle torque needs at the static weight."""
     boards = run.scenario.boards
     sole = boards[0].foot or plausible_sole(boards)
     weight_n = GRAVITY_M_S2 * sum(board.link.mass_kg for board in boards)

@@ -19,7 +19,7 @@ IMPROVEMENT_MIN = 0.02
 
 
 class Search:
-    """Minimises a cost over the values of some gains."""
+    """A search that minimises a cost over the values of some gains."""
 
     def __init__(
         self, gains: Sequence[Gain], evaluate: Callable[[Values], Evaluation], budget: int

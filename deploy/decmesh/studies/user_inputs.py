@@ -42,7 +42,9 @@ def custom_folder(scenario: Scenario) -> Path | None:
 
 def changed(inputs: Inputs, folder: Path) -> list[str]:
     """Return the names of the inputs that no longer have their fingerprint."""
-    return [name for name, known in inputs.items() if _fingerprint(name, folder) != known]
+    return [
+        name for name, fingerprint in inputs.items() if _fingerprint(name, folder) != fingerprint
+    ]
 
 
 @contextmanager
@@ -61,12 +63,14 @@ def observed(folder: Path) -> Iterator[Inputs]:
     finally:
         observer.active = False
     observer.add_modules(sys.modules.keys() - loaded_before)
-    inputs |= {os.path.relpath(path, folder): known for path, known in observer.files.items()}
+    inputs |= {
+        os.path.relpath(path, folder): fingerprint for path, fingerprint in observer.files.items()
+    }
     inputs |= {LIBRARY + name: _version(name) for name in sorted(observer.libraries)}
 
 
 class _Observer:
-    """Collects the user's files that this process reads while `active` is set."""
+    """An audit hook that collects the user's files read by this process while `active` is set."""
 
     def __init__(self) -> None:
         self.active = False
@@ -89,7 +93,7 @@ class _Observer:
 
     def unload_if_changed(self) -> None:
         """Make a long-lived worker, as on a cluster, import edited modules again."""
-        if any(_file_fingerprint(path) != known for path, known in self.files.items()):
+        if any(_file_fingerprint(path) != fingerprint for path, fingerprint in self.files.items()):
             for name in self._modules:
                 sys.modules.pop(name, None)
             self._modules.clear()

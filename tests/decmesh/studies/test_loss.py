@@ -1,4 +1,4 @@
-"""The loss study: what it says of runs, as table, figure and command."""
+"""The loss study: its table, its figure and the command."""
 
 import csv
 from math import isclose
@@ -24,11 +24,11 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(scope="module")
 def rows(tmp_path_factory: pytest.TempPathFactory) -> list[Row]:
     folder = study_folder(tmp_path_factory.mktemp("loss"), "loss")
-    with LocalPool(SCENARIO_RUNS.work) as crew, Journal(folder) as journal:
+    with LocalPool(SCENARIO_RUNS.work) as pool, Journal(folder) as journal:
         study = Study(
             "paper",
             ["run.duration_s=0.3"],
-            Sweep(SCENARIO_RUNS, journal, crew),
+            Sweep(SCENARIO_RUNS, journal, pool),
             seeds=2,
             further=True,
         )
@@ -36,7 +36,7 @@ def rows(tmp_path_factory: pytest.TempPathFactory) -> list[Row]:
 
 
 def shown(rows: list[Row]) -> list[list[str]]:
-    """The lines of the table."""
+    """Return the cells of the table's data rows."""
     console = Console(width=80)
     with console.capture() as capture:
         console.print(loss_table(summed_up(rows)))
@@ -44,7 +44,7 @@ def shown(rows: list[Row]) -> list[list[str]]:
     return [line for line in lines if line and line[-1].count("/") == 1]
 
 
-def test_the_study_is_every_loss_with_every_r() -> None:
+def test_study_crosses_every_loss_with_every_round_count() -> None:
     assert len(points()) == 7 * 4
 
 
@@ -52,54 +52,54 @@ def test_the_table_has_the_means_of_the_runs(rows: list[Row]) -> None:
     table = shown(rows)
     assert len(table) == 4
     for line, first in zip(table, (0, 2, 4, 6), strict=True):
-        one, other = rows[first : first + 2]
-        several = (one["several_enabled"] + other["several_enabled"]) / 2
+        run_a, run_b = rows[first : first + 2]
+        several = (run_a["several_enabled"] + run_b["several_enabled"]) / 2
         assert line[-10:-7] == [
-            str(one["election.rounds"]),
+            str(run_a["election.rounds"]),
             f"{several:.1%}",
-            f"{(one['agreed'] + other['agreed']) / 2:.1%}",
+            f"{(run_a['agreed'] + run_b['agreed']) / 2:.1%}",
         ]
-        assert f"{(one['astray_deg'] + other['astray_deg']) / 2:.3f}" in line
+        assert f"{(run_a['astray_deg'] + run_b['astray_deg']) / 2:.3f}" in line
         assert line[-1] == "0/2"
 
 
-def test_without_loss_nothing_is_astray_and_everybody_agrees(rows: list[Row]) -> None:
+def test_without_loss_all_elections_agree_and_the_motion_is_unchanged(rows: list[Row]) -> None:
     for row in rows:
         if row[LOSS] == 0:
             assert (row["agreed"], row["several_enabled"], row["astray_deg"]) == (1.0, 0.0, 0.0)
             assert row["holding"] == row["extrapolating"] == row["reckoning"] == 0.0
 
 
-def test_the_figure_is_the_same_for_the_same_rows(rows: list[Row], tmp_path: Path) -> None:
-    one, other = (loss_figure(summed_up(rows), tmp_path / name) for name in ("a", "b"))
-    assert [path.name for path in one] == ["a.svg", "a.png"]
-    assert [path.read_bytes() for path in one] == [path.read_bytes() for path in other]
+def test_figure_is_deterministic(rows: list[Row], tmp_path: Path) -> None:
+    first, second = (loss_figure(summed_up(rows), tmp_path / name) for name in ("a", "b"))
+    assert [path.name for path in first] == ["a.svg", "a.png"]
+    assert [path.read_bytes() for path in first] == [path.read_bytes() for path in second]
 
 
 def test_a_fall_is_counted_and_drawn(rows: list[Row], tmp_path: Path) -> None:
     fallen = [{**row, "ending": "fell"} for row in rows]
     assert {line[-1] for line in shown(fallen)} == {"2/2"}
-    drawn = [loss_figure(summed_up(of), tmp_path / "x")[0].read_bytes() for of in (fallen, rows)]
+    drawn = [
+        loss_figure(summed_up(runs), tmp_path / "x")[0].read_bytes() for runs in (fallen, rows)
+    ]
     assert drawn[0] != drawn[1]
 
 
-def test_the_command_leaves_table_file_and_figure(tmp_path: Path) -> None:
+def test_command_prints_table_and_writes_csv_and_figure(tmp_path: Path) -> None:
     arguments = ("study", "loss", "--seeds", "1", "--duration", "0.1s", "--out", str(tmp_path))
-    done = decmesh(*arguments)
-    assert done.returncode == 0, done.stderr
-    assert done.stderr == ""
+    process = decmesh(*arguments)
+    assert process.returncode == 0, process.stderr
+    assert process.stderr == ""
     with (tmp_path / "runs.csv").open(encoding="utf-8", newline="") as file:
         assert len(list(csv.DictReader(file))) == 7 * 4
-    assert done.stdout.count("0/1") == 7 * 4
-    assert done.stdout.splitlines()[-1] == str(tmp_path / "loss.png")
+    assert process.stdout.count("0/1") == 7 * 4
+    assert process.stdout.splitlines()[-1] == str(tmp_path / "loss.png")
 
 
 @pytest.mark.parametrize(
     ("success", "middle", "ends"), [(0.9, 0.0199, 0.19), (0.8, 0.0784, 0.36), (0.5, 0.4375, 0.75)]
 )
-def test_the_closed_forms_are_those_of_the_theory(
-    success: float, middle: float, ends: float
-) -> None:
+def test_closed_forms_match_known_values(success: float, middle: float, ends: float) -> None:
     loss = np.array([1.0 - success])
     assert isclose(several_enabled(loss, ends=False)[0], middle, abs_tol=1e-12)
     assert isclose(several_enabled(loss, ends=True)[0], ends, abs_tol=1e-12)

@@ -33,21 +33,21 @@ def test_the_key_covers_the_version_of_an_external_engine(monkeypatch):
     ],
 )
 def test_resuming_repeats_only_the_damaged_case(command, tmp_path):
-    words = *command.split(), "--out", str(tmp_path), "--json"
-    first = decmesh(*words).stdout
+    argv = *command.split(), "--out", str(tmp_path), "--json"
+    first = decmesh(*argv).stdout
     tables = {path: path.read_bytes() for path in tmp_path.glob("*.csv")}
     lost, *kept = (tmp_path / JOURNAL).read_bytes().splitlines()
     only_key = lost.partition(b",")[0] + b"}"
     lines = [*kept, b"5", b"{}", b"\xff", only_key, lost[:50]]
     (tmp_path / JOURNAL).write_bytes(b"\n".join(lines))
-    assert decmesh(*words).stdout == first
+    assert decmesh(*argv).stdout == first
     assert {path: path.read_bytes() for path in tables} == tables != {}
     assert (tmp_path / JOURNAL).read_bytes().splitlines() == [*lines, lost]
 
 
 @pytest.mark.slow
 def test_a_fit_survives_the_journal():
-    shipped, searched = cases(["equation"], QUICK, 1)
-    assert len(set(map(FITS.key, (shipped, searched, searched._replace(seed=2))))) == 3
-    result = FITS.task(shipped)
-    assert FITS.decode(shipped, json.loads(json.dumps(FITS.encode(result)))) == result
+    built_in, searched = cases(["equation"], QUICK, 1)
+    assert len(set(map(FITS.key, (built_in, searched, searched._replace(seed=2))))) == 3
+    result = FITS.task(built_in)
+    assert FITS.decode(built_in, json.loads(json.dumps(FITS.encode(result)))) == result

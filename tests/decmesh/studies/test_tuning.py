@@ -18,7 +18,7 @@ DRIFTING = [
     "election.period_s=0.02",
     "board.*.initial_deg=0.1",
 ]
-"""Stable without elections, but not with them."""
+"""Settings that are stable without elections, but not with them."""
 
 
 def test_the_cost_ranks_standing_then_falling_then_unstable():
@@ -43,7 +43,7 @@ def test_the_cost_follows_a_changed_reference():
 
 
 def bowl(gains, values):
-    """Least at a quarter of each initial value."""
+    """Evaluate a cost whose minimum is at a quarter of each initial value."""
     offsets = [log2(4.0 * value / gain.start) for gain, value in zip(gains, values, strict=True)]
     return Evaluation(1.0 + sum(offset**2 for offset in offsets), 1)
 

@@ -1,4 +1,4 @@
-"""A resumed study repeats the runs whose custom code read something that has changed."""
+"""A resumed study repeats the runs whose custom code has a changed input."""
 
 import csv
 import json
@@ -31,11 +31,13 @@ class Law:
 def study(project):
     """Return the run's hash, the number of runs done so far, and the messages."""
     out = project / "result"
-    done = decmesh("study", str(project / "pole.toml"), "--vary", "run.seed=1", "--out", str(out))
-    assert done.returncode == 0, done.stderr
+    process = decmesh(
+        "study", str(project / "pole.toml"), "--vary", "run.seed=1", "--out", str(out)
+    )
+    assert process.returncode == 0, process.stderr
     with (out / "runs.csv").open() as file:
         (row,) = csv.DictReader(file)
-    return row["state_sha256"], len((out / JOURNAL).read_text().splitlines()), done.stderr
+    return row["state_sha256"], len((out / JOURNAL).read_text().splitlines()), process.stderr
 
 
 @pytest.mark.slow

@@ -1,11 +1,11 @@
-"""Read a network from a graph file, and state how the file was interpreted.
+"""Read a network from a graph file, and report how the file was interpreted.
 
     ankle knee        the ankle receives from the knee: the paper's (i, j)
     knee ankle 1,3    only in rounds 1 and 3 of a schedule
     knee hip   2-4    # the schedule repeats after the last round listed
 
-`edge_lists` parses this and other formats. Where a file leaves its direction or its third column
-open, the form above applies if it gives a valid network.
+`graph_formats` parses this and other formats. If a file does not declare its direction or its third
+column, the form above applies, provided that it gives a valid network.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -31,7 +31,7 @@ NAMED_MAX = 3
 
 
 class GraphInterpretation(NamedTuple):
-    """How a graph file was read; an entry of `graph_files` in JSON."""
+    """The interpretation of a graph file; an entry of `graph_files` in JSON."""
 
     file: str
     boards: int
@@ -44,12 +44,12 @@ class GraphInterpretation(NamedTuple):
 
 
 class GraphFileOptions(NamedTuple):
-    """The user's choices for graph files; None: infer."""
+    """The user's options for graph files. An option that is None is inferred."""
 
     edges: Literal["directed", "undirected"] | None = None
     third_column: Literal["rounds", "weight"] | None = None
     report: Callable[[str], None] = lambda _line: None
-    """Receives the lines that state each file's interpretation."""
+    """Callback for the lines that describe each file's interpretation."""
     record: Callable[[GraphInterpretation], None] = lambda _interpretation: None
 
 
@@ -57,7 +57,7 @@ INFERRED = GraphFileOptions()
 
 
 def read_arcs(path: Path, options: GraphFileOptions = INFERRED) -> Topology:
-    """Read a strongly connected network. Raises OSError, and ValueError in one line."""
+    """Read a strongly connected network. Raises OSError, or ValueError with a one-line message."""
     try:
         listed = parse_edges(read_text(path, FILE_BYTES_MAX, legacy=True))
         topology, directed, notes = _interpret(listed, options)
@@ -172,7 +172,7 @@ def _network(
 
 
 def _ranges(text: str) -> Iterator[range]:
-    """Read `1,3-5`. Raises ValueError."""
+    """Parse a list of round ranges such as `1,3-5`. Raises ValueError."""
     for part in text.split(",", ROUNDS_MAX):
         first, _, last = part.partition("-")
         try:
@@ -193,11 +193,11 @@ def _check_connected(topology: Topology, listed: EdgeList) -> None:
     missing = unheard(topology)
     if missing is None:
         return
-    speaker, boards = missing
+    source, boards = missing
     names = [topology.labels[board] for board in boards[:NAMED_MAX]]
     if len(boards) > NAMED_MAX:
         names.append(f"{len(boards) - NAMED_MAX} more")
-    label = topology.labels[speaker]
+    label = topology.labels[source]
     arc = f"such as '{names[0]} {label}'" if listed.native else f"from {label} to {names[0]}"
     raise EdgeError(
         f"not strongly connected: no path from {label} to {', '.join(names)}; add an arc {arc},"

@@ -8,24 +8,24 @@ from module_agent.firmware.superposition import BOARDS_MAX, Air
 
 
 class ConsensusCase(NamedTuple):
-    """One network to measure."""
+    """One network to measure. Its repr, with class and field names, enters the journal key."""
 
     topology: Topology
     loss: float
     rounds: int
-    """R."""
+    """Rounds per election, R."""
     epochs: int
     seed: int
     diameter: int
-    """Rounds after which all agree, at the latest, without loss or delay."""
+    """Rounds after which all boards agree at the latest, without loss or delay."""
     watched_rounds: int
     air: Air | None = None
-    """None: wires. Else a round is a pair of slots in which all speak at once."""
+    """The wireless channel, or None for wires. A wireless round is a pair of shared time slots."""
     variant: Variant = Variant()
 
     @property
     def network(self) -> str:
-        """How people call it."""
+        """The display name of the network."""
         if self.air is None:
             return self.topology.name
         reach = self.topology.reach
@@ -33,12 +33,12 @@ class ConsensusCase(NamedTuple):
 
     @property
     def boards(self) -> int:
-        """How many there are."""
+        """The number of boards."""
         return self.topology.boards
 
     @property
     def period_ticks(self) -> int:
-        """From the start of one epoch to that of the next."""
+        """Ticks from the start of one epoch to the start of the next."""
         return self.watched_rounds + 1
 
     @property
@@ -57,16 +57,18 @@ class ConsensusCase(NamedTuple):
 
 
 class Epoch(NamedTuple):
-    """What came of one epoch."""
+    """The result of one epoch."""
 
     number: int
     agreed_round: int | None
-    """After how many rounds all boards knew the maximum; None: not while it was watched."""
+    """Rounds until all boards had the maximum; None if that took more than `watched_rounds`."""
     enabled: int
-    """Boards that took themselves for the maximum after R rounds."""
+    """The number of boards that held themselves to be the maximum after R rounds."""
     wall_ms: float | None = None
-    """Processes: from the first board's start of the epoch to the last one's knowing. Not of the
-    first epoch."""
+    """Wall time from the first board's start of the epoch until the last board had the maximum.
+
+    It is measured only with real processes, and not in the first epoch.
+    """
     messages: int | None = None
     """Messages sent in R rounds. This and the following are None where the case determines them."""
     bytes: int | None = None

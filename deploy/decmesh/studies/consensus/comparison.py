@@ -1,4 +1,4 @@
-"""Expands a grid of networks by the protocols, buses and delays to compare."""
+"""Expand a grid of networks by the protocols, buses and delays to compare."""
 
 from collections.abc import Sequence
 
@@ -11,7 +11,7 @@ from protocol.robot.quorum import VOTERS_MAX, rounds_min
 
 BUS_BOARDS_MAX = CANDIDATE_MAX + 1
 BUS_ARCS_MAX = 2048
-"""As many as there are 11-bit CAN identifiers."""
+"""The number of 11-bit CAN identifiers."""
 RULE_BOARDS_MAX = 1000
 """A line of this many boards takes over ten seconds per election when it is not vectorised."""
 
@@ -28,7 +28,9 @@ def with_variants(
     Without `rounds`, R is the least that a variant needs on lossless links. With `beyond_r`,
     max-consensus is observed until it agrees.
     """
-    return [_varied(case, one, rounds, beyond_r=beyond_r) for case in cases for one in variants]
+    return [
+        _varied(case, variant, rounds, beyond_r=beyond_r) for case in cases for variant in variants
+    ]
 
 
 def needed_rounds(case: ConsensusCase) -> int:
@@ -47,8 +49,8 @@ def _varied(
         return varied
     _check_size(varied)
     rounds = rounds or needed_rounds(varied)
-    watched = case.watched_rounds * varied.lossless_rounds // case.diameter if beyond_r else 0
-    varied = varied._replace(rounds=rounds, watched_rounds=max(rounds, watched))
+    observed = case.watched_rounds * varied.lossless_rounds // case.diameter if beyond_r else 0
+    varied = varied._replace(rounds=rounds, watched_rounds=max(rounds, observed))
     check_tick_range(varied.epochs, varied.watched_rounds)
     return varied
 
@@ -61,9 +63,9 @@ def _check_size(case: ConsensusCase) -> None:
         (case.variant.compact, "--frame compact", BUS_BOARDS_MAX),
         (protocol.name != MAX_CONSENSUS, f"--protocol {protocol.label}", RULE_BOARDS_MAX),
     )
-    for applies, option, most in limits:
-        if applies and case.boards > most:
-            line = f"{option} supports at most {most} boards, but {case.network} has {case.boards}"
+    for applies, option, limit in limits:
+        if applies and case.boards > limit:
+            line = f"{option} supports at most {limit} boards, but {case.network} has {case.boards}"
             raise ValueError(f"{line}; use fewer boards")
     if bus is not None and (arcs := len(arc_table(case.topology).speakers)) > BUS_ARCS_MAX:
         line = f"--bus supports at most {BUS_ARCS_MAX} arcs, but {case.network} has {arcs}"

@@ -68,10 +68,10 @@ def comparison_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
         )
         for name, column in zip(columns, panels.T, strict=True):
             for order, line in enumerate(lines):
-                found = sorted((r for r in rows if layout.place(r) == (name, line)), key=layout.at)
-                at = [layout.at(row, (order - (len(lines) - 1) / 2) / 2) for row in found]
+                series = sorted((r for r in rows if layout.place(r) == (name, line)), key=layout.at)
+                xs = [layout.at(row, (order - (len(lines) - 1) / 2) / 2) for row in series]
                 for axes, quantity in zip(column, quantities, strict=True):
-                    _draw(axes, at, [quantity.value(row) for row in found], order)
+                    _draw(axes, xs, [quantity.value(row) for row in series], order)
             shown = [row for row in rows if layout.column_of(row) == name]
             scale_x(column[0], shown, over_loss=layout.over_loss)
             if len({layout.at(row) for row in shown}) == 1:
@@ -99,21 +99,21 @@ def _layout(rows: Sequence[ConsensusRow]) -> Layout:
 
 
 def _quantities(rows: Sequence[ConsensusRow]) -> list[Quantity]:
-    """Buses and delays alone change little but the latency."""
+    """Select the rows of panels. Buses and delays alone change little but the latency."""
     if "protocol" in variant_columns(rows):
         return [ROUNDS, LATENCY, DECISION, BYTES, UNAGREED, SEVERAL, NONE]
     return [LATENCY, SEVERAL] if any(row.enabled_2_or_more for row in rows) else [LATENCY]
 
 
 def _draw(
-    axes: Axes, at: Sequence[float], values: Sequence[Quantiles | float | None], order: int
+    axes: Axes, xs: Sequence[float], values: Sequence[Quantiles | float | None], order: int
 ) -> None:
-    look = line_look(order)
-    middle = [value.p50 if isinstance(value, Quantiles) else value for value in values]
-    axes.plot(at, [nan if value is None else value for value in middle], **look)
-    for x, value in zip(at, values, strict=True):
+    line_style = line_look(order)
+    medians = [value.p50 if isinstance(value, Quantiles) else value for value in values]
+    axes.plot(xs, [nan if value is None else value for value in medians], **line_style)
+    for x, value in zip(xs, values, strict=True):
         if isinstance(value, Quantiles) and value.p50 is not None and value.p99 is not None:
-            axes.plot((x, x), (value.p50, value.p99), color=look["color"], linewidth=0.8)
+            axes.plot((x, x), (value.p50, value.p99), color=line_style["color"], linewidth=0.8)
 
 
 def _scale_y(axes: Axes, quantity: Quantity) -> None:
@@ -125,8 +125,8 @@ def _scale_y(axes: Axes, quantity: Quantity) -> None:
         axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
     elif axes.dataLim.y0 > 0.0 and high > 5.0 * axes.dataLim.y0 and low < high:
         axes.set_yscale("log")
-        few = high < DECADES_WITH_SUBTICKS * axes.dataLim.y0
-        axes.yaxis.set_major_locator(LogLocator(subs=(1.0, 3.0) if few else (1.0,)))
+        is_narrow = high < DECADES_WITH_SUBTICKS * axes.dataLim.y0
+        axes.yaxis.set_major_locator(LogLocator(subs=(1.0, 3.0) if is_narrow else (1.0,)))
         axes.yaxis.set_major_formatter(FuncFormatter(lambda value, _place: f"{value:g}"))
         axes.yaxis.set_minor_locator(NullLocator())
     else:
@@ -138,12 +138,12 @@ def _legend(figure: Figure, lines: Sequence[str]) -> None:
     handles = [Line2D([], [], **line_look(order)) for order in range(len(lines))]
     labels = [*lines, "median to p99"]
     widths = [len(label) + LEGEND_HANDLE_CHARACTERS for label in labels]
-    room = figure.get_figwidth() * LEGEND_CHARACTERS_PER_IN
-    fitting = len(labels) if sum(widths) <= room else room // max(widths)
+    available = figure.get_figwidth() * LEGEND_CHARACTERS_PER_IN
+    columns = len(labels) if sum(widths) <= available else available // max(widths)
     add_legend(
         figure,
         [*handles, Line2D([], [], **bar)],
         labels,
         loc="outside upper left",
-        ncols=max(1, int(fitting)),
+        ncols=max(1, int(columns)),
     )

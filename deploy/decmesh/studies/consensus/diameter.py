@@ -1,14 +1,15 @@
-"""How wide a network is: after how many rounds everybody can have heard of everybody.
+"""The diameter of a network: the rounds after which every board can have reached every other.
 
-Theory: write 0 where i hears j (and for i = j), minus infinity elsewhere, and the rounds of
-max-consensus are products of that matrix with what the boards know, in the max-plus algebra. All
-know the maximum, whoever has it, when no minus infinity is left in the product; for a network that
-never changes that is its power, and the number of rounds is the diameter (Nejad, Attia, Raisch
-2009 and 2010; Manathara, Dukkipati, Ghose 2011).
+Let A be the matrix with 0 where i receives from j (and for i = j), and minus infinity elsewhere. In
+the max-plus algebra, a round of max-consensus multiplies the boards' values by A. All boards have
+the maximum, wherever it started, once the product of the rounds' matrices contains no minus
+infinity. For a static network that product is a power of A, and the number of rounds is the
+diameter (Nejad, Attia, Raisch 2009 and 2010; Manathara, Dukkipati, Ghose 2011).
 
-A few searches settle what is long and thin. Else the product is taken for 64 boards at a time, a
-bit each, which is exact for any network; over `SWEPT_BOARDS_MAX` boards, where that takes long,
-the longest way that the searches found has to do, and may be a round or two short.
+A few shortest-path searches determine the diameter of a long, thin network. Otherwise the product
+is computed for 64 source boards at a time, one bit each, which is exact for any network. Above
+`SWEPT_BOARDS_MAX` boards that is too slow, so the longest distance that the searches found is used.
+It may be one or two rounds too small.
 """
 
 from collections.abc import Callable
@@ -29,81 +30,84 @@ KNOWN: dict[str, Callable[[Topology], int]] = {
     "line": lambda line: -((1 - line.boards) // line.reach),
     "ring": lambda ring: max(1, ring.boards // 2),
 }
-"""Families whose diameter is known: in a ring, where all boards are alike, a search takes long."""
+"""Closed-form diameters by graph family. In a ring, the symmetry makes the search slow."""
 UNSEEN = 1e-6
-"""Chance that agreement takes longer than an epoch is watched, at most."""
+"""Upper bound on the probability that an epoch does not agree while it is observed."""
 
 
 @cache
 def rounds_needed(topology: Topology) -> int:
-    """Rounds after which everybody knows the maximum, whoever has it: without loss, at the latest.
+    """Return the rounds after which all boards have the maximum at the latest, without loss.
 
-    The diameter of a network that stays as it is.
+    For a static network, this is its diameter.
     """
     if not topology.arcs and topology.name in KNOWN:
         return KNOWN[topology.name](topology)
     table = arc_table(topology)
-    longest, open_ = 1, np.arange(table.boards)
+    longest, unresolved = 1, np.arange(table.boards)
     if not table.switches:
-        longest, open_ = _searched(table)
+        longest, unresolved = _searched(table)
     if table.boards > SWEPT_BOARDS_MAX:
         return longest
-    for start in range(0, len(open_), WORD_BITS):
-        longest = _swept(table, open_[start : start + WORD_BITS], longest)
+    for start in range(0, len(unresolved), WORD_BITS):
+        longest = _swept(table, unresolved[start : start + WORD_BITS], longest)
     return longest
 
 
 def unheard(topology: Topology) -> tuple[int, Integers] | None:
-    """A board and all those that never hear of it, if there are any."""
+    """Return a board and the boards that it cannot reach, or None if strongly connected."""
     table = arc_table(topology)
     arcs = _matrix(table)
-    count, part = connected_components(arcs, connection="strong")
+    count, component = connected_components(arcs, connection="strong")
     if count == 1:
         return None
-    # Who says nothing to another part is heard by the fewest.
-    leaving = part[table.speakers] != part[table.listeners]
-    silent = np.setdiff1d(np.arange(count), part[table.speakers[leaving]])
-    speaker = int(np.flatnonzero(part == silent[0])[0])
-    heard = breadth_first_order(arcs, speaker, return_predecessors=False)
-    return speaker, np.setdiff1d(np.arange(table.boards), heard)
+    # Start in a component without outgoing arcs, whose boards reach only each other.
+    leaving = component[table.speakers] != component[table.listeners]
+    sinks = np.setdiff1d(np.arange(count), component[table.speakers[leaving]])
+    source = int(np.flatnonzero(component == sinks[0])[0])
+    reached = breadth_first_order(arcs, source, return_predecessors=False)
+    return source, np.setdiff1d(np.arange(table.boards), reached)
 
 
 def rounds_to_watch(topology: Topology, loss: float) -> int:
-    """How many rounds of an epoch to play, so that it almost never ends without agreement.
+    """Return the rounds to observe, so that an epoch almost never ends without agreement.
 
-    Agreement is there when every board has heard of the maximum over so many arcs at most, each of
-    which lets a frame through with 1 - loss per round. Chernoff's bound of the binomial tail, for
-    all boards together. On a schedule an arc that is missed may come again only in its next period.
+    The maximum must cross at most as many arcs as the diameter, and each arc delivers a frame with
+    probability 1 - loss per round. The result follows from Chernoff's bound on the binomial tail,
+    summed over all boards. With a schedule, a missed arc may not return until the next period.
     """
     hops, table = rounds_needed(topology), arc_table(topology)
     if table.boards > SWEPT_BOARDS_MAX:
-        hops = int(1.5 * hops)  # The true one may be larger.
+        hops = int(1.5 * hops)  # The true diameter may exceed the estimate.
     rounds = hops
     while loss > 0.0 and table.boards * _too_few(rounds, hops, 1.0 - loss) > UNSEEN:
         rounds += 1
     return rounds * len(table.there)
 
 
-def _too_few(rounds: int, hops: int, heard: float) -> float:
-    """Bound the chance of less than `hops` successes in so many rounds."""
-    share = hops / rounds
-    if share >= heard:
+def _too_few(rounds: int, hops: int, p_delivery: float) -> float:
+    """Bound the probability of fewer than `hops` successes in `rounds` trials."""
+    fraction = hops / rounds
+    if fraction >= p_delivery:
         return 1.0
-    apart = share * log(share / heard) + (1.0 - share) * log((1.0 - share) / (1.0 - heard))
-    return exp(-rounds * apart)
+    divergence = fraction * log(fraction / p_delivery) + (1.0 - fraction) * log(
+        (1.0 - fraction) / (1.0 - p_delivery)
+    )
+    return exp(-rounds * divergence)
 
 
 def _matrix(table: ArcTable) -> "csr_array[np.float64]":
-    """Entry (i, j) is there if j hears i."""
+    """Return the adjacency matrix, which has an entry (i, j) if j receives from i."""
     ones = np.ones(len(table.speakers))
     shape = (table.boards, table.boards)
     return csr_array((ones, table.listeners, table.first), shape=shape)
 
 
 def _searched(table: ArcTable) -> tuple[int, Integers]:
-    """Search from a few boards: the largest distance seen, and who may have a larger one.
+    """Return the largest distance from a few boards, and the boards that may have a larger one.
 
-    From v nobody is farther than from v to u and on from u (the triangle inequality).
+    By the triangle inequality, no board is farther from v than the distance from v to u plus the
+    largest distance from u.
     """
     arcs = _matrix(table)
     back = arcs.T.tocsr()
@@ -121,21 +125,21 @@ def _searched(table: ArcTable) -> tuple[int, Integers]:
     return longest, np.flatnonzero(bounds > longest)
 
 
-def _swept(table: ArcTable, sources: Integers, least: int) -> int:
-    """Play rounds until everybody has heard of each of up to 64 boards; return how many it took."""
-    known = np.zeros(table.boards, dtype=np.uint64)
-    known[sources] = np.uint64(1) << np.arange(len(sources), dtype=np.uint64)
-    everything = np.bitwise_or.reduce(known)
+def _swept(table: ArcTable, sources: Integers, minimum: int) -> int:
+    """Return the rounds until up to 64 sources have reached all boards, or `minimum` if larger."""
+    reached = np.zeros(table.boards, dtype=np.uint64)
+    reached[sources] = np.uint64(1) << np.arange(len(sources), dtype=np.uint64)
+    all_sources = np.bitwise_or.reduce(reached)
     order = np.argsort(table.listeners, kind="stable")
-    speakers, (listeners, first) = (
+    senders, (receivers, first) = (
         table.speakers[order],
         np.unique(table.listeners[order], return_index=True),
     )
     rounds = 0
-    while (known != everything).any():
+    while (reached != all_sources).any():
         rounds += 1
-        said = known[speakers]
+        sent = reached[senders]
         if table.switches:
-            said[~table.in_round(rounds)[order]] = 0
-        known[listeners] |= np.bitwise_or.reduceat(said, first)
-    return max(rounds, least)
+            sent[~table.in_round(rounds)[order]] = 0
+        reached[receivers] |= np.bitwise_or.reduceat(sent, first)
+    return max(rounds, minimum)

@@ -1,10 +1,10 @@
-"""The figure of consensus: rounds to agreement, several enabled, and wall time.
+"""The consensus figure: rounds to agreement, elections with several winners, and wall time.
 
-Over the boards, a column of panels is a network, and its lines are losses; where wires and air are
-beside each other, it is the other way round. With more losses than numbers of boards it is all over
-the loss: a column for each number, a line for each network.
+By default the horizontal axis is the number of boards, each network has a column of panels, and
+each loss has a line. If there are wireless cases, columns and lines are swapped. With more losses
+than board counts, the axis is the loss, each board count has a column, and each network has a line.
 
-Rule: as in `decmesh.plots.figures`, the same results give the same file, byte for byte.
+As in `decmesh.plots.figures`, the same results give a byte-identical file.
 """
 
 from collections.abc import Callable, Sequence
@@ -33,47 +33,47 @@ from decmesh.studies.figure_files import save_figure
 ROW_IN, ABOVE_IN, BELOW_IN = 1.55, 0.52, 0.4
 NOTE_IN, NOTE_POINTS = 0.14, 7.0
 ASIDE = 0.04
-"""Lines are moved apart by such a share of the boards, where they would hide each other."""
+"""Horizontal offset between lines that would overlap, as a fraction of the number of boards."""
 ASIDE_LOSS = 0.003
-"""And by so much loss."""
+"""The same offset on the loss axis."""
 TICKS_MAX = 7
 WIDE = 300.0
-"""From here on an axis has a tick for each power of ten only."""
+"""An axis with at least this ratio between its limits has ticks only at powers of ten."""
 DIAMETER: dict[str, Any] = {"color": PALE, "linewidth": 3.0, "zorder": 0}
 LABELS = ("Rounds to agreement", "Several winners after R rounds", "Wall time to agreement (ms)")
 
 
 class Layout(NamedTuple):
-    """What goes from left to right, and what has a column of panels or a line of its own."""
+    """The assignment of results to the horizontal axis, columns of panels and lines."""
 
     over_loss: bool
-    """Or over the boards."""
+    """Whether the horizontal axis is the loss instead of the number of boards."""
     column_of: Callable[[ConsensusRow], str]
     line_of: Callable[[ConsensusRow], str]
 
     def place(self, row: ConsensusRow) -> tuple[str, str]:
-        """In which column, and in which line."""
+        """Return the column and the line of a row."""
         return self.column_of(row), self.line_of(row)
 
-    def at(self, row: ConsensusRow, aside: float = 0.0) -> float:
-        """Where a row is drawn, so many steps aside."""
+    def at(self, row: ConsensusRow, offset: float = 0.0) -> float:
+        """Return the horizontal position of a row, shifted by `offset` steps."""
         if self.over_loss:
-            return row.loss + ASIDE_LOSS * aside
-        return row.boards * (1.0 + ASIDE * aside)
+            return row.loss + ASIDE_LOSS * offset
+        return row.boards * (1.0 + ASIDE * offset)
 
 
 def consensus_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
-    """Draw all that was measured; return the files. Raises OSError."""
+    """Draw all results and return the files written. Raises OSError."""
     layout = _layout(rows)
     ordered = sorted(rows, key=lambda row: (row.loss, row.boards))
     columns = list(dict.fromkeys(map(layout.column_of, ordered)))
     lines = list(dict.fromkeys(map(layout.line_of, ordered)))
-    drawn = [draw_rounds, draw_several]
+    painters = [draw_rounds, draw_several]
     if any(row.wall_ms.p50 is not None for row in rows):
-        drawn.append(draw_wall)
+        painters.append(draw_wall)
     notes = figure_notes(rows, "Percentiles that fall on the others are not drawn.")
     below_in = BELOW_IN + NOTE_IN * len(notes)
-    height_in = ABOVE_IN + ROW_IN * len(drawn) + below_in
+    height_in = ABOVE_IN + ROW_IN * len(painters) + below_in
     with style.context(["default", STYLE]):
         figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
         figure.subplots_adjust(
@@ -84,16 +84,18 @@ def consensus_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
             wspace=0.08,
             hspace=0.14,
         )
-        panels = figure.subplots(len(drawn), len(columns), sharex=True, sharey="row", squeeze=False)
+        panels = figure.subplots(
+            len(painters), len(columns), sharex=True, sharey="row", squeeze=False
+        )
         for name, column in zip(columns, panels.T, strict=True):
             for order, line in enumerate(lines):
-                found = [row for row in rows if layout.place(row) == (name, line)]
-                found.sort(key=layout.at)
-                at = [layout.at(row, order - (len(lines) - 1) / 2) for row in found]
-                for axes, draw in zip(column, drawn, strict=True):
-                    draw(axes, found, order, at)
-                hops = [row.diameter for row in found]
-                column[0].plot([layout.at(row) for row in found], hops, **DIAMETER)
+                series = [row for row in rows if layout.place(row) == (name, line)]
+                series.sort(key=layout.at)
+                xs = [layout.at(row, order - (len(lines) - 1) / 2) for row in series]
+                for axes, draw in zip(column, painters, strict=True):
+                    draw(axes, series, order, xs)
+                hops = [row.diameter for row in series]
+                column[0].plot([layout.at(row) for row in series], hops, **DIAMETER)
             column[0].set_title(name, loc="left", weight="bold")
             column[-1].set_xlabel("Packet loss" if layout.over_loss else "Boards")
         _axes(panels, rows, over_loss=layout.over_loss)
@@ -104,14 +106,14 @@ def consensus_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
 
 
 def figure_notes(rows: Sequence[ConsensusRow], consequence: str) -> list[str]:
-    """State how a figure differs from a run, and the effect of elections that never agree."""
+    """Return notes on differences from a run, and on elections that never agreed."""
     notes = []
     if observed_beyond_r(rows):
         notes.append("Agreement is observed beyond R rounds. In a run, an election ends after R.")
     worst = min(rows, key=lambda row: row.agreed_epochs / row.epochs, default=None)
     if worst is not None and worst.agreed_epochs < worst.epochs:
-        share = f"{worst.agreed_epochs:,} of {worst.epochs:,}"
-        notes.append(f"At the worst point, {share} elections agreed. {consequence}")
+        count = f"{worst.agreed_epochs:,} of {worst.epochs:,}"
+        notes.append(f"At the worst point, {count} elections agreed. {consequence}")
     return notes
 
 
@@ -135,30 +137,30 @@ def _loss(row: ConsensusRow) -> str:
     return f"{row.loss:.0%} packet loss"
 
 
-def draw_rounds(axes: Axes, rows: Sequence[ConsensusRow], order: int, at: Sequence[float]) -> None:
-    """Draw after how many rounds all boards knew the maximum, in one line."""
-    _draw_spreads(axes, at, [row.agreement_rounds for row in rows], order)
+def draw_rounds(axes: Axes, rows: Sequence[ConsensusRow], order: int, xs: Sequence[float]) -> None:
+    """Draw one line of the rounds until all boards had the maximum."""
+    _draw_spreads(axes, xs, [row.agreement_rounds for row in rows], order)
 
 
-def draw_several(axes: Axes, rows: Sequence[ConsensusRow], order: int, at: Sequence[float]) -> None:
-    """Draw after how many epochs more than one board would be enabled, in one line."""
-    axes.plot(at, [row.enabled_2_or_more / row.epochs for row in rows], **line_look(order))
+def draw_several(axes: Axes, rows: Sequence[ConsensusRow], order: int, xs: Sequence[float]) -> None:
+    """Draw one line of the fraction of epochs that enabled more than one board."""
+    axes.plot(xs, [row.enabled_2_or_more / row.epochs for row in rows], **line_look(order))
 
 
-def draw_wall(axes: Axes, rows: Sequence[ConsensusRow], order: int, at: Sequence[float]) -> None:
-    """Draw how long it took until all boards knew the maximum, in one line."""
-    _draw_spreads(axes, at, [row.wall_ms for row in rows], order)
+def draw_wall(axes: Axes, rows: Sequence[ConsensusRow], order: int, xs: Sequence[float]) -> None:
+    """Draw one line of the wall time until all boards had the maximum."""
+    _draw_spreads(axes, xs, [row.wall_ms for row in rows], order)
 
 
 def _draw_spreads(
-    axes: Axes, at: Sequence[float], spreads: Sequence[Quantiles], order: int
+    axes: Axes, xs: Sequence[float], quantiles: Sequence[Quantiles], order: int
 ) -> None:
-    """Draw a line through the medians, and from each up to its 99th percentile."""
-    look = line_look(order)
-    axes.plot(at, [nan if spread.p50 is None else spread.p50 for spread in spreads], **look)
-    for x, spread in zip(at, spreads, strict=True):
-        if spread.p50 is not None and spread.p99 is not None:
-            axes.plot((x, x), (spread.p50, spread.p99), color=look["color"], linewidth=0.8)
+    """Draw a line through the medians, with a bar from each up to its 99th percentile."""
+    line_style = line_look(order)
+    axes.plot(xs, [nan if point.p50 is None else point.p50 for point in quantiles], **line_style)
+    for x, point in zip(xs, quantiles, strict=True):
+        if point.p50 is not None and point.p99 is not None:
+            axes.plot((x, x), (point.p50, point.p99), color=line_style["color"], linewidth=0.8)
 
 
 def line_look(order: int) -> dict[str, Any]:
@@ -176,8 +178,8 @@ def _axes(panels: Any, rows: Sequence[ConsensusRow], *, over_loss: bool) -> None
             continue
         axes.set_yscale("log")
         low, high = axes.get_ylim()
-        few = high < WIDE * low
-        axes.yaxis.set_major_locator(LogLocator(subs=(1.0, 2.0, 5.0) if few else (1.0,)))
+        is_narrow = high < WIDE * low
+        axes.yaxis.set_major_locator(LogLocator(subs=(1.0, 2.0, 5.0) if is_narrow else (1.0,)))
         axes.yaxis.set_major_formatter(_plain)
         axes.yaxis.set_minor_locator(NullLocator())
     scale_x(panels[0, 0], rows, over_loss=over_loss)
@@ -202,7 +204,7 @@ def _plain(value: float, _place: float) -> str:
 
 
 def _key(figure: Figure, lines: Sequence[str]) -> None:
-    """Say once, above the panels, what lines and bars are."""
+    """Draw one legend for all panels, above them."""
     handles = [Line2D([], [], **line_look(order)) for order in range(len(lines))]
     bar = Line2D([], [], color=INK, linewidth=0.8, marker="|", markersize=7.0, linestyle="none")
     add_legend(

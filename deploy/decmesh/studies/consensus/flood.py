@@ -1,12 +1,13 @@
-"""Max-consensus by arrays: some epochs of a network side by side, round after round.
+"""Vectorised max-consensus: several epochs of a network run in parallel, round by round.
 
-Rule 1: who hears what is drawn by the hash that boards draw from, so that after each round every
-        board knows what the boards' own code would know (a test plays both).
-Rule 2: to hear what is no larger than what one knows changes nothing. So only arcs whose speaker
-        knows more than their listener are played: the news.
+Frame losses come from the hash that the boards use, so after each round every board has the value
+that the firmware would have. A test compares the two.
 
-What a board knows is a rank: how many boards stand behind that candidate in its epoch, by urgency
-and then by index. The largest of N has rank N - 1.
+Receiving a value that is not larger than the board's current one has no effect. Only active arcs
+are therefore simulated: those whose sender has a larger value than their receiver.
+
+A value is a candidate's rank in its epoch, ordered by urgency and then by board index. The largest
+of N candidates has rank N - 1.
 """
 
 from collections import deque
@@ -20,7 +21,7 @@ from module_agent.firmware.link_model import LOSS
 
 
 class Flood:
-    """What all boards know in some epochs; arrays have an entry for each epoch and board."""
+    """The state of all boards in several epochs. Flat arrays have one entry per epoch and board."""
 
     def __init__(
         self,
@@ -35,68 +36,68 @@ class Flood:
         self.table = table
         self.loss = loss
         self.delay = delay
-        """Rounds by which every frame is late."""
+        """The delay of every frame, in rounds."""
         self.round = 0
         self.first_ticks = np.arange(epochs.start, epochs.stop) * period_ticks
         self.own = _ranks(seed, table.boards, epochs)
-        """Of each board itself, flat: epoch after epoch."""
+        """The rank of each board's own candidate, epoch after epoch."""
         self.known = self.own.copy()
         self.knowing = np.ones(len(epochs), dtype=np.int64)
-        """How many boards know the largest, in each epoch."""
+        """The number of boards that have the maximum, in each epoch."""
         self._arriving = self.own.copy()
         """The rank in each board's frames that arrive next."""
         self._in_flight = deque([(self.own[:0], self.own[:0])] * delay)
-        """Per round, the boards that learned something, and their new ranks."""
+        """Per round, the boards whose value increased, and their new ranks."""
         self._roots = link_roots(seed, table.speakers, table.listeners)
         self._news = self._newer(*table.said_by(np.arange(len(self.own))))
 
     def play(self) -> None:
-        """Say and hear once, everywhere."""
+        """Run one round, in which every board sends and receives once."""
         self.round += 1
         undelayed = self.round - self.delay
         if undelayed < 1:
             return
         arcs, places = self._news
-        heard = np.ones(len(arcs), dtype=np.bool_)
+        delivered = np.ones(len(arcs), dtype=np.bool_)
         if self.table.switches:
-            heard &= self.table.in_round(undelayed)[arcs]
+            delivered &= self.table.in_round(undelayed)[arcs]
         if self.loss > 0.0:
             ticks = self.first_ticks[places // self.table.boards] + undelayed - 1
-            heard &= uniform(self._roots[arcs], ticks, LOSS) >= self.loss
-        listeners = self.table.heard_at(arcs, places)
-        said = self._arriving[places[heard]]
-        np.maximum.at(self.known, listeners[heard], said)
+            delivered &= uniform(self._roots[arcs], ticks, LOSS) >= self.loss
+        receivers = self.table.heard_at(arcs, places)
+        sent_ranks = self._arriving[places[delivered]]
+        np.maximum.at(self.known, receivers[delivered], sent_ranks)
         moved = np.zeros(len(self.known), dtype=np.bool_)
-        moved[listeners[heard]] = True
-        learned = np.flatnonzero(moved)
-        complete = learned[self.known[learned] == self.table.boards - 1]
+        moved[receivers[delivered]] = True
+        updated = np.flatnonzero(moved)
+        complete = updated[self.known[updated] == self.table.boards - 1]
         self.knowing += np.bincount(complete // self.table.boards, minlength=len(self.knowing))
-        self._in_flight.append((learned, self.known[learned]))
+        self._in_flight.append((updated, self.known[updated]))
         changed, ranks = self._in_flight.popleft()
         self._arriving[changed] = ranks
-        moved[learned], moved[changed] = False, True
-        still = ~moved[places]
-        again, anew = (arcs[still], places[still]), self.table.said_by(changed)
-        self._news = self._newer(*map(np.concatenate, zip(again, anew, strict=True)))
+        moved[updated], moved[changed] = False, True
+        unchanged = ~moved[places]
+        pending, added = (arcs[unchanged], places[unchanged]), self.table.said_by(changed)
+        self._news = self._newer(*map(np.concatenate, zip(pending, added, strict=True)))
 
     @property
     def enabled(self) -> Integers:
-        """How many boards of each epoch take themselves for the one with the largest urgency."""
-        themselves = (self.known == self.own).reshape(-1, self.table.boards)
-        count: Integers = themselves.sum(axis=1)
+        """The number of boards in each epoch whose best candidate is still their own."""
+        is_winner = (self.known == self.own).reshape(-1, self.table.boards)
+        count: Integers = is_winner.sum(axis=1)
         return count
 
     def _newer(self, arcs: Integers, places: Integers) -> tuple[Integers, Integers]:
-        """Those on which there is something to hear."""
+        """Return the arcs, with their senders' places, whose frame exceeds the receiver's rank."""
         newer = self._arriving[places] > self.known[self.table.heard_at(arcs, places)]
         return arcs[newer], places[newer]
 
 
 def _ranks(seed: int, boards: int, epochs: range) -> Integers:
-    """Draw what each board stands with, as `elector.urgency` does; return the ranks."""
+    """Draw each board's urgency, as `elector.urgency` does, and return the ranks."""
     all_boards = np.arange(boards)
-    own = link_roots(seed, all_boards, all_boards)
+    roots = link_roots(seed, all_boards, all_boards)
     ranks = np.empty((len(epochs), boards), dtype=np.int64)
     for row, epoch in zip(ranks, epochs, strict=True):
-        row[np.argsort(uniform(own, epoch, 0), kind="stable")] = all_boards
+        row[np.argsort(uniform(roots, epoch, 0), kind="stable")] = all_boards
     return ranks.ravel()

@@ -1,4 +1,4 @@
-"""Parse graph files to their edges, and to what the format declares about them.
+"""Parse a graph file into its edges and the properties that its format declares.
 
 Edge lists are split here, because networkx skips invalid lines and reports no line numbers.
 """
@@ -50,15 +50,15 @@ class EdgeList(NamedTuple):
 
     edges: list[ListedEdge]
     senders: str
-    """Where the file names the sender of an arc, for messages."""
+    """The place in the file that names the sender of an arc, for messages."""
     directed: bool | None = None
-    """None: not declared."""
+    """Whether the edges are directed, or None if the file does not declare it."""
     named_rounds: bool = False
     """Whether `extra` is declared to be a schedule."""
     ignored: tuple[str, ...] = ()
     """Names of other columns or attributes."""
     nodes: tuple[str, ...] = ()
-    """Declared apart from the edges."""
+    """Nodes that are declared separately from the edges."""
     native: bool = False
     """Whether it has the form RECEIVER SENDER [ROUNDS]."""
 
@@ -67,7 +67,7 @@ class EdgeError(ValueError):
     """An invalid graph file. The message names neither the file nor the line."""
 
     def __init__(self, problem: str, line: int | None = None) -> None:
-        """Keep the number of the line at fault, if there is one."""
+        """Store the number of the invalid line, if there is one."""
         super().__init__(problem)
         self.line = line
 
@@ -81,7 +81,7 @@ def parse_edges(text: str) -> EdgeList:
 
 
 def _graphml(text: str) -> EdgeList:
-    import networkx as nx  # noqa: PLC0415 - slow, needed only now
+    import networkx as nx  # noqa: PLC0415 - slow to import, and only needed here
 
     if "<!ENTITY" in text:
         raise EdgeError("XML entities are not supported; export the graph again without them")
@@ -95,7 +95,10 @@ def _graphml(text: str) -> EdgeList:
     except (AttributeError, RecursionError) as error:
         raise EdgeError("invalid GraphML: unsupported nesting; export a flat graph") from error
     listed = list(graph.edges(data=True))
-    edges = [ListedEdge(None, to, by, str(data.get(ROUNDS, ""))) for by, to, data in listed]
+    edges = [
+        ListedEdge(None, target, source, str(data.get(ROUNDS, "")))
+        for source, target, data in listed
+    ]
     ignored = sorted({str(key) for *_, data in listed for key in data} - {ROUNDS, "id"})
     return EdgeList(
         edges,
@@ -190,8 +193,8 @@ def _plain(lines: Sequence[TextLine]) -> EdgeList:
         senders = "the first column" if snap else "the second column"
         return EdgeList(edges, senders, directed, native=not snap)
     scheduled = [
-        edge._replace(extra=found[1] or found[2] or "")
-        if (found := _ROUNDS_ATTRIBUTE.search(text))
+        edge._replace(extra=match[1] or match[2] or "")
+        if (match := _ROUNDS_ATTRIBUTE.search(text))
         else edge
         for edge, text in zip(edges, attributes, strict=False)
     ]
@@ -201,7 +204,7 @@ def _plain(lines: Sequence[TextLine]) -> EdgeList:
 
 
 def _is_matrix(rows: Sequence[TableRow]) -> bool:
-    """Whether rows form a square of numbers that are all 0 or 1, or 0 on the diagonal."""
+    """Return whether rows form a square of numbers that are all 0 or 1, or 0 on the diagonal."""
     if len(rows) <= _PAIR or any(len(row.cells) != len(rows) for row in rows):
         return False
     try:
@@ -213,7 +216,7 @@ def _is_matrix(rows: Sequence[TableRow]) -> bool:
 
 
 def _uncommented(line: TextLine) -> TextLine:
-    """Cut a comment, but not at a # within an attribute dictionary."""
+    """Strip a comment, but not at a # within an attribute dictionary."""
     text = "" if line.is_comment else line.text.partition("#")[0]
     if "{" in text and "}" not in text:
         text = line.text[: line.text.rfind("}") + 1] or text
@@ -228,8 +231,8 @@ def _split(lines: Sequence[TextLine]) -> list[TableRow]:
     ]
     for first in rows[:1]:
         for delimiter in ";|,":
-            word = first.cells[0]
-            if word.endswith(delimiter) or (delimiter in word and len(first.cells) == 1):
+            cell = first.cells[0]
+            if cell.endswith(delimiter) or (delimiter in cell and len(first.cells) == 1):
                 return list(rows_of(lines, delimiter))
     return rows
 

@@ -1,15 +1,15 @@
-"""Networks to measure consensus on: who hears whom.
+"""The network graphs on which consensus is measured.
 
-line         as the joints of a body: i hears i - 1 and i + 1
-ring         the same, and the last hears the first
-tree         binary: i hears (i - 1) // 2, and who has it there
-random       connected: each board but the first has a link to a random one before it, and each
-             one more to anybody
-small-world  a ring in which each board hears the two next ones on both sides; and one link in ten
-             has another beside it, to anybody (Newman and Watts 1999)
+    line         like the joints of a body: i is linked to i - 1 and i + 1
+    ring         a line whose last board is also linked to the first
+    tree         a binary tree: i is linked to its parent (i - 1) // 2
+    random       connected: each board but the first is linked to a random earlier board, and
+                 every board has one more link to any random board
+    small-world  a ring in which each board is linked to the two nearest on each side, plus one
+                 random shortcut per ten links (Newman and Watts 1999)
 
-What is random is drawn from the seed. In all of these, links go both ways. A file of arcs
-(`arc_file`) has whatever it says: then the pair (i, j) is there if i hears j, as in the paper.
+Random choices derive from the seed. In all these families, links are bidirectional. A graph file
+(`arc_file`) can define any arcs; as in the paper, the pair (i, j) means that i receives from j.
 """
 
 from dataclasses import dataclass
@@ -24,102 +24,105 @@ from decmesh.tabular.columns import Integers
 
 GRAPHS = ("line", "ring", "tree", "random", "small-world")
 SHORTCUTS = 0.1
-"""Of a small world: so many links, as a share of those in the ring, go to anybody."""
+"""Random shortcuts of a small-world graph, as a fraction of the links in its ring."""
 _BEFORE_ALL_TICKS = -1
 _PARENT, _ANYBODY, _SHORTCUT = range(3)
 
 
 class Arc(NamedTuple):
-    """Who hears whom, by index, and in which rounds of a schedule."""
+    """A directed link from the board `speaker` to the board `listener`, with its schedule.
+
+    The field names of `Arc` and `Topology` enter journal keys, through the repr of a case.
+    """
 
     speaker: int
     listener: int
     rounds: tuple[int, ...] = ()
-    """From 1; none: in all of them."""
+    """The rounds in which the arc exists, counted from 1. Empty means all rounds."""
 
 
 class Topology(NamedTuple):
-    """A network by all that it takes to build it again: a family and a seed, or its arcs."""
+    """The definition of a network: a graph family and a seed, or explicit arcs."""
 
     name: str
     boards: int
     seed: int = 0
-    """Of a family that has chance in it."""
+    """The seed of a random family."""
     arcs: tuple[Arc, ...] = ()
-    """From a file; a family has none here."""
+    """The arcs of a graph file; empty for a family."""
     labels: tuple[str, ...] = ()
-    """How a file calls its boards."""
+    """The names of the boards in a graph file."""
     reach: int = 1
-    """Of a line: each board hears so many to both sides, as over the air."""
+    """For a line, the number of neighbours on each side. It models the wireless range."""
 
     def label(self, board: int) -> str:
-        """How people call a board."""
+        """Return the display name of a board."""
         return self.labels[board] if self.labels else f"board {board}"
 
 
 @dataclass(frozen=True, eq=False)
 class ArcTable:
-    """All arcs as arrays, ordered by who speaks."""
+    """All arcs as arrays, sorted by sender."""
 
     boards: int
     speakers: Integers
     listeners: Integers
     first: Integers
-    """Shape (boards + 1): those of speaker i are first[i] to first[i + 1] - 1."""
+    """Offsets, (boards + 1,): sender i has the arcs first[i] to first[i + 1] - 1."""
     there: NDArray[np.bool_]
-    """Shape (period, arcs): in which rounds of the schedule; one that never changes has one."""
+    """Whether each arc exists in each round, (period, arcs). A static network has period 1."""
 
     def said_by(self, places: Integers) -> tuple[Integers, Integers]:
-        """All arcs of some speakers, each with its speaker's place.
+        """Return the outgoing arcs of some senders, and the sender's place for each arc.
 
-        Places count the boards of one epoch after the other.
+        A place is an index into a flat array of boards: epoch * boards + board.
         """
-        speakers = places % self.boards
-        first, counts = self.first[speakers], np.diff(self.first)[speakers]
+        senders = places % self.boards
+        first, counts = self.first[senders], np.diff(self.first)[senders]
         before = np.cumsum(counts) - counts
         arcs = np.arange(counts.sum()) + np.repeat(first - before, counts)
         return arcs, np.repeat(places, counts)
 
     def heard_at(self, arcs: Integers, places: Integers) -> Integers:
-        """The places of the listeners, from those of the speakers."""
-        at: Integers = places + (self.listeners - self.speakers)[arcs]
-        return at
+        """Return the places of the arcs' receivers, given those of their senders."""
+        receiver_places: Integers = places + (self.listeners - self.speakers)[arcs]
+        return receiver_places
 
     def in_round(self, number: int) -> NDArray[np.bool_]:
-        """Which arcs are there in a round of an epoch, from 1; a schedule starts again."""
+        """Return the mask of arcs that exist in a round, counted from 1. The schedule repeats."""
         present: NDArray[np.bool_] = self.there[(number - 1) % len(self.there)]
         return present
 
     @property
     def switches(self) -> bool:
-        """Whether who hears whom changes from round to round."""
+        """Whether the set of arcs changes from round to round."""
         return len(self.there) > 1
 
 
 @cache
 def arc_table(topology: Topology) -> ArcTable:
-    """Build a network."""
+    """Build the arc table of a network."""
     boards, arcs = topology.boards, sorted(topology.arcs)
     if arcs:
-        speakers = np.array([arc.speaker for arc in arcs])
-        listeners = np.array([arc.listener for arc in arcs])
+        senders = np.array([arc.speaker for arc in arcs])
+        receivers = np.array([arc.listener for arc in arcs])
     else:
-        one, other = _links(topology).T
-        both = np.concatenate([one * boards + other, other * boards + one])
-        speakers, listeners = np.divmod(np.unique(both), boards)
-        apart = speakers != listeners
-        speakers, listeners = speakers[apart], listeners[apart]
+        starts, ends = _links(topology).T
+        both = np.concatenate([starts * boards + ends, ends * boards + starts])
+        senders, receivers = np.divmod(np.unique(both), boards)
+        distinct = senders != receivers
+        senders, receivers = senders[distinct], receivers[distinct]
     period = max((max(arc.rounds, default=1) for arc in arcs), default=1)
-    there = np.ones((period, len(speakers)), dtype=np.bool_)
+    present = np.ones((period, len(senders)), dtype=np.bool_)
     for place, arc in enumerate(arcs):
         if arc.rounds:
-            there[:, place] = np.isin(np.arange(1, period + 1), arc.rounds)
-    first = np.searchsorted(speakers, np.arange(boards + 1))
-    return ArcTable(boards, speakers, listeners, first, there)
+            present[:, place] = np.isin(np.arange(1, period + 1), arc.rounds)
+    first = np.searchsorted(senders, np.arange(boards + 1))
+    return ArcTable(boards, senders, receivers, first, present)
 
 
 def _links(topology: Topology) -> Integers:
-    """Both ends of each link, a row each; some may be there twice, or be no links."""
+    """Return both ends of each link, one row per link. Duplicates and self-loops may occur."""
     graph, boards, seed = topology[:3]
     all_boards = np.arange(boards)
     later = all_boards[1:]
@@ -135,17 +138,17 @@ def _links(topology: Topology) -> Integers:
             return np.column_stack([(later - 1) // 2, later])
         case "random":
             lower = np.column_stack([_one_of(later, seed, later, _PARENT), later])
-            anybody = _one_of(boards, seed, all_boards, _ANYBODY)
-            return np.concatenate([lower, np.column_stack([anybody, all_boards])])
+            targets = _one_of(boards, seed, all_boards, _ANYBODY)
+            return np.concatenate([lower, np.column_stack([targets, all_boards])])
         case _:
-            near = [np.column_stack([all_boards, (all_boards + i) % boards]) for i in (1, 2)]
-            own = link_roots(seed, all_boards, all_boards)
-            chosen = all_boards[uniform(own, _BEFORE_ALL_TICKS, _SHORTCUT) < 2 * SHORTCUTS]
-            anybody = _one_of(boards, seed, chosen, _ANYBODY)
-            return np.concatenate([*near, np.column_stack([anybody, chosen])])
+            ring = [np.column_stack([all_boards, (all_boards + i) % boards]) for i in (1, 2)]
+            roots = link_roots(seed, all_boards, all_boards)
+            chosen = all_boards[uniform(roots, _BEFORE_ALL_TICKS, _SHORTCUT) < 2 * SHORTCUTS]
+            targets = _one_of(boards, seed, chosen, _ANYBODY)
+            return np.concatenate([*ring, np.column_stack([targets, chosen])])
 
 
 def _one_of(count: Integers | int, seed: int, boards: Integers, purpose: int) -> Integers:
-    """Let boards draw a number below a count, from what no link and no urgency is drawn from."""
+    """Draw a number below `count` for each board, independently of losses and urgencies."""
     bits = draws(link_roots(seed, boards, boards), _BEFORE_ALL_TICKS, purpose)
     return (bits % np.asarray(count).astype(np.uint64)).astype(np.int64)

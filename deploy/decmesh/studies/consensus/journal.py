@@ -14,14 +14,14 @@ from decmesh.studies.sweep import Experiment
 
 
 def _digest(batch: EpochBatch) -> str:
-    """Of all that an epoch follows from. How many are asked for is none of it."""
+    """Hash everything that determines a batch's epochs, which excludes the case's epoch count."""
     text = f"{_case_digest(batch.case._replace(epochs=0))} {batch.first} {batch.epochs}"
     return sha256(text.encode()).hexdigest()
 
 
 @lru_cache(maxsize=256)
 def _case_digest(case: ConsensusCase) -> str:
-    """The default variant is left out, so that journals of earlier releases stay valid."""
+    """Hash a case without the default variant, so that journals of earlier releases stay valid."""
     text = repr(case).replace(f", variant={Variant()!r}", "")
     return sha256(text.encode()).hexdigest()
 

@@ -1,10 +1,10 @@
-"""The twin of a network that does nothing but elect: its epochs, played in one process.
+"""In-process simulation of a network that only runs elections.
 
-Rule: an epoch follows from the case and its number. It does not matter who plays it, or where: the
-        twin and real processes count the same rounds.
+An epoch is determined by its case and its number, so the in-process run and real processes count
+the same rounds.
 
-A round is a tick. Rounds to agreement are counted as long as it takes (`watched_rounds`); who would
-be enabled is asked after R rounds, when the boards latch.
+A round takes one tick. Rounds to agreement are counted for up to `watched_rounds`. Enabled boards
+are counted after R rounds, when the boards latch.
 """
 
 from collections.abc import Iterable, Sequence
@@ -20,13 +20,13 @@ from decmesh.studies.consensus.wireless_flood import WirelessFlood
 from module_agent.firmware.elector import ElectorConfig
 
 PIECE_ARCS = 400_000
-"""A piece of work has so many epochs times arcs: about a second."""
+"""The size of a batch in epochs times arcs, which takes about one second."""
 PIECE_VOTES = 100_000
 """The same for a protocol that is not vectorised: epochs times boards times rounds."""
 
 
 class EpochBatch(NamedTuple):
-    """Some epochs of a case."""
+    """Consecutive epochs of a case."""
 
     case: ConsensusCase
     first: int
@@ -34,16 +34,16 @@ class EpochBatch(NamedTuple):
 
 
 class BatchResult(NamedTuple):
-    """What came of a piece."""
+    """The result of a batch."""
 
     case: ConsensusCase
     epochs: list[Epoch]
     failure: str | None = None
-    """Why a custom protocol failed. Such a result has no epochs."""
+    """The error message if a custom protocol failed. Such a result has no epochs."""
 
 
 def pieces(cases: Iterable[ConsensusCase]) -> list[EpochBatch]:
-    """Cut cases into pieces of work that take about as long as each other."""
+    """Split cases into batches that take roughly equal time."""
     return [
         EpochBatch(case, first, min(size, case.epochs - first))
         for case in cases
@@ -61,14 +61,14 @@ def _piece_epochs(case: ConsensusCase) -> int:
 
 
 def elector_configs(case: ConsensusCase) -> list[ElectorConfig]:
-    """What each board of a case has to know to play it by itself."""
+    """Return the configuration of each board's process for a case."""
     table = arc_table(case.topology)
     period = len(table.there)
-    deaf: list[dict[int, set[int]]] = [{} for _ in range(case.boards)]
+    absent_rounds: list[dict[int, set[int]]] = [{} for _ in range(case.boards)]
     for arc, ends in enumerate(zip(table.speakers.tolist(), table.listeners.tolist(), strict=True)):
-        speaker, listener = ends
-        deaf[speaker].setdefault(listener, set(range(1, period + 1)))
-        deaf[listener][speaker] = {n + 1 for n in range(period) if not table.there[n, arc]}
+        sender, receiver = ends
+        absent_rounds[sender].setdefault(receiver, set(range(1, period + 1)))
+        absent_rounds[receiver][sender] = {n + 1 for n in range(period) if not table.there[n, arc]}
     return [
         ElectorConfig(
             board,
@@ -81,12 +81,12 @@ def elector_configs(case: ConsensusCase) -> list[ElectorConfig]:
             period,
             tuple(tuple(sorted(rounds[other])) for other in sorted(rounds)),
         )
-        for board, rounds in enumerate(deaf)
+        for board, rounds in enumerate(absent_rounds)
     ]
 
 
 def _medium(case: ConsensusCase, epochs: range) -> Flood | WirelessFlood:
-    """What carries the epochs of a case: wires, or the air."""
+    """Return the vectorised simulation of a case's medium, wired or wireless."""
     table, seed, loss, ticks = arc_table(case.topology), case.seed, case.loss, case.period_ticks
     if case.air is None:
         return Flood(
@@ -100,10 +100,10 @@ def _medium(case: ConsensusCase, epochs: range) -> Flood | WirelessFlood:
     return WirelessFlood(table, case.air, seed=seed, loss=loss, epochs=epochs, period_ticks=ticks)
 
 
-def play(piece: EpochBatch) -> BatchResult:
-    """Play some epochs of a case until all agree and R rounds are over, or nobody watches."""
-    case = piece.case
-    numbers = range(piece.first, piece.first + piece.epochs)
+def play(batch: EpochBatch) -> BatchResult:
+    """Run a batch until all epochs agree and R rounds are over, or for `watched_rounds`."""
+    case = batch.case
+    numbers = range(batch.first, batch.first + batch.epochs)
     if not case.vectorised:
         network = RuleNetwork(case)
         try:
@@ -111,8 +111,8 @@ def play(piece: EpochBatch) -> BatchResult:
         except ProtocolFailedError as error:
             return BatchResult(case, [], str(error))
     medium = _medium(case, numbers)
-    broadcasts: Sequence[int | None] = [None] * piece.epochs
-    agreed = np.zeros(piece.epochs, dtype=np.int64)
+    broadcasts: Sequence[int | None] = [None] * batch.epochs
+    agreed = np.zeros(batch.epochs, dtype=np.int64)
     enabled = medium.enabled
     while medium.round < case.watched_rounds and not (agreed.all() and medium.round >= case.rounds):
         medium.play()

@@ -1,7 +1,7 @@
-"""The same networks as real processes: one for each board, over Zenoh, without a plant.
+"""Run a consensus network as real processes: one per board, over Zenoh, without a plant.
 
-Each board waits for the frames of its neighbours, and for nobody else. What it has to say of an
-epoch comes back as a line; when all boards have said theirs, the epoch is put together here.
+Each board waits only for the frames of its neighbours, and prints one line per epoch. When all
+boards have reported an epoch, their reports are combined here.
 """
 
 import json
@@ -27,16 +27,16 @@ from protocol.process.streams import child_environment
 from protocol.wire.wiring import RUNTIME_THREADS, Rig
 
 BOARD_MB = 40
-"""Memory of one board's process, generously."""
+"""A generous estimate of the memory of one board's process."""
 BOARDS_PER_CORE = 32
-"""More would only wait for each other: a tick takes each of them over 0.1 ms of a core."""
+"""More boards would only wait for each other: a tick takes each over 0.1 ms of a core."""
 NAME = "measure-consensus"
 HOST = "127.0.0.1"
 BASE_PORT = 17_700
 
 
 class BoardReport(NamedTuple):
-    """What one board said of one epoch."""
+    """One board's report of one epoch."""
 
     own: Candidate
     best: Candidate
@@ -47,13 +47,13 @@ class BoardReport(NamedTuple):
 
 
 def boards_max() -> int:
-    """How many boards this machine takes as processes."""
+    """Return the largest number of board processes that this machine can run."""
     by_cores, free_mb = BOARDS_PER_CORE * machine.cores(), machine.free_memory_mb()
     return by_cores if free_mb is None else min(by_cores, free_mb // BOARD_MB)
 
 
 def play(case: ConsensusCase) -> Generator[Epoch, None, None]:
-    """Play a case, epoch by epoch. Raises `RunFailedError`."""
+    """Run a case and yield its epochs. Raises `RunFailedError`."""
     try:
         with (
             claim_ports(Rig(RIG, HOST, BASE_PORT, case.boards), Path(), name=NAME) as base_port,
@@ -76,23 +76,23 @@ class Electors:
         self._last_errors: dict[str, str] = {}
 
     def epochs(self) -> Iterator[Epoch]:
-        """Start all boards, and put together what they say. Raises `RunFailedError`."""
+        """Start all boards and combine their reports into epochs. Raises `RunFailedError`."""
         allow_descriptors(DESCRIPTORS_MIN + PIPES * self.case.boards)
         for config in elector_configs(self.case):
             self._start(config)
-        votes: dict[int, list[BoardReport]] = {}
-        played = 0
-        while played < self.case.epochs:
+        reports: dict[int, list[BoardReport]] = {}
+        completed = 0
+        while completed < self.case.epochs:
             board, line = self._next_report()
             number, urgency, best, *rest = json.loads(line)
-            of_epoch = votes.setdefault(number, [])
-            of_epoch.append(BoardReport(Candidate(urgency, board), Candidate(*best), *rest))
-            if len(of_epoch) == self.case.boards:
-                played += 1
-                yield _together(number, votes.pop(number))
+            epoch_reports = reports.setdefault(number, [])
+            epoch_reports.append(BoardReport(Candidate(urgency, board), Candidate(*best), *rest))
+            if len(epoch_reports) == self.case.boards:
+                completed += 1
+                yield _together(number, reports.pop(number))
 
     def _start(self, config: ElectorConfig) -> None:
-        deaf = zip(config.neighbours, config.deaf_rounds, strict=True)
+        absent_rounds = zip(config.neighbours, config.deaf_rounds, strict=True)
         options = {
             "board": config.index,
             "neighbours": ",".join(map(str, config.neighbours)),
@@ -100,18 +100,22 @@ class Electors:
             "rounds": config.rounds,
             "watched-rounds": config.watched_rounds,
             "schedule-rounds": config.schedule_rounds,
-            "deaf": ",".join(f"{i}:{'+'.join(map(str, some))}" for i, some in deaf if some),
+            "deaf": ",".join(
+                f"{i}:{'+'.join(map(str, rounds))}" for i, rounds in absent_rounds if rounds
+            ),
             "epochs": self.case.epochs,
             "seed": config.seed,
             "loss": config.loss,
             "host": HOST,
             "base-port": self.base_port,
         }
-        words = [word for name, value in options.items() for word in (f"--{name}", str(value))]
+        argv = [
+            argument for name, value in options.items() for argument in (f"--{name}", str(value))
+        ]
         receive = partial(self._receive, config.index)
         self._children.start(
             joint(config.index),
-            module_command("module_agent.process.elector_runtime", *words, "--lifeline"),
+            module_command("module_agent.process.elector_runtime", *argv, "--lifeline"),
             child_environment(ZENOH_RUNTIME=RUNTIME_THREADS),
             on_line=receive,
             on_error=receive,
@@ -142,16 +146,16 @@ class Electors:
             raise RunFailedError(ExitCode.PEER_LOST if code < 0 else code, line)
 
 
-def _together(number: int, votes: Sequence[BoardReport]) -> Epoch:
-    """What an epoch came to, from what each board said."""
-    largest = max(vote.own for vote in votes)
-    agreed = all(vote.best == largest for vote in votes)
-    learned_ns = max(vote.learned_ns for vote in votes)
-    begun_ns = min(vote.begun_ns for vote in votes)
+def _together(number: int, reports: Sequence[BoardReport]) -> Epoch:
+    """Combine the reports of all boards into the result of an epoch."""
+    largest = max(report.own for report in reports)
+    agreed = all(report.best == largest for report in reports)
+    learned_ns = max(report.learned_ns for report in reports)
+    begun_ns = min(report.begun_ns for report in reports)
     return Epoch(
         number,
-        max(vote.learned_round for vote in votes) if agreed else None,
-        sum(vote.elected for vote in votes),
-        # In the first epoch boards are still arriving.
+        max(report.learned_round for report in reports) if agreed else None,
+        sum(report.elected for report in reports),
+        # Boards are still starting during the first epoch.
         (learned_ns - begun_ns) / 1e6 if agreed and number > 0 else None,
     )

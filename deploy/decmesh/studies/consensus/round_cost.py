@@ -47,7 +47,7 @@ def round_ticks(variant: Variant, topology: Topology, sizes: Iterable[int], payl
 
 @lru_cache(maxsize=4096)
 def _bus_ticks(bus: BusSettings, sizes: tuple[int, ...], tick_ns: int) -> int:
-    """Only the last arrival matters, so the frames need not keep their links or priorities."""
+    """Return the ticks until the last frame arrives, which ignores links and priorities."""
     if not sizes:
         return 1
     links = {(place, 0): size for place, size in enumerate(sizes if bus.shared else sizes[-1:])}
@@ -58,5 +58,7 @@ def _bus_ticks(bus: BusSettings, sizes: tuple[int, ...], tick_ns: int) -> int:
     else:
         frames = [BusFrame(*link, size, ready_ns) for link, size in links.items()]
         step_ns = sum(frame_time_ns(bus, size) for size in links.values())
-        end_ns = max(one.arrived_ns or 0 for one in schedule(bus, links, frames, tick_ns=step_ns))
+        end_ns = max(
+            frame.arrived_ns or 0 for frame in schedule(bus, links, frames, tick_ns=step_ns)
+        )
     return -(-end_ns // tick_ns)

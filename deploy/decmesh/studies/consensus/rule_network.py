@@ -45,7 +45,9 @@ class RuleNetwork:
             self._arcs.append((sender, receiver, len(senders[receiver])))
             senders[receiver].append(sender)
         self._rosters = [self._roster(present) for present in table.there.tolist()]
-        self._elections = [self._election(board, near) for board, near in enumerate(senders)]
+        self._elections = [
+            self._election(board, neighbours) for board, neighbours in enumerate(senders)
+        ]
 
     def run_epoch(self, number: int) -> Epoch:
         """Run one election. Raises `ProtocolFailedError`."""
@@ -61,8 +63,8 @@ class RuleNetwork:
             if round_ < case.rounds:
                 sizes = self._send(number, round_, inboxes[round_ + 1 + case.variant.delay_rounds])
                 payload = max(payload, *(len(vote.payload) for vote in history[-1]))
-                took = round_ticks(case.variant, case.topology, sizes, payload)
-                ends_ticks.append(ends_ticks[-1] + took)
+                duration_ticks = round_ticks(case.variant, case.topology, sizes, payload)
+                ends_ticks.append(ends_ticks[-1] + duration_ticks)
                 messages, size = messages + len(sizes), size + sum(sizes)
         agreed, enabled = _agreed_round(history), sum(election.enabled for election in elections)
         agreed_ticks = None if agreed is None else ends_ticks[agreed]
@@ -104,14 +106,14 @@ class RuleNetwork:
         compact, delivered = case.variant.compact, arrives.tolist()
         for arc in np.flatnonzero(present).tolist():
             sender, receiver, link = self._arcs[arc]
-            said = self._elections[sender].said
-            if not said.silent:
-                payload = len(said.payload)
+            gossip = self._elections[sender].said
+            if not gossip.silent:
+                payload = len(gossip.payload)
                 sizes.append(
                     message_bytes(compact=compact, downward=receiver < sender, payload=payload)
                 )
             if delivered[arc]:
-                inboxes[receiver].append(ReceivedGossip(link, said))
+                inboxes[receiver].append(ReceivedGossip(link, gossip))
         return sizes
 
 
@@ -121,7 +123,9 @@ def _agreed_round(history: Sequence[Sequence[Gossip]]) -> int | None:
         largest = max(vote.best for vote in history[0])
         agree = (all(vote.best == largest for vote in votes) for votes in history)
         return next((round_ for round_, agreed in enumerate(agree) if agreed), None)
-    estimate = [[nan if one.estimate is None else one.estimate for one in row] for row in history]
+    estimate = [
+        [nan if vote.estimate is None else vote.estimate for vote in row] for row in history
+    ]
     tolerance = [[vote.tolerance for vote in votes] for votes in history]
     members = np.ones((1, len(history[0])), bool)
     _, (rounds,) = rounds_to_agree(np.array([estimate]), np.array([tolerance]), members)

@@ -1,6 +1,6 @@
-"""Measuring consensus by itself: boards without a body, over sizes, graphs and losses.
+"""Measure consensus without a body, over network sizes, graphs and losses.
 
-Rule: a row of the file is a case, and says all that it takes to play it again, to the same rounds.
+Each row of the CSV file is one case, with all parameters needed to reproduce its round counts.
 """
 
 from collections import Counter
@@ -28,7 +28,7 @@ CSV = "consensus.csv"
 
 
 class Quantiles(NamedTuple):
-    """Of a number over epochs, by nearest rank; None: never, or not measured."""
+    """Nearest-rank percentiles over epochs. None means never reached, or not measured."""
 
     p50: float | None
     p90: float | None
@@ -37,39 +37,39 @@ class Quantiles(NamedTuple):
 
 
 class ConsensusRow(NamedTuple):
-    """What came of a case: a row of the CSV file."""
+    """The result of a case: one row of the CSV file."""
 
     graph: str
     boards: int
     arcs: int
-    """How often a board hears another: a link that goes both ways has two."""
+    """The number of directed arcs. A bidirectional link has two."""
     diameter: int
     loss: float
     rounds: int
-    """R."""
+    """Rounds per election, R."""
     seed: int
     epochs: int
-    """Those that were played."""
+    """The number of epochs that were run."""
     agreement_rounds: Quantiles
-    """Rounds until every board knew the maximum."""
+    """Rounds until every board had the maximum."""
     agreed_in_diameter: float
-    """Share of the epochs in which that was not later than without loss."""
+    """Fraction of the epochs that agreed within the rounds needed without loss."""
     agreed_in_rounds: float
-    """Share of the epochs in which it was not later than R."""
+    """Fraction of the epochs that agreed within R rounds."""
     enabled_0: int
-    """Epochs after whose R rounds no board would be enabled."""
+    """Epochs with no enabled board after R rounds."""
     enabled_1: int
     enabled_2_or_more: int
     wall_ms: Quantiles
-    """Processes: wall time until every board knew the maximum."""
+    """Wall time until every board had the maximum; measured only with real processes."""
     weakest: float | None
-    """Over the air: the least coefficient, as a share of the largest. None: by wire."""
+    """The smallest wireless channel gain, as a fraction of the largest; None for wires."""
     noise: float | None
-    """Over the air: the most noise on each sum, as a share of full strength."""
+    """The largest wireless noise on each sum, as a fraction of full strength; None for wires."""
     links: int
     """Pairs of boards connected in at least one direction."""
     rounds_to_agreement: dict[str, int]
-    """How many epochs took so many rounds."""
+    """The number of epochs for each count of rounds to agreement."""
     protocol: str
     bus: str | None
     delay_ms: float
@@ -81,9 +81,9 @@ class ConsensusRow(NamedTuple):
     decision_ms: Quantiles
     """Simulated duration of R rounds."""
     messages_per_election: float
-    """Mean over the epochs, for R rounds; over the air, broadcasts."""
+    """Mean over the epochs, for R rounds. In a wireless case, it counts broadcasts."""
     bytes_per_election: float | None
-    """Mean size of those messages in total; None over the air."""
+    """Mean total size of those messages; None in a wireless case."""
     observed_rounds: int
     """Rounds for which an election is observed at most. A run would end it after R."""
     agreed_epochs: int
@@ -102,56 +102,58 @@ def grid(
     seed: int,
     files: GraphFileOptions = INFERRED,
 ) -> list[ConsensusCase]:
-    """Every case, R being the diameter unless given. Raises ValueError for what cannot be.
+    """Return every case, with R equal to the diameter unless given. Raises ValueError.
 
-    A graph is the name of a family, of which there is one of each size, or a graph file. Graphs
-    that would share a name are named by their paths.
+    A graph is either a family name, which gives one network per size, or a graph file. Files that
+    would share a name are named by their paths.
     """
-    found = {graph: _topologies(graph, boards, seed, files) for graph in dict.fromkeys(graphs)}
-    names = Counter(one.name.lower() for topologies in found.values() for one in topologies[:1])
-    for graph, topologies in found.items():
+    by_graph = {graph: _topologies(graph, boards, seed, files) for graph in dict.fromkeys(graphs)}
+    names = Counter(
+        topology.name.lower() for topologies in by_graph.values() for topology in topologies[:1]
+    )
+    for graph, topologies in by_graph.items():
         if graph not in GRAPHS and names[topologies[0].name.lower()] > 1:
             topologies[0] = topologies[0]._replace(name=graph)
     return [
         _case(topology, loss, rounds, epochs, seed)
-        for topologies in found.values()
+        for topologies in by_graph.values()
         for topology, loss in product(topologies, losses)
     ]
 
 
-def rows(cases: Iterable[ConsensusCase], played: Iterable[BatchResult]) -> Iterator[ConsensusRow]:
-    """Sum up each case of which there is an epoch, in the order of the cases."""
-    for case, epochs in by_case(cases, played).items():
+def rows(cases: Iterable[ConsensusCase], results: Iterable[BatchResult]) -> Iterator[ConsensusRow]:
+    """Yield a summary of each case that has epochs, in the order of the cases."""
+    for case, epochs in by_case(cases, results).items():
         yield _row(case, epochs)
 
 
 def by_case(
-    cases: Iterable[ConsensusCase], played: Iterable[BatchResult]
+    cases: Iterable[ConsensusCase], results: Iterable[BatchResult]
 ) -> dict[ConsensusCase, list[Epoch]]:
-    """The epochs of each case that has any, in order."""
+    """Return the sorted epochs of each case that has any."""
     epochs: dict[ConsensusCase, list[Epoch]] = {case: [] for case in cases}
-    for result in played:
+    for result in results:
         epochs[result.case].extend(result.epochs)
-    return {case: sorted(found) for case, found in epochs.items() if found}
+    return {case: sorted(case_epochs) for case, case_epochs in epochs.items() if case_epochs}
 
 
 def spread(values: Iterable[float | None]) -> Quantiles:
-    """Nearest-rank percentiles; None counts as later than anything."""
+    """Return nearest-rank percentiles. None counts as larger than any number."""
     ordered = sorted(values, key=lambda value: (value is None, value))
     if not ordered:
         return Quantiles(None, None, None, None)
     return Quantiles(*(ordered[nearest_rank_index(len(ordered), p)] for p in (50, 90, 99, 100)))
 
 
-def write_csv(found: Sequence[ConsensusRow], path: Path) -> None:
+def write_csv(summaries: Sequence[ConsensusRow], path: Path) -> None:
     """Write one line per case. Raises OSError."""
-    write_csv_records([_flat(row) for row in found], path)
+    write_csv_records([_flat(row) for row in summaries], path)
 
 
 def _topologies(
     graph: str, sizes: Sequence[int], seed: int, files: GraphFileOptions
 ) -> list[Topology]:
-    """The networks that one word of `--graph` stands for. Raises ValueError."""
+    """Return the networks for one item of `--graph`. Raises ValueError."""
     if graph in GRAPHS:
         for size in sizes:
             if not BOARDS_MIN <= size <= BOARDS_MAX:
@@ -175,16 +177,16 @@ def _case(
         raise ValueError(f"--loss {loss:g} is out of range; use 0 to {LOSS_MAX:g}")
     hops = rounds_needed(topology)
     rounds = rounds or hops
-    watched = max(rounds, rounds_to_watch(topology, loss))
-    check_tick_range(epochs, watched)
-    return ConsensusCase(topology, loss, rounds, epochs, seed, hops, watched)
+    observed = max(rounds, rounds_to_watch(topology, loss))
+    check_tick_range(epochs, observed)
+    return ConsensusCase(topology, loss, rounds, epochs, seed, hops, observed)
 
 
-def check_tick_range(epochs: int, watched: int) -> None:
-    """Raise ValueError unless all epochs of `watched` rounds fit the tick counter."""
-    if epochs * (watched + 1) > TICK_MAX:
+def check_tick_range(epochs: int, observed: int) -> None:
+    """Raise ValueError unless all epochs of `observed` rounds fit the tick counter."""
+    if epochs * (observed + 1) > TICK_MAX:
         raise ValueError(
-            f"{epochs} epochs of {watched + 1} ticks overflow the 32-bit tick counter; reduce "
+            f"{epochs} epochs of {observed + 1} ticks overflow the 32-bit tick counter; reduce "
             "--epochs"
         )
 
@@ -195,14 +197,14 @@ def agreed_rounds(row: ConsensusRow) -> Quantiles:
     return spread(Counter(counts).elements())
 
 
-def observed_beyond_r(found: Iterable[ConsensusRow]) -> bool:
-    """Whether any election could continue after R rounds, which it cannot in a run."""
-    return any(row.observed_rounds > row.rounds for row in found)
+def observed_beyond_r(summaries: Iterable[ConsensusRow]) -> bool:
+    """Return whether any election could continue after R rounds, which it cannot in a run."""
+    return any(row.observed_rounds > row.rounds for row in summaries)
 
 
-def some_never_agree(found: Iterable[ConsensusRow]) -> bool:
-    """Whether the latency of any case leaves elections out."""
-    return any(row.agreed_epochs < row.epochs for row in found)
+def some_never_agree(summaries: Iterable[ConsensusRow]) -> bool:
+    """Return whether the latency of any case omits elections that never agreed."""
+    return any(row.agreed_epochs < row.epochs for row in summaries)
 
 
 def _with_costs(case: ConsensusCase, epochs: Sequence[Epoch]) -> Sequence[Epoch]:
@@ -211,10 +213,10 @@ def _with_costs(case: ConsensusCase, epochs: Sequence[Epoch]) -> Sequence[Epoch]
         return epochs
     all_sizes = arc_bytes(case.topology, compact=case.variant.compact)
     sizes = [[*compress(all_sizes, present)] for present in arc_table(case.topology).there.tolist()]
-    durations = [round_ticks(case.variant, case.topology, some, 0) for some in sizes]
+    durations = [round_ticks(case.variant, case.topology, round_sizes, 0) for round_sizes in sizes]
     last = max(case.rounds, *(epoch.agreed_round or 0 for epoch in epochs))
     ends = [0, *accumulate(islice(cycle(durations), last))]
-    messages, size = (sum(islice(cycle(map(of, sizes)), case.rounds)) for of in (len, sum))
+    messages, size = (sum(islice(cycle(map(total, sizes)), case.rounds)) for total in (len, sum))
     return [
         epoch._replace(
             messages=messages if case.air is None else epoch.messages,
@@ -257,10 +259,12 @@ def _row(case: ConsensusCase, epochs: Sequence[Epoch]) -> ConsensusRow:
         variant.ms(variant.delay_ticks),
         variant.ms(1),
         "compact" if variant.compact else "full",
-        spread(variant.ms(one.agreed_ticks) for one in epochs if one.agreed_ticks is not None),
-        spread(variant.ms(one.decided_ticks or 0) for one in epochs),
-        fmean(one.messages or 0 for one in epochs),
-        None if case.air else fmean(one.bytes or 0 for one in epochs),
+        spread(
+            variant.ms(epoch.agreed_ticks) for epoch in epochs if epoch.agreed_ticks is not None
+        ),
+        spread(variant.ms(epoch.decided_ticks or 0) for epoch in epochs),
+        fmean(epoch.messages or 0 for epoch in epochs),
+        None if case.air else fmean(epoch.bytes or 0 for epoch in epochs),
         case.watched_rounds,
         len(epochs) - counted[None],
         sum(epoch.wall_ms is not None for epoch in epochs),
@@ -268,11 +272,13 @@ def _row(case: ConsensusCase, epochs: Sequence[Epoch]) -> ConsensusRow:
 
 
 def _flat(row: ConsensusRow) -> dict[str, object]:
-    """A row for a file of columns: spreads spread out, and without the histogram."""
+    """Flatten a row for CSV: one column per percentile, and no histogram."""
     flat: dict[str, object] = {}
     for name, value in row._asdict().items():
         if isinstance(value, Quantiles):
-            flat |= {f"{name}_{share}": number for share, number in value._asdict().items()}
+            flat |= {
+                f"{name}_{percentile}": number for percentile, number in value._asdict().items()
+            }
         elif name != "rounds_to_agreement":
             flat[name] = value
     return flat

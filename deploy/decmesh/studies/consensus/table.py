@@ -18,7 +18,7 @@ from decmesh.studies.tables import titled_table
 
 
 def rounds_table(rows: Sequence[ConsensusRow]) -> Table:
-    """Rounds to agreement, and how many boards would be enabled after R rounds."""
+    """Tabulate the rounds to agreement, and the number of boards enabled after R rounds."""
     table = _table(
         _title("Rounds to agreement", rows),
         (
@@ -39,8 +39,8 @@ def rounds_table(rows: Sequence[ConsensusRow]) -> Table:
             *_case(row, above),
             *map(_rounds, row.agreement_rounds),
             *(
-                f"{100.0 * share:.1f}"
-                for share in (
+                f"{100.0 * fraction:.1f}"
+                for fraction in (
                     row.agreed_in_diameter,
                     row.agreed_in_rounds,
                     row.enabled_0 / row.epochs,
@@ -53,7 +53,7 @@ def rounds_table(rows: Sequence[ConsensusRow]) -> Table:
 
 
 def latency_table(rows: Sequence[ConsensusRow]) -> Table:
-    """Simulated time to agreement and to the decision, and the traffic of an election."""
+    """Tabulate the simulated time to agreement and to the decision, and the traffic."""
     covers = ["covers"] * some_never_agree(rows)
     columns = (*_CASE, *covers, "p50", "p99", "max", "decision", "messages", "bytes")
     table = _table(_title("Consensus latency: simulated time to agreement (ms)", rows), columns)
@@ -75,12 +75,22 @@ def variant_columns(rows: Sequence[ConsensusRow]) -> dict[str, Callable[[Consens
 
 
 def comparison_table(rows: Sequence[ConsensusRow]) -> Table:
-    """Rounds, latency, traffic and winners of each protocol, bus and delay."""
+    """Tabulate rounds, latency, traffic and winners of each protocol, bus and delay."""
     variants = variant_columns(rows)
     covers = ["covers"] * some_never_agree(rows)
     rounds, times = ("R", *covers, "rounds\np50", "max"), ("ms\np50", "p99", "max", "decision")
-    shares = ("agreed\n%", "several\n%", "none\n%")
-    columns = ("graph", "boards", "loss", *variants, *rounds, *times, "messages", "bytes", *shares)
+    percentages = ("agreed\n%", "several\n%", "none\n%")
+    columns = (
+        "graph",
+        "boards",
+        "loss",
+        *variants,
+        *rounds,
+        *times,
+        "messages",
+        "bytes",
+        *percentages,
+    )
     table = _table(_title("Consensus latency (simulated time), traffic and winners", rows), columns)
     for above, row in _sections(table, rows):
         same_boards = above is not None and above.boards == row.boards
@@ -134,7 +144,7 @@ def _costs(row: ConsensusRow) -> Iterator[str]:
 
 
 def wall_table(rows: Sequence[ConsensusRow]) -> Table:
-    """Wall time until every board knew the maximum, for processes."""
+    """Tabulate the wall time until every board's process had the maximum."""
     columns = (*_CASE, "covers", "p50", "p90", "p99", "max")
     table = _table(_title("Consensus latency: wall time to agreement (ms)", rows), columns)
     for above, row in _sections(table, rows):
@@ -162,8 +172,8 @@ transmit simultaneously, and one round takes two time slots.
 """
 
 
-def theory_table(found: Iterable[TheoryComparison]) -> Table:
-    """The line of three at R = 2: measured beside theory."""
+def theory_table(comparisons: Iterable[TheoryComparison]) -> Table:
+    """Tabulate measurement and theory for three boards in a line with R = 2."""
     table = _table(
         "Three boards in a line, R = 2: measurement and theory",
         (
@@ -179,7 +189,7 @@ def theory_table(found: Iterable[TheoryComparison]) -> Table:
         ),
     )
     last = None
-    for row in found:
+    for row in comparisons:
         if last not in (None, row.loss):
             table.add_section()
         table.add_row(
@@ -201,15 +211,15 @@ _CASE = ("graph", "boards", "d", "R", "loss")
 def _table(title: str, headings: Sequence[str]) -> Table:
     table = titled_table(title)
     for heading in headings:
-        words = heading in ("graph", "top two at", "bus", "protocol")
-        table.add_column(heading, justify="left" if words else "right", no_wrap=True)
+        is_text = heading in ("graph", "top two at", "bus", "protocol")
+        table.add_column(heading, justify="left" if is_text else "right", no_wrap=True)
     return table
 
 
 def _sections(
     table: Table, rows: Iterable[ConsensusRow]
 ) -> Iterator[tuple[ConsensusRow | None, ConsensusRow]]:
-    """Each row and the one above it in its section: the same graph."""
+    """Start a section for each graph; yield the preceding row of the section and the row."""
     above = None
     for row in rows:
         if above is not None and above.graph != row.graph:
@@ -220,7 +230,7 @@ def _sections(
 
 
 def _case(row: ConsensusRow, above: ConsensusRow | None) -> Iterator[str]:
-    """What a row is of; what the row above says too is left out."""
+    """Yield the cells that identify a case, blank where they repeat the row above."""
     same_boards = above is not None and above.boards == row.boards
     yield "" if above is not None else row.graph
     yield "" if same_boards else str(row.boards)

@@ -1,8 +1,9 @@
-"""The line of three under loss: what theory says of its elections, beside what was measured.
+"""Closed-form results for three boards in a line under loss, compared with measurements.
 
-Every frame arrives with p = 1 - q, whatever became of the others, and every board says again in
-each round what it knows. Where the largest urgency is, and the second, decides how far news have to
-go. With R = 2 a board enables itself unless it has heard of something larger.
+Every frame arrives independently with probability p = 1 - q, and every board sends its best
+candidate in each round. The positions of the largest and the second-largest urgency determine how
+many hops a value must travel. With R = 2, a board enables itself unless it has received a larger
+urgency.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -17,56 +18,56 @@ from module_agent.firmware.elector import urgency
 Loss = TypeVar("Loss", float, Floats)
 LINE_OF_THREE, R = ("line", 3), 2
 PLACES = ("two ends", "end, middle", "middle, end")
-"""Where the largest is, and the second."""
+"""The positions of the largest and the second-largest urgency."""
 Z_95 = 1.96
 
 
 class TheoryComparison(NamedTuple):
-    """One loss and one place of the line of three at R = 2: measured, and in theory."""
+    """Measurement and theory for one loss and one placement of the two largest urgencies."""
 
     loss: float
     place: str
     epochs: int
     several_enabled: "MeasuredAndExpected"
-    """Share of the epochs in which several boards were enabled after R rounds."""
+    """Fraction of the epochs in which several boards were enabled after R rounds."""
     agreed: "MeasuredAndExpected"
-    """Share of the epochs in which all boards knew the largest after R rounds."""
+    """Fraction of the epochs in which all boards had the maximum after R rounds."""
     mean_rounds: "MeasuredAndExpected"
-    """Until all knew it."""
+    """Mean rounds until all boards had the maximum."""
 
 
 class MeasuredAndExpected(NamedTuple):
-    """A number, and what it should be."""
+    """A measured value and its theoretical value."""
 
     measured: float
     theory: float
     margin: float
-    """Half width of the interval around theory in which 95 % of such measurements are."""
+    """Half width of the interval around the theory that contains 95 % of such measurements."""
 
 
 def several_enabled(loss: Loss, *, ends: bool) -> Loss:
-    """Probability that several boards are enabled after 2 rounds.
+    """Return the probability that several boards are enabled after 2 rounds.
 
-    With `ends`, largest and second sit at the two ends; else one of them is in the middle.
+    With `ends`, the two largest urgencies are at the two ends; otherwise one is in the middle.
     """
     return 1.0 - (1.0 - loss) ** 2 if ends else 1.0 - (1.0 - loss**2) ** 2
 
 
 def agreed_within(rounds: int, loss: float, *, at_end: bool) -> float:
-    """Probability that all know the largest after so many rounds."""
+    """Return the probability that all boards have the maximum after `rounds` rounds."""
     if at_end:
         return 1.0 - loss**rounds - rounds * (1.0 - loss) * loss ** (rounds - 1)
     return (1.0 - loss**rounds) ** 2
 
 
 def mean_rounds(loss: float, *, at_end: bool) -> float:
-    """How many rounds it takes on average until all know the largest."""
-    heard = 1.0 - loss
-    return 2.0 / heard if at_end else 2.0 / heard - 1.0 / (1.0 - loss * loss)
+    """Return the mean number of rounds until all boards have the maximum."""
+    p_delivery = 1.0 - loss
+    return 2.0 / p_delivery if at_end else 2.0 / p_delivery - 1.0 / (1.0 - loss * loss)
 
 
 def applies(case: ConsensusCase) -> bool:
-    """Whether there is a closed form for all of this case."""
+    """Return whether the closed forms apply to a case."""
     return (
         case.air is None
         and case.vectorised
@@ -79,17 +80,17 @@ def applies(case: ConsensusCase) -> bool:
 
 
 def beside(case: ConsensusCase, epochs: Iterable[Epoch]) -> Iterator[TheoryComparison]:
-    """Measured and theory for each place that came up."""
-    found: dict[str, list[Epoch]] = {place: [] for place in PLACES}
+    """Yield measurement and theory for each placement that occurred."""
+    by_place: dict[str, list[Epoch]] = {place: [] for place in PLACES}
     for epoch in epochs:
-        found[_place(case, epoch.number)].append(epoch)
-    for place, some in found.items():
-        if some:
-            yield _beside(case.loss, place, some)
+        by_place[_place(case, epoch.number)].append(epoch)
+    for place, place_epochs in by_place.items():
+        if place_epochs:
+            yield _beside(case.loss, place, place_epochs)
 
 
 def _place(case: ConsensusCase, number: int) -> str:
-    """Where the largest urgency of an epoch is, and the second; ties go to the higher board."""
+    """Return the placement of an epoch's two largest urgencies; ties go to the higher board."""
     second, largest = sorted(
         (urgency(case.seed, board, number), board) for board in range(case.boards)
     )[-2:]
@@ -121,16 +122,16 @@ def _beside(loss: float, place: str, epochs: Sequence[Epoch]) -> TheoryCompariso
     )
 
 
-def _share(true: Sequence[bool], theory: float) -> MeasuredAndExpected:
-    margin = Z_95 * sqrt(theory * (1.0 - theory) / len(true))
-    return MeasuredAndExpected(sum(true) / len(true), theory, margin)
+def _share(outcomes: Sequence[bool], theory: float) -> MeasuredAndExpected:
+    margin = Z_95 * sqrt(theory * (1.0 - theory) / len(outcomes))
+    return MeasuredAndExpected(sum(outcomes) / len(outcomes), theory, margin)
 
 
 def _variance(loss: float, *, at_end: bool) -> float:
-    """Of the rounds until all know the largest: of two hops in turn, or of the later of two."""
-    heard = 1.0 - loss
+    """Return the variance of the rounds to agreement: for two hops in series, or in parallel."""
+    p_delivery = 1.0 - loss
     if at_end:
-        return 2.0 * loss / heard**2
-    both = 1.0 - loss**2
-    square = 2.0 * (1.0 + loss) / heard**2 - (1.0 + loss**2) / both**2
-    return square - mean_rounds(loss, at_end=False) ** 2
+        return 2.0 * loss / p_delivery**2
+    p_either = 1.0 - loss**2
+    second_moment = 2.0 * (1.0 + loss) / p_delivery**2 - (1.0 + loss**2) / p_either**2
+    return second_moment - mean_rounds(loss, at_end=False) ** 2

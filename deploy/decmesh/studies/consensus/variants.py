@@ -37,7 +37,7 @@ class ProtocolChoice(NamedTuple):
 
     @property
     def factory(self) -> RuleFactory:
-        """Builds the rule of one board."""
+        """The factory that builds the rule of one board."""
         return RuleFactory(self.name, dict(self.params), self.source)
 
 
@@ -49,7 +49,7 @@ class BusChoice(NamedTuple):
 
 
 class Variant(NamedTuple):
-    """How the elections of a case are run. The default is max-consensus on ideal links."""
+    """The protocol and transport of a case. The default is max-consensus on ideal links."""
 
     protocol: ProtocolChoice = ProtocolChoice()
     bus: BusChoice | None = None
@@ -80,15 +80,15 @@ class Variant(NamedTuple):
 
 def parse_protocols(text: str) -> list[ProtocolChoice]:
     """Parse `--protocol`. Raises ValueError."""
-    found = []
+    protocols = []
     for label in _items(text):
         name, params = _with_settings(label, "--protocol")
         try:
             factory = rule_factory(name, params)
         except ScenarioError as error:
             raise ValueError(f"--protocol {label:.80}: {error}") from error
-        found.append(ProtocolChoice(label, name, tuple(factory.params.items()), factory.source))
-    return found
+        protocols.append(ProtocolChoice(label, name, tuple(factory.params.items()), factory.source))
+    return protocols
 
 
 def parse_buses(text: str, tick_ns: int = TICK_NS) -> list[BusChoice | None]:
@@ -106,16 +106,16 @@ def parse_tick_ns(text: str) -> int:
 
 def parse_delays(text: str, tick_ns: int) -> list[int]:
     """Parse `--delay` into whole ticks. Raises ValueError."""
-    found = []
-    for word in _items(text):
-        ticks, tick_ms = _duration_ns(word, "--delay") / tick_ns, tick_ns / 1e6
+    delays = []
+    for item in _items(text):
+        ticks, tick_ms = _duration_ns(item, "--delay") / tick_ns, tick_ns / 1e6
         if not (ticks < DELAY_TICKS_MAX + 0.5 and isclose(ticks, round(ticks))):
             raise ValueError(
-                f"--delay {word:.40} must be 0 to {DELAY_TICKS_MAX * tick_ms:g}ms, in whole ticks"
+                f"--delay {item:.40} must be 0 to {DELAY_TICKS_MAX * tick_ms:g}ms, in whole ticks"
                 f" of {tick_ms:g}ms; change the delay or --tick"
             )
-        found.append(round(ticks))
-    return list(dict.fromkeys(found))
+        delays.append(round(ticks))
+    return list(dict.fromkeys(delays))
 
 
 def _items(text: str) -> list[str]:

@@ -1,7 +1,7 @@
-"""What to measure of a channel that superposes: a line of boards, by wire and over the air.
+"""The cases that compare a wired line of boards with a superposing wireless channel.
 
-Rule: R is what wires need, the hops from end to end, in all cases. So the boards that are enabled
-        after R say what it costs to give the air no more rounds than that.
+By default, R is the diameter of the wired line in all cases. The number of boards enabled after R
+rounds therefore shows the cost of limiting the wireless channel to the same number of rounds.
 """
 
 from collections.abc import Sequence
@@ -15,11 +15,14 @@ from module_agent.firmware.superposition import BOARDS_MAX, FULL, Air
 
 ALL = "all"
 PATIENCE = 20
-"""Pairs of slots to watch, for each board: several times what was ever seen."""
+"""Slot pairs to observe per board; several times the largest number measured."""
 
 
 def air(weakest: float, noise: float) -> Air:
-    """Read how well the air carries, as shares of full strength. Raises ValueError."""
+    """Build a channel from its weakest gain and noise, as fractions of full strength.
+
+    Raises ValueError.
+    """
     if not 1 / FULL <= weakest <= 1.0:
         raise ValueError(
             f"--weakest {weakest:g} is out of range; use a channel gain from {1 / FULL:.3f} to 1"
@@ -34,21 +37,21 @@ def air(weakest: float, noise: float) -> Air:
 
 
 def reaches(text: str) -> list[int]:
-    """Read `1,5,all`: how many joints to both sides hear a board. Raises ValueError."""
-    words = dict.fromkeys(text.replace(" ", "").split(","))
-    if not all(word == ALL or word.isdecimal() for word in words):
+    """Parse wireless ranges such as `1,5,all`, in joints on each side. Raises ValueError."""
+    items = dict.fromkeys(text.replace(" ", "").split(","))
+    if not all(item == ALL or item.isdecimal() for item in items):
         raise ValueError(
             f"invalid --range {text}; expected comma-separated joint counts or 'all', e.g. 1,5,all"
         )
-    found = [BOARDS_MAX if word == ALL else int(word) for word in words]
-    if 0 in found:
+    ranges = [BOARDS_MAX if item == ALL else int(item) for item in items]
+    if 0 in ranges:
         raise ValueError("--range 0 reaches no other board; use 1 (adjacent joints) or more")
-    return found
+    return ranges
 
 
 def air_grid(
-    carried: Air,
-    reached: Sequence[int],
+    channel: Air,
+    ranges: Sequence[int],
     *,
     boards: Sequence[int],
     losses: Sequence[float],
@@ -56,7 +59,7 @@ def air_grid(
     epochs: int,
     seed: int,
 ) -> list[ConsensusCase]:
-    """Every size and loss by wire, then over the air for each range. Raises ValueError."""
+    """Return the wired cases, then the wireless ones for each range. Raises ValueError."""
     if max(boards) > BOARDS_MAX:
         raise ValueError(
             f"{max(boards)} boards exceed the wireless limit of {BOARDS_MAX}; reduce --boards"
@@ -64,17 +67,17 @@ def air_grid(
     wired = grid(
         boards=boards, graphs=["line"], losses=losses, rounds=rounds, epochs=epochs, seed=seed
     )
-    return wired + [_over_air(case, carried, reach) for reach, case in product(reached, wired)]
+    return wired + [_over_air(case, channel, reach) for reach, case in product(ranges, wired)]
 
 
-def _over_air(wired: ConsensusCase, carried: Air, reach: int) -> ConsensusCase:
-    """The same boards, urgencies and losses."""
+def _over_air(wired: ConsensusCase, channel: Air, reach: int) -> ConsensusCase:
+    """Return the wireless case with the same boards, urgencies and loss as a wired one."""
     line = Topology("line", wired.boards, wired.seed, reach=reach)
-    # With noise nobody ever knows the maximum to the digit: R is all there is to see.
-    patience = 0 if carried.noise else int(PATIENCE * (wired.boards + 2) / (1.0 - wired.loss))
+    # With noise, no board ever has the exact maximum, so observing beyond R is pointless.
+    observed = 0 if channel.noise else int(PATIENCE * (wired.boards + 2) / (1.0 - wired.loss))
     return wired._replace(
         topology=line,
         diameter=rounds_needed(line),
-        watched_rounds=max(wired.rounds, patience),
-        air=carried,
+        watched_rounds=max(wired.rounds, observed),
+        air=channel,
     )

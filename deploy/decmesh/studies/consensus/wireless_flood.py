@@ -1,8 +1,8 @@
-"""Max-consensus over a channel that superposes, by arrays: some epochs side by side.
+"""Vectorised max-consensus over a superposing wireless channel, for several epochs in parallel.
 
-Rule: fading, noise and lost frames are drawn by the hash that boards draw from, and all sums are of
-        whole numbers: after each pair of slots every board knows what `AirConsensus` would know
-        behind its `Antenna` (a test plays both).
+Fading, noise and frame losses come from the hash that the boards use, and all sums are integers.
+After each pair of slots, every board therefore has the value that `AirConsensus` would have behind
+its `Antenna`. A test compares the two.
 """
 
 import numpy as np
@@ -24,7 +24,7 @@ from module_agent.firmware.superposition import (
 
 
 class WirelessFlood:
-    """What all boards know in some epochs; arrays have an entry for each epoch and board."""
+    """The state of all boards in several epochs. Flat arrays have one entry per epoch and board."""
 
     def __init__(
         self,
@@ -40,7 +40,7 @@ class WirelessFlood:
         self.air = air
         self.loss = loss
         self.round = 0
-        """Pairs of slots that are over."""
+        """The number of completed slot pairs."""
         self.first_ticks = np.arange(epochs.start, epochs.stop) * period_ticks
         boards = np.arange(table.boards)
         self._ears = link_roots(seed, boards, boards)
@@ -55,52 +55,52 @@ class WirelessFlood:
 
     @property
     def knowing(self) -> Integers:
-        """How many boards know the largest, in each epoch."""
-        known = self.known.reshape(-1, self.table.boards)
-        largest = self.own.reshape(known.shape).max(axis=1, keepdims=True)
-        count: Integers = (known == largest).sum(axis=1)
+        """The number of boards that have the maximum, in each epoch."""
+        best = self.known.reshape(-1, self.table.boards)
+        largest = self.own.reshape(best.shape).max(axis=1, keepdims=True)
+        count: Integers = (best == largest).sum(axis=1)
         return count
 
     @property
     def enabled(self) -> Integers:
-        """How many boards of each epoch have heard of nothing larger than their own."""
+        """The number of boards in each epoch that have received no value larger than their own."""
         count: Integers = (self.known == self.own).reshape(-1, self.table.boards).sum(axis=1)
         return count
 
     def play(self) -> None:
-        """Let all who may speak do so, and all hear the sums."""
+        """Run one pair of slots: authorised boards transmit, and all boards receive the sums."""
         self.round += 1
         self.broadcasts += self.authorised.reshape(-1, self.table.boards).sum(axis=1)
         levels, ones = self._sums()
         noise = self.air.noise
-        spoken = ones > noise
-        heard = -((noise * NOISE_LEVEL - levels) // np.where(spoken, ones + noise, 1))
-        heard[~spoken] = 0
-        self.authorised = heard <= self.known
-        np.maximum(self.known, heard, out=self.known)
+        detected = ones > noise
+        received = -((noise * NOISE_LEVEL - levels) // np.where(detected, ones + noise, 1))
+        received[~detected] = 0
+        self.authorised = received <= self.known
+        np.maximum(self.known, received, out=self.known)
 
     def _sums(self) -> tuple[Integers, Integers]:
-        """Superpose, at every listener, what its speakers say."""
+        """Return the superposed signals of both slots at every receiver."""
         arcs, places = self.table.said_by(np.flatnonzero(self.authorised))
         ticks = self.first_ticks + self.round - 1
-        spoken_ticks = ticks[places // self.table.boards]
+        sent_ticks = ticks[places // self.table.boards]
         if self.loss > 0.0:
-            heard = uniform(self._links[arcs], spoken_ticks, LOSS) >= self.loss
-            arcs, places, spoken_ticks = arcs[heard], places[heard], spoken_ticks[heard]
+            delivered = uniform(self._links[arcs], sent_ticks, LOSS) >= self.loss
+            arcs, places, sent_ticks = arcs[delivered], places[delivered], sent_ticks[delivered]
         weakest = self.air.weakest
-        bits = draws(self._links[arcs], spoken_ticks, FADING)
+        bits = draws(self._links[arcs], sent_ticks, FADING)
         strengths = weakest + (bits % np.uint64(FULL + 1 - weakest)).astype(np.int64)
         levels, ones = np.zeros_like(self.known), np.zeros_like(self.known)
-        listeners = self.table.heard_at(arcs, places)
-        np.add.at(levels, listeners, strengths * self.known[places])
-        np.add.at(ones, listeners, strengths)
+        receivers = self.table.heard_at(arcs, places)
+        np.add.at(levels, receivers, strengths * self.known[places])
+        np.add.at(ones, receivers, strengths)
         if self.air.noise:
             levels += self._noise(ticks, LEVEL_NOISE) * NOISE_LEVEL
             ones += self._noise(ticks, ONE_NOISE)
         return levels, ones
 
     def _noise(self, ticks: Integers, purpose: int) -> Integers:
-        ears = np.tile(self._ears, len(ticks))
-        bits = draws(ears, np.repeat(ticks, self.table.boards), purpose)
+        roots = np.tile(self._ears, len(ticks))
+        bits = draws(roots, np.repeat(ticks, self.table.boards), purpose)
         span = np.uint64(2 * self.air.noise + 1)
         return (bits % span).astype(np.int64) - self.air.noise

@@ -1,7 +1,7 @@
-"""The figure of T_e: (A) overshoot, (B) rise, (C) settling and (D) energy over the election period.
+"""The T_e figure: (A) overshoot, (B) rise time, (C) settling time and (D) energy over the period.
 
-Rule 1: as in `decmesh.plots.figures`, the same results give the same file, byte for byte.
-Rule 2: what never happened has a place of its own, above all that did. A fall is a cross.
+As in `decmesh.plots.figures`, the same results give a byte-identical file. A threshold that was
+never reached is marked in a band above the data, and a fall is marked with a cross.
 """
 
 from collections.abc import Callable, Sequence
@@ -25,18 +25,19 @@ from decmesh.studies.study.run import Row
 from plant_server.session.record import COMPLETE
 
 HEIGHT_IN, BOTTOM, TOP = 4.0, 0.095, 0.875
-"""With one row of the key; and where the panels end, as shares of that."""
+"""The height with a one-row legend, and the lower and upper edge of the panels as fractions of it.
+"""
 KEY_ROW_IN = 0.14
 INDICES = (
     ("A", "Overshoot (°)", "overshoot_deg", False),
     ("B", "Rise time to the reference (s)", "rise_s", True),
     ("C", "Settling time, 2 % of peak error (s)", "settling_band_s", False),
 )
-"""Letter, title, key in a summary, and whether to scale logarithmically."""
+"""Letter, title, summary key, and whether the scale is logarithmic."""
 ENERGIES = {"positive": "energy_j", "absolute": "energy_absolute_j", "|net|": "energy_net_j"}
 WITHOUT: dict[str, Any] = {"linewidth": 0.8, "linestyle": (0, (5, 3)), "zorder": 1}
 HAPPENED = 0.82
-"""Share of a panel's height below the rows of what never happened."""
+"""Fraction of a panel's height below the band of "never" markers."""
 ROW = 0.055
 LOG_LOW_S = 0.03
 LOG_TICKS = [step * 10.0**decade for decade in range(-3, 4) for step in (1.0, 2.0, 5.0)]
@@ -47,22 +48,22 @@ class Line(NamedTuple):
 
     label: str
     order: int
-    """Which colour, style and marker."""
+    """The index of the colour, line style and marker."""
     reading: Callable[[Row], float | None]
 
 
-def te_figure(rows: Sequence[Row], usual_s: float, stem: Path) -> list[Path]:
-    """Draw all panels; return the files written. `usual_s` is the scenario's own T_e.
+def te_figure(rows: Sequence[Row], default_s: float, stem: Path) -> list[Path]:
+    """Draw all panels and return the files written. Raises OSError.
 
-    Raises OSError.
+    `default_s` is the scenario's own T_e.
     """
     with style.context(["default", STYLE]):
-        figure = te_drawing(rows, usual_s)
+        figure = te_drawing(rows, default_s)
         return save_figure(figure, stem)
 
 
-def te_drawing(rows: Sequence[Row], usual_s: float) -> Figure:
-    """Draw all panels. To be called, as all that draws, in the style."""
+def te_drawing(rows: Sequence[Row], default_s: float) -> Figure:
+    """Draw all panels. The caller must have activated the plot style."""
     figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH)
     figure.subplots_adjust(left=0.05, right=0.99, bottom=BOTTOM, top=TOP, wspace=0.11, hspace=0.24)
     panels = figure.subplots(2, 2, sharex=True).ravel()
@@ -78,29 +79,29 @@ def te_drawing(rows: Sequence[Row], usual_s: float) -> Figure:
     draw(panels[3], energies, rows, log=False)
     add_legend(panels[3], loc="best", ncols=3, columnspacing=1.2)
     for axes in panels:
-        _period_axis(axes, rows, usual_s)
-    _key(figure, panels[0], usual_s)
+        _period_axis(axes, rows, default_s)
+    _key(figure, panels[0], default_s)
     return figure
 
 
 def draw(axes: Axes, lines: Sequence[Line], rows: Sequence[Row], *, log: bool) -> None:
-    """Draw lines over T_e, and what they are without elections as broken ones."""
-    stood = [row for row in rows if row["ending"] == COMPLETE]
-    values = [line.reading(row) for line in lines for row in stood]
+    """Draw lines over T_e, and their values without elections as dashed lines."""
+    completed = [row for row in rows if row["ending"] == COMPLETE]
+    values = [line.reading(row) for line in lines for row in completed]
     _scale(axes, [value for value in values if value is not None], log=log, never=None in values)
     for order, line in enumerate(lines):
-        look = _look(line.order)
-        for row in stood:
+        line_style = _look(line.order)
+        for row in completed:
             value = line.reading(row)
             if PERIOD not in row and value is not None:
-                axes.axhline(value, color=look["color"], **WITHOUT)
-        found = {row[PERIOD]: line.reading(row) for row in stood if PERIOD in row}
-        known = [nan if value is None else value for value in found.values()]
-        axes.plot(list(found), known, label=line.label, **look)
-        never = [period_s for period_s, value in found.items() if value is None]
-        place = [1.0 - (order + 0.4) * ROW] * len(never)
-        hollow = {**look, "linestyle": "none", "markerfacecolor": "white"}
-        axes.plot(never, place, transform=axes.get_xaxis_transform(), **hollow)
+                axes.axhline(value, color=line_style["color"], **WITHOUT)
+        by_period = {row[PERIOD]: line.reading(row) for row in completed if PERIOD in row}
+        ys = [nan if value is None else value for value in by_period.values()]
+        axes.plot(list(by_period), ys, label=line.label, **line_style)
+        never = [period_s for period_s, value in by_period.items() if value is None]
+        heights = [1.0 - (order + 0.4) * ROW] * len(never)
+        hollow = {**line_style, "linestyle": "none", "markerfacecolor": "white"}
+        axes.plot(never, heights, transform=axes.get_xaxis_transform(), **hollow)
     fallen = [row[PERIOD] for row in rows if row["ending"] != COMPLETE and PERIOD in row]
     cross: dict[str, Any] = {
         "color": INK,
@@ -113,19 +114,19 @@ def draw(axes: Axes, lines: Sequence[Line], rows: Sequence[Row], *, log: bool) -
 
 
 def _scale(axes: Axes, values: Sequence[float], *, log: bool, never: bool) -> None:
-    """Make room for all values and, if some thing never happened, for that above them."""
-    top, share = max(values, default=1.0), HAPPENED if never else 0.95
+    """Fit the vertical axis to the values and, with `never`, to the band of markers above them."""
+    top, fraction = max(values, default=1.0), HAPPENED if never else 0.95
     if log:
         low = min([LOG_LOW_S, *values])
         axes.set_yscale("log")
         axes.set_yticks([tick for tick in LOG_TICKS if low <= tick <= top])
         axes.yaxis.set_minor_locator(NullLocator())
         axes.yaxis.set_major_formatter(FuncFormatter(lambda value, _place: f"{value:g}"))
-        axes.set_ylim(low, low * (top / low) ** (1.0 / share))
+        axes.set_ylim(low, low * (top / low) ** (1.0 / fraction))
     else:
         ticks = MaxNLocator(6, steps=[1, 2, 5, 10]).tick_values(0.0, top)
         axes.set_yticks([tick for tick in ticks if 0.0 <= tick <= top])
-        axes.set_ylim(-0.04 * top, top / share)
+        axes.set_ylim(-0.04 * top, top / fraction)
     if never:
         height = (1.0 + HAPPENED) / 2.0
         axes.text(-0.01, height, "never", transform=axes.transAxes, ha="right", va="center")
@@ -144,43 +145,43 @@ def _look(order: int) -> dict[str, Any]:
     return {**series_look(order), **sizes}
 
 
-def _period_axis(axes: Axes, rows: Sequence[Row], usual_s: float) -> None:
-    """Scale T_e logarithmically, with plain numbers, and mark the one that is used elsewhere."""
+def _period_axis(axes: Axes, rows: Sequence[Row], default_s: float) -> None:
+    """Scale T_e logarithmically, with plain numbers, and mark the scenario's own value."""
     periods_s = [row[PERIOD] for row in rows if PERIOD in row]
-    low, high = min(periods_s, default=usual_s), max(periods_s, default=usual_s)
+    low, high = min(periods_s, default=default_s), max(periods_s, default=default_s)
     axes.set_xscale("log")
     axes.set_xlim(low / 1.06, high * 1.06)
     axes.xaxis.set_major_locator(LogLocator(subs=(1.0, 2.0, 5.0)))
     axes.xaxis.set_major_formatter(FuncFormatter(lambda value, _place: f"{value:g}"))
     axes.xaxis.set_minor_formatter(NullFormatter())
-    if low <= usual_s <= high:
-        axes.axvline(usual_s, color=PALE, linewidth=0.8, zorder=0)
+    if low <= default_s <= high:
+        axes.axvline(default_s, color=PALE, linewidth=0.8, zorder=0)
     if axes.get_subplotspec().is_last_row():  # type: ignore[union-attr]
         axes.set_xlabel("Election period Tₑ (s)")
 
 
-def _key(figure: Figure, axes: Axes, usual_s: float) -> None:
-    """Say once, above the panels, what lines and marks are."""
+def _key(figure: Figure, axes: Axes, default_s: float) -> None:
+    """Draw one legend for all panels, above them."""
     handles, labels = legend_entries(axes)
     grey: dict[str, Any] = {"color": INK, "linestyle": "none", "markersize": 3.4}
     marks = {
         "without elections": Line2D([], [], color=INK, **WITHOUT),
-        f"Tₑ = {usual_s:g} s": Line2D([], [], color=PALE, linewidth=0.8),
+        f"Tₑ = {default_s:g} s": Line2D([], [], color=PALE, linewidth=0.8),
         "never": Line2D([], [], **grey, marker="o", markerfacecolor="white"),
         "fell": Line2D([], [], **grey, marker="x"),
     }
-    every = [*labels, *marks]
-    columns = legend_columns(every, STYLE["legend.fontsize"], 0.9 * WIDTH_IN)
-    more_in = KEY_ROW_IN * (rows_of(every, columns) - 1)
-    figure.set_size_inches(WIDTH_IN, HEIGHT_IN + more_in)
+    all_labels = [*labels, *marks]
+    columns = legend_columns(all_labels, STYLE["legend.fontsize"], 0.9 * WIDTH_IN)
+    extra_in = KEY_ROW_IN * (rows_of(all_labels, columns) - 1)
+    figure.set_size_inches(WIDTH_IN, HEIGHT_IN + extra_in)
     figure.subplots_adjust(
-        bottom=BOTTOM * HEIGHT_IN / (HEIGHT_IN + more_in),
-        top=1.0 - ((1.0 - TOP) * HEIGHT_IN + more_in) / (HEIGHT_IN + more_in),
+        bottom=BOTTOM * HEIGHT_IN / (HEIGHT_IN + extra_in),
+        top=1.0 - ((1.0 - TOP) * HEIGHT_IN + extra_in) / (HEIGHT_IN + extra_in),
     )
     add_legend(
         figure,
         [*handles, *marks.values()],
-        every,
+        all_labels,
         loc="upper left",
         bbox_to_anchor=(0.045, 1.0),
         ncols=columns,

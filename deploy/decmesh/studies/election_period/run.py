@@ -1,9 +1,9 @@
-"""Measuring what T_e decides: Table II's indices and the energy over the election period.
+"""Measure Table II's indices and the energy as functions of the election period T_e.
 
-The paper does not print T_e. Here the same run is played in the twin with one T_e after another,
-and once without elections (the original controller, where all boards move), for comparison.
+The paper does not give T_e. The same scenario is run in-process with each T_e and, for comparison,
+once without elections. That is the original controller, in which all joints move.
 
-It is a study like any other (`decmesh.studies.study`), with a table and a figure of its own.
+This is an ordinary study (`decmesh.studies.study`) with its own table and figure.
 """
 
 from collections.abc import Sequence
@@ -18,18 +18,19 @@ from protocol.robot.scenario import ScenarioError
 SCENARIO = "paper"
 PERIOD = "election.period_s"
 STEPS = (1, 1.1, 1.2, 1.4, 1.6, 1.8, 2, 2.2, 2.5, 2.8, 3.2, 3.6, 4, 4.5, 5, 5.6, 6.3, 7, 8, 9)
-"""Twenty to a decade, about as far apart on a logarithmic scale, with few digits."""
+"""Twenty short numbers per decade, roughly evenly spaced on a logarithmic scale."""
 VALUES_MAX = 200
 
 
 def periods_s(text: str, *, tick_s: float) -> list[float]:
-    """Read `0.05,0.1,0.2`, or `0.02:1` for both ends and the `STEPS` of whole ticks between them.
+    """Parse a list such as `0.05,0.1,0.2`, or a range such as `0.02:1`.
 
-    Raises ValueError, with a line for the user.
+    A range gives both ends and the `STEPS` between them that are whole numbers of ticks. Raises
+    ValueError with a message for the user.
     """
     first, colon, last = text.partition(":")
     if not colon:
-        return sorted({_seconds(word) for word in text.split(",")})
+        return sorted({_seconds(item) for item in text.split(",")})
     low, high = _seconds(first), _seconds(last)
     if not low < high:
         raise ValueError(f"invalid range {text!r}; give the shorter time first, e.g. 0.02:1")
@@ -40,38 +41,41 @@ def periods_s(text: str, *, tick_s: float) -> list[float]:
 
 
 def points(values_s: Sequence[float], settings: Sequence[str]) -> list[Point]:
-    """The run without elections, and one for each T_e. Raises `ScenarioError` with all mistakes."""
+    """Return the run without elections and one run per T_e.
+
+    Raises `ScenarioError` with all validation errors.
+    """
     if len(values_s) > VALUES_MAX:
         raise ScenarioError(
             f"{len(values_s)} values of T_e are too many; give at most {VALUES_MAX}"
         )
-    found = [{"election.enabled": "false"}, *({PERIOD: str(value_s)} for value_s in values_s)]
-    complaints: dict[str, None] = {}
-    for point in found:
+    runs = [{"election.enabled": "false"}, *({PERIOD: str(value_s)} for value_s in values_s)]
+    errors: dict[str, None] = {}
+    for point in runs:
         try:
             load(SCENARIO, [*settings, *(f"{key}={value}" for key, value in point.items())])
         except ScenarioError as error:
-            complaints |= dict.fromkeys(str(error).splitlines())
-    if complaints:
-        raise ScenarioError("\n".join(complaints))
-    return found
+            errors |= dict.fromkeys(str(error).splitlines())
+    if errors:
+        raise ScenarioError("\n".join(errors))
+    return runs
 
 
 def variables(rows: Sequence[Row]) -> list[str]:
-    """Names of the controlled variables that runs were measured by."""
-    ending = "_overshoot_deg"
-    names = dict.fromkeys(name for row in rows for name in row if name.endswith(ending))
-    return [name.removesuffix(ending) for name in names]
+    """Return the names of the controlled variables that the rows have indices for."""
+    suffix = "_overshoot_deg"
+    names = dict.fromkeys(name for row in rows for name in row if name.endswith(suffix))
+    return [name.removesuffix(suffix) for name in names]
 
 
-def _seconds(word: str) -> float:
+def _seconds(item: str) -> float:
     try:
-        value = float(word)
+        value = float(item)
     except ValueError:
         value = 0.0
     if not 0.0 < value < float("inf"):
         raise ValueError(
-            f"invalid period {word.strip()!r}; expected a positive number of seconds, e.g. 0.1"
+            f"invalid period {item.strip()!r}; expected a positive number of seconds, e.g. 0.1"
         )
     return value
 

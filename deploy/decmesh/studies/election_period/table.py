@@ -1,4 +1,4 @@
-"""What was measured of T_e, as a table for a terminal: at most 80 columns."""
+"""The terminal table of the T_e measurement, at most 80 columns wide."""
 
 from collections.abc import Iterator, Sequence
 
@@ -10,7 +10,7 @@ from decmesh.studies.tables import titled_table
 from plant_server.session.record import COMPLETE
 
 WITHOUT = "none"
-"""In place of T_e: no elections."""
+"""The T_e cell of the run without elections."""
 _INDICES = {
     "overshoot_deg": ("over\n°", 2),
     "rise_s": ("rise\ns", 2),
@@ -19,7 +19,7 @@ _INDICES = {
 
 
 def te_table(rows: Sequence[Row]) -> Table:
-    """Overshoot, rise and settling of each variable, and positive energy, over T_e."""
+    """Tabulate overshoot, rise and settling time of each variable, and energy, over T_e."""
     names = variables(rows)
     table = titled_table("Table II indices and positive energy by election period")
     table.caption = "over: overshoot. rise: rise time. settle: settling time (2 % band)."

@@ -1,17 +1,17 @@
-"""Readings: what the paper's text may mean where it does not say, each with a name.
+"""The named interpretations of the ambiguous parts of the paper.
 
-Four questions have two answers each, which makes sixteen readings; another has no integral. Beside
-them the paper leaves six values open, which a search fits (`search`).
+Four questions with two answers each give sixteen interpretations. A seventeenth has no integral
+term. The paper also omits six parameter values, which `search` fits.
 
-- What a disabled board holds: the controlled variable, as the equation for epsilon has it, or the
-  orientation of its link in space, as the caption of figure 4 has it.
-- What K_d acts on: the rate of the controlled variable, or of epsilon, as `K_p + s K_d` has it to
-  the letter. Epsilon jumps when a board is enabled or disabled, and at the start; the torque then
-  has a spike, which no limit of a motor cuts in the paper.
-- What stands in the delay line at the start: the posture, or nothing.
-- The knee at the start: nearly straight, or bent, as figure 2's robot may be ("the knee module
+- A disabled board holds either its controlled variable, as in the equation for epsilon, or the
+  orientation of its segment in space, as in the caption of figure 4.
+- K_d acts either on the rate of the controlled variable or, if `K_p + s K_d` is taken literally, on
+  the rate of epsilon. Epsilon jumps at the start and whenever a board is enabled or disabled. The
+  torque then has a spike, and the paper has no motor limit that would clip it.
+- The delay line initially either contains the starting posture or is empty.
+- The knee starts either nearly straight or bent, as the robot in figure 2 may be ("the knee module
   commands an extension of the leg").
-- "PID" in the text and figure 4, but PD in the equation and Table I.
+- The text and figure 4 specify "PID", but the equation and Table I specify PD.
 """
 
 from cmath import exp, phase
@@ -28,15 +28,15 @@ EQUATION = "equation"
 
 
 class Values(NamedTuple):
-    """What the paper does not print."""
+    """The parameter values that the paper omits."""
 
     shank_deg: float
-    """Orientation in space at the start."""
+    """Initial orientation of the shank in space."""
     knee_deg: float
-    """Thigh less shank, negative when bent."""
+    """Initial thigh orientation minus shank orientation; negative when the knee is bent."""
     trunk_deg: float
     period_s: float
-    """T_e."""
+    """The election period, T_e."""
     gravity_weight: float
     ki_per_s: float
 
@@ -47,48 +47,48 @@ class Values(NamedTuple):
 
     @property
     def settings(self) -> list[str]:
-        """What `--set` makes of them."""
-        found = [f"election.period_s={self.period_s:g}"]
+        """The `--set` options that apply these values."""
+        options = [f"election.period_s={self.period_s:g}"]
         for board, initial_deg in enumerate(self.posture_deg):
-            found += [
+            options += [
                 f"board.{board}.initial_deg={initial_deg:g}",
                 f"board.{board}.servo.gravity_weight={self.gravity_weight:g}",
                 f"board.{board}.servo.ki_per_s={self.ki_per_s:g}",
             ]
-        return found
+        return options
 
 
 class Range(NamedTuple):
-    """Where a value is looked for, and how finely."""
+    """The search range and grid step of one parameter."""
 
     low: float
     high: float
     step: float
     logarithmic: bool = False
 
-    def at(self, share: float) -> float:
-        """Value at a share of the way, on the grid."""
+    def at(self, fraction: float) -> float:
+        """Return the grid value at a fraction of the range."""
         if self.logarithmic:
-            return self.on_grid(self.low * (self.high / self.low) ** share)
-        return self.on_grid(self.low + (self.high - self.low) * share)
+            return self.on_grid(self.low * (self.high / self.low) ** fraction)
+        return self.on_grid(self.low + (self.high - self.low) * fraction)
 
     def share(self, value: float) -> float:
-        """How far along a value is; an end for what is beyond it."""
+        """Return the position of a value as a fraction of the range, clipped to 0 to 1."""
         if self.high == self.low:
             return 0.0
         if self.logarithmic:
-            way = log(value / self.low) / log(self.high / self.low)
+            fraction = log(value / self.low) / log(self.high / self.low)
         else:
-            way = (value - self.low) / (self.high - self.low)
-        return min(1.0, max(0.0, way))
+            fraction = (value - self.low) / (self.high - self.low)
+        return min(1.0, max(0.0, fraction))
 
     def on_grid(self, value: float) -> float:
-        """The next value that is a whole number of steps."""
+        """Round a value to the nearest whole number of steps."""
         return round(round(value / self.step) * self.step, 6)
 
 
 class Ranges(NamedTuple):
-    """Where each of `Values` is looked for: of the shank, by the body sway that it makes."""
+    """The search range of each of `Values`. The shank angle is searched as the body sway."""
 
     sway_deg: Range
     knee_deg: Range
@@ -99,23 +99,23 @@ class Ranges(NamedTuple):
 
 
 class TextReading(NamedTuple):
-    """One reading of the text."""
+    """One interpretation of the paper."""
 
     name: str
     settings: tuple[str, ...]
-    """What `--set` makes of it."""
+    """The `--set` options that select it."""
     ranges: Ranges
 
-    def at(self, place: Sequence[float]) -> Values:
-        """The values at a place, from 0 to 1 along each range."""
-        sway, knee_deg, trunk_deg, *others = map(Range.at, self.ranges, place)
+    def at(self, position: Sequence[float]) -> Values:
+        """Return the values at a position, given as a fraction of each range."""
+        sway, knee_deg, trunk_deg, *others = map(Range.at, self.ranges, position)
         shank = SHANK.on_grid(shank_deg(sway, knee_deg, trunk_deg))
         return Values(shank, knee_deg, trunk_deg, *others)
 
     def place(self, values: Values) -> list[float]:
-        """Where values are; what is beyond a range is at its end."""
-        found = values._replace(shank_deg=sway_deg(values))
-        return list(map(Range.share, self.ranges, found))
+        """Return the position of values as a fraction of each range, clipped to 0 to 1."""
+        coordinates = values._replace(shank_deg=sway_deg(values))
+        return list(map(Range.share, self.ranges, coordinates))
 
 
 SWAY = Range(-3.0, 3.0, 0.01)
@@ -130,22 +130,22 @@ KNOWN = (
     Values(-4.0, -4.0, 33.0, 0.1, 0.8, 0.2),
     Values(-4.0, -5.0, 36.0, 0.1, 0.8, 0.19),
 )
-"""Found by hand, the first is the scenario `paper`; a search begins with these among others."""
+"""Manually tuned values that the first generation includes. The first is the scenario `paper`."""
 MOMENTS_KG_M = (22.5, 17.5, 7.5)
 """B_i of the paper's body."""
 
 
 def sway_deg(values: Values) -> float:
-    """Body sway of a posture: atan2 of the sums of B_i sin and B_i cos of its links."""
+    """Return the body sway of a posture: atan2 of the sums of B_i sin and B_i cos."""
     angles = [radians(angle) for angle in values.posture_deg]
-    x, y = (sum(map(mul, MOMENTS_KG_M, map(of, angles))) for of in (sin, cos))
+    x, y = (sum(map(mul, MOMENTS_KG_M, map(component, angles))) for component in (sin, cos))
     return degrees(atan2(x, y))
 
 
 def shank_deg(sway_deg: float, knee_deg: float, trunk_deg: float) -> float:
-    """Orientation of the shank that gives the body that sway.
+    """Return the shank orientation that gives the body this sway.
 
-    Seen from the line of the sway, the moments of all links add up to nothing across it.
+    The first moments of all segments, perpendicular to the line of the sway, add up to zero.
     """
     shank, thigh, trunk = MOMENTS_KG_M
     legs = shank + thigh * exp(1j * radians(knee_deg))
@@ -167,16 +167,16 @@ DEPARTURES = {
     "empty": _of_each_board("servo.delay_line=empty"),
     BENT: (),
 }
-"""The second answer to each question, and what `--set` makes of it."""
+"""The second answer to each question, and the `--set` options that select it."""
 
 
 def readings() -> list[TextReading]:
-    """All of them, with ever more departures from the equation; last the one without integral."""
+    """Return all interpretations by number of departures, then the one without an integral."""
     chosen = [
         pick for size in range(len(DEPARTURES) + 1) for pick in combinations(DEPARTURES, size)
     ]
-    without = TextReading("no-integral", (), _ranges(bent=False)._replace(ki_per_s=NO_INTEGRAL))
-    return [*map(_reading, chosen), without]
+    no_integral = TextReading("no-integral", (), _ranges(bent=False)._replace(ki_per_s=NO_INTEGRAL))
+    return [*map(_reading, chosen), no_integral]
 
 
 def _reading(departures: Sequence[str]) -> TextReading:

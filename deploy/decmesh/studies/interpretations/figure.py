@@ -1,8 +1,9 @@
-"""The figure of the readings: (A) how much each meets, (B) energy, (C) what the path encloses.
+"""The figure of the interpretations: (A) criteria met, (B) energy, (C) area of the CoM loop.
 
-Rule 1: as in `decmesh.plots.figures`, the same results give the same file, byte for byte.
-Rule 2: a reading is a row, the same in all panels. A line joins the original controller and the
-        distributed one; where a body fell there is none.
+Each interpretation is one row across all panels. A line joins the values of the original and the
+distributed controller, unless a body fell.
+
+As in `decmesh.plots.figures`, the same results give a byte-identical file.
 """
 
 from collections.abc import Callable, Sequence
@@ -31,14 +32,14 @@ PARTS = (("Table II", LINK_COLOURS[0]), ("path", LINK_COLOURS[2]), ("energy", LI
 
 
 def readings_figure(results: Sequence[ReadingResult], stem: Path) -> list[Path]:
-    """Draw all panels; return the files written. Raises OSError."""
+    """Draw all panels and return the files written. Raises OSError."""
     with style.context(["default", STYLE]):
         figure = readings_drawing(results)
         return save_figure(figure, stem)
 
 
 def readings_drawing(results: Sequence[ReadingResult]) -> Figure:
-    """Draw all panels. To be called, as all that draws, in the style."""
+    """Draw all panels. The caller must have activated the plot style."""
     height_in = ABOVE_IN + BELOW_IN + ROW_IN * (len(results) + 1)
     figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
     figure.subplots_adjust(
@@ -51,8 +52,8 @@ def readings_drawing(results: Sequence[ReadingResult]) -> Figure:
     met, energy, area = figure.subplots(1, 3, sharey=True)
     _draw_met(met, results)
     _draw_pairs(energy, results, lambda run: run["energy_j"]["positive"])
-    printed = PAPER["", "positive"]
-    for value, colour in zip(printed, (ORIGINAL, DISTRIBUTED), strict=True):
+    published = PAPER["", "positive"]
+    for value, colour in zip(published, (ORIGINAL, DISTRIBUTED), strict=True):
         energy.axvline(value, color=colour, linewidth=0.8, linestyle=(0, (4, 2)), zorder=0)
     _draw_pairs(area, results, lambda run: run["com_path"]["enclosed_cm2"])
     titles = (
@@ -71,7 +72,7 @@ def readings_drawing(results: Sequence[ReadingResult]) -> Figure:
 
 
 def _draw_met(axes: Axes, results: Sequence[ReadingResult]) -> None:
-    """Draw what is met one after the other, with its number in it."""
+    """Draw the criteria met as stacked bars, each labelled with its count."""
     for row, result in enumerate(results):
         start = 0
         if not result.score.met:
@@ -88,15 +89,15 @@ def _draw_met(axes: Axes, results: Sequence[ReadingResult]) -> None:
 
 
 def _draw_pairs(
-    axes: Axes, results: Sequence[ReadingResult], reading: Callable[[Summary], float]
+    axes: Axes, results: Sequence[ReadingResult], value_of: Callable[[Summary], float]
 ) -> None:
-    """Draw the original controller's value and the distributed one's, and what is between."""
+    """Draw the values of the original and the distributed controller, joined by a line."""
     for row, result in enumerate(results):
         runs = result.original, result.distributed
         axes.axhline(row, color=PALE, linewidth=0.4, zorder=0)
         if any(run["ending"] != COMPLETE for run in runs):
             continue
-        start, end = map(reading, runs)
+        start, end = map(value_of, runs)
         axes.plot([start, end], [row, row], color=INK, linewidth=1.0, zorder=2)
         axes.plot([start], [row], "o", color=ORIGINAL, markersize=3.2, zorder=3)
         axes.plot([end], [row], "o", color=DISTRIBUTED, markersize=3.2, zorder=3)
@@ -107,7 +108,7 @@ def _draw_pairs(
 
 
 def _key(figure: Figure) -> None:
-    """Say once, above the panels, what colours and lines are."""
+    """Draw one legend for all panels, above them."""
     handles: dict[str, Line2D] = {
         label: Line2D([], [], color=colour, linestyle="none", marker="s", markersize=4.5)
         for label, colour in PARTS

@@ -1,9 +1,10 @@
-"""The study of readings: each is fitted in a swarm, and what was found is run in the twin.
+"""Fit each interpretation of the paper in a batch simulation, then run the best fit in-process.
 
-Rule 1: it is a fit. The values are chosen so that the printed figures come out, so that they do
-        says little of the paper; that they do *not* come out, for a reading, says more.
-Rule 2: what is reported comes from the twin, so it can be had again with `decmesh run`, to the bit.
-Rule 3: the seed decides all chance; a reading's search does not depend on which others are made.
+The values are chosen to reproduce the published results. A match is therefore weak evidence for an
+interpretation, whereas a failure to match is stronger evidence against it.
+
+Reported results come from the in-process run, so `decmesh run` reproduces them bit for bit. The
+seed determines all randomness, and each search is independent of the others.
 """
 
 from collections.abc import Sequence
@@ -32,69 +33,73 @@ from decmesh.tabular.csv_file import write_csv_records
 CSV = "readings.csv"
 THOROUGH, QUICK = SearchEffort(192, 10), SearchEffort(64, 4)
 AS_SHIPPED = "paper"
-"""In place of a reading's name: the scenario itself, which is the equation's, without a search."""
+"""The row name of the built-in scenario: the interpretation `equation`, without a search."""
 
 
 class ReadingCase(NamedTuple):
-    """One reading to fit."""
+    """One interpretation to fit."""
 
     reading: TextReading
     effort: SearchEffort | None
-    """None: the values that are shipped."""
+    """The size of the search, or None to use the built-in scenario's values."""
     seed: int
 
     @property
     def name(self) -> str:
-        """What its row is called."""
+        """The name of the case's row."""
         return AS_SHIPPED if self.effort is None else self.reading.name
 
 
 class ReadingResult(NamedTuple):
-    """The best that was found for a reading, run in the twin."""
+    """The best fit of an interpretation, with the results of its in-process runs."""
 
     name: str
     values: Values
     settings: list[str]
-    """What `--set` makes of the scenario to get the distributed controller's run."""
+    """The `--set` options that reproduce the distributed controller's run."""
     score: Score
     original: Summary
-    """As in `summary.json`."""
+    """The summary of the original controller's run, as in `summary.json`."""
     distributed: Summary
 
 
 def reading_names(*, combined: bool) -> list[str]:
-    """Of all readings, or of those that depart from the equation in one thing at most."""
-    return [reading.name for reading in readings() if combined or "+" not in reading.name]
+    """Return the interpretations' names; those with several departures only if `combined`."""
+    return [
+        interpretation.name
+        for interpretation in readings()
+        if combined or "+" not in interpretation.name
+    ]
 
 
 def cases(names: Sequence[str], effort: SearchEffort, seed: int) -> list[ReadingCase]:
-    """The shipped scenario, and the readings of those names; all if there is none.
+    """Return the built-in scenario and the named interpretations, or all if none is named.
 
-    Raises ValueError, with a line for the user.
+    Raises ValueError with a message for the user.
     """
-    known = {reading.name: reading for reading in readings()}
-    unknown = [name for name in names if name not in known]
+    by_name = {interpretation.name: interpretation for interpretation in readings()}
+    unknown = [name for name in names if name not in by_name]
     if unknown:
-        raise ValueError(f"unknown interpretation {unknown[0]!r}; choose from {', '.join(known)}")
-    chosen = [known[name] for name in dict.fromkeys(names or known)]
-    shipped = ReadingCase(known[EQUATION], None, seed)
-    return [shipped, *(ReadingCase(reading, effort, seed) for reading in chosen)]
+        raise ValueError(f"unknown interpretation {unknown[0]!r}; choose from {', '.join(by_name)}")
+    chosen = [by_name[name] for name in dict.fromkeys(names or by_name)]
+    built_in = ReadingCase(by_name[EQUATION], None, seed)
+    return [built_in, *(ReadingCase(interpretation, effort, seed) for interpretation in chosen)]
 
 
 def measure(case: ReadingCase) -> ReadingResult:
-    """Fit one reading, and run what was found."""
-    reading = case.reading
+    """Fit one interpretation and run both controllers with the fitted values."""
+    interpretation = case.reading
     if case.effort is None:
         values = KNOWN[0]
     else:
-        scenario = load(SCENARIO, list(reading.settings))
-        values = search(scenario, reading, case.effort, case.seed).values
-    settings = [*reading.settings, *values.settings]
+        scenario = load(SCENARIO, list(interpretation.settings))
+        values = search(scenario, interpretation, case.effort, case.seed).values
+    settings = [*interpretation.settings, *values.settings]
     original, distributed = (
         _run([*settings, f"election.enabled={elects}"]) for elects in ("false", "true")
     )
-    found = score(original, distributed)
-    return ReadingResult(case.name, values, settings, found, original, distributed)
+    fit_score = score(original, distributed)
+    return ReadingResult(case.name, values, settings, fit_score, original, distributed)
 
 
 def statuses(result: ReadingResult) -> list[RunStatus]:
@@ -109,12 +114,12 @@ def statuses(result: ReadingResult) -> list[RunStatus]:
 
 
 def best(results: Sequence[ReadingResult]) -> ReadingResult:
-    """Which meets most; of equal ones, which comes closest."""
+    """Return the result that meets the most criteria; a tie goes to the lower cost."""
     return max(results, key=lambda result: result.score.rank)
 
 
 def facts(result: ReadingResult) -> dict[str, Any]:
-    """What `--json` tells of a reading."""
+    """Return the `--json` entry of an interpretation."""
     shank_deg, thigh_deg, trunk_deg = result.values.posture_deg
     return {
         "reading": result.name,
@@ -131,7 +136,7 @@ def facts(result: ReadingResult) -> dict[str, Any]:
 
 
 def write_csv(results: Sequence[ReadingResult], path: Path) -> None:
-    """Write one line per reading. Raises OSError."""
+    """Write one line per interpretation. Raises OSError."""
     write_csv_records([_flat(result) for result in results], path)
 
 
@@ -141,7 +146,7 @@ def _run(settings: list[str]) -> Summary:
 
 
 def _flat(result: ReadingResult) -> dict[str, Any]:
-    """One row: `facts`, then `original_TS_overshoot_deg`, ... and how to have it again."""
+    """Return a CSV row: `facts`, columns such as `original_TS_overshoot_deg`, and the settings."""
     row = facts(result)
     for run in (result.original, result.distributed):
         kind = run["controller"]

@@ -1,11 +1,12 @@
-"""Fitting the values that the paper does not print: an evolution strategy, from a seed.
+"""Fit the parameter values that the paper omits, with a seeded evolution strategy.
 
-Candidates are drawn anywhere at first. The closest to the print are the parents of the next: each
-child is one of them with some of its values moved, by less from generation to generation; parents
-stay until a child is closer (a (mu + lambda) strategy, Beyer and Schwefel 2002, whose step is not
-adapted but shrinks by a plan). A candidate is a pair of bodies in a `swarm`, of which one elects.
+The first generation is drawn uniformly. The candidates closest to the published results become the
+parents of the next generation. A child is a parent with some values mutated, and parents survive
+until a child is closer. This is a (mu + lambda) strategy (Beyer and Schwefel 2002) whose step size
+shrinks on a fixed schedule instead of adapting.
 
-Rule: values are on a grid, so that what is found can be written down and had again.
+A candidate is a pair of bodies in `batch_simulation`, one with elections and one without. Values
+lie on a grid, so that a result can be written down and reproduced exactly.
 """
 
 from collections.abc import Iterator, Sequence
@@ -25,66 +26,74 @@ from plant_server.session.record import COMPLETE, FELL
 from protocol.robot.scenario import Scenario
 
 HORIZON_S = 3.0
-"""The body has risen by then; what comes later counts among the finalists."""
+"""Simulated time per candidate, by which the body has risen. Only finalists run for longer."""
 WHOLE_S = 10.0
 FINALISTS = 12
 PARENTS = 16
 STEP_FIRST, STEP_LAST = 0.15, 0.01
-"""Standard deviation of a moved value, as a share of its range."""
+"""Standard deviation of a mutation, as a fraction of the value's range."""
 MOVED = 0.5
-"""Share of a child's values that are moved; one at least."""
+"""Fraction of a child's values that are mutated. At least one always is."""
 
 
 class SearchEffort(NamedTuple):
-    """How much a search looks at."""
+    """The size of a search."""
 
     candidates: int
-    """In each generation."""
+    """Candidates per generation."""
     generations: int
 
 
 class Found(NamedTuple):
-    """A candidate and what came of it in the swarm."""
+    """A candidate and its score in the batch simulation."""
 
     values: Values
     score: Score
 
 
-def search(scenario: Scenario, reading: TextReading, effort: SearchEffort, seed: int) -> Found:
-    """Fit the values of a reading; `scenario` is that reading's."""
+def search(
+    scenario: Scenario, interpretation: TextReading, effort: SearchEffort, seed: int
+) -> Found:
+    """Fit the values of an interpretation. `scenario` must have that interpretation's settings."""
     random = np.random.default_rng(seed)
-    places = random.uniform(size=(2 * effort.candidates, len(reading.ranges)))
-    places[: len(KNOWN)] = [reading.place(values) for values in KNOWN]
-    found = _judged_at(places, scenario, reading)
+    positions = random.uniform(size=(2 * effort.candidates, len(interpretation.ranges)))
+    positions[: len(KNOWN)] = [interpretation.place(values) for values in KNOWN]
+    population = _judged_at(positions, scenario, interpretation)
     for step in np.geomspace(STEP_FIRST, STEP_LAST, effort.generations).tolist():
-        parents = np.argsort([one.score.cost for one in found], kind="stable")[:PARENTS]
-        children = _children(random, places[parents], step, effort.candidates)
-        places = np.concatenate([places[parents], children])
-        found = [found[i] for i in parents] + _judged_at(children, scenario, reading)
-    closest = sorted(dict.fromkeys(found), key=lambda one: one.score.cost)[:FINALISTS]
-    finalists = [one.values for one in closest]
+        parents = np.argsort([candidate.score.cost for candidate in population], kind="stable")[
+            :PARENTS
+        ]
+        children = _children(random, positions[parents], step, effort.candidates)
+        positions = np.concatenate([positions[parents], children])
+        population = [population[i] for i in parents] + _judged_at(
+            children, scenario, interpretation
+        )
+    closest = sorted(dict.fromkeys(population), key=lambda candidate: candidate.score.cost)[
+        :FINALISTS
+    ]
+    finalists = [candidate.values for candidate in closest]
     final = map(Found, finalists, scores(scenario, finalists, WHOLE_S))
-    return max(final, key=lambda one: one.score.rank)
+    return max(final, key=lambda candidate: candidate.score.rank)
 
 
 def _children(random: np.random.Generator, parents: Floats, step: float, children: int) -> Floats:
-    """Places of children; what would be beyond an end of a range is mirrored there."""
+    """Return the positions of new children. A position beyond a range is reflected at its end."""
     count, values = children, parents.shape[1]
-    moved = random.uniform(size=(count, values)) < MOVED
-    moved[np.arange(count), random.integers(0, values, size=count)] = True
-    by = np.where(moved, random.normal(scale=step, size=(count, values)), 0.0)
-    above = np.abs(parents[random.integers(0, len(parents), size=count)] + by)
+    mutated = random.uniform(size=(count, values)) < MOVED
+    mutated[np.arange(count), random.integers(0, values, size=count)] = True
+    mutations = np.where(mutated, random.normal(scale=step, size=(count, values)), 0.0)
+    above = np.abs(parents[random.integers(0, len(parents), size=count)] + mutations)
     within: Floats = np.clip(1.0 - np.abs(1.0 - above), 0.0, 1.0)
     return within
 
 
-def _judged_at(places: Floats, scenario: Scenario, reading: TextReading) -> list[Found]:
-    candidates = [reading.at(place) for place in places.tolist()]
+def _judged_at(positions: Floats, scenario: Scenario, interpretation: TextReading) -> list[Found]:
+    candidates = [interpretation.at(position) for position in positions.tolist()]
     return list(map(Found, candidates, scores(scenario, candidates, HORIZON_S)))
 
 
 def scores(scenario: Scenario, candidates: Sequence[Values], horizon_s: float) -> Iterator[Score]:
-    """Judge each candidate by a pair of bodies, the first without elections."""
+    """Score each candidate with a pair of bodies, without and with elections."""
     count = len(candidates)
     pairs = [*candidates, *candidates]
     tick_s = scenario.run.tick_s
@@ -101,7 +110,7 @@ def scores(scenario: Scenario, candidates: Sequence[Values], horizon_s: float) -
 
 
 def _judged(scenario: Scenario, motion: BatchMotion, body: int) -> Summary:
-    """What of a summary is compared, of one body of a swarm."""
+    """Return the scored parts of a run summary for one body of a batch."""
     orientations_rad = motion.orientations_rad[:, :, body]
     times_s = np.arange(len(orientations_rad)) / SAMPLES_PER_S
     if np.abs(orientations_rad).max() >= LOST_RAD:

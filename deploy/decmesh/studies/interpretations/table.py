@@ -1,4 +1,4 @@
-"""What was found of each reading, as a table for a terminal: at most 80 columns."""
+"""The terminal table of the fitted interpretations, at most 80 columns wide."""
 
 from collections.abc import Iterator, Sequence
 
@@ -28,19 +28,19 @@ LEGEND = (
 
 
 def readings_table(results: Sequence[ReadingResult]) -> Table:
-    """How much each reading meets, and with which values."""
+    """Tabulate the fitted values of each interpretation and the criteria that it meets."""
     table = titled_table("Criteria met by each interpretation of the paper")
     table.add_column("interpretation", no_wrap=True)
     for heading in HEADINGS:
         table.add_column(heading, justify="right", no_wrap=True)
-    most = best(results)
+    best_fit = best(results)
     for result in results:
-        table.add_row(*_cells(result), style="bold" if result is most else "")
+        table.add_row(*_cells(result), style="bold" if result is best_fit else "")
     return table
 
 
 def in_words(result: ReadingResult) -> str:
-    """The one that meets most, and what it does not meet."""
+    """Describe the best fit, and compare its energies with the published ones."""
     return (
         f"Best fit: {result.name} meets {result.score.met} of {FIGURES + SHAPE + ENERGIES} "
         f"criteria.\nIts energies are {_energy(result.original)} and "
@@ -53,7 +53,7 @@ def _energy(run: dict[str, dict[str, float]]) -> str:
 
 
 def _cells(result: ReadingResult) -> Iterator[str]:
-    values, found = result.values, result.score
+    values, score = result.values, result.score
     yield result.name
     yield "/".join(f"{angle:g}" for angle in values.posture_deg)
     yield f"{values.period_s:g}"
@@ -62,4 +62,4 @@ def _cells(result: ReadingResult) -> Iterator[str]:
     if any(run["ending"] != COMPLETE for run in (result.original, result.distributed)):
         yield "fell"
         return
-    yield from map(str, (found.figures, found.shape, found.energies))
+    yield from map(str, (score.figures, score.shape, score.energies))

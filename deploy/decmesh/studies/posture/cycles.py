@@ -1,9 +1,9 @@
-"""The cycles of a stimulus that repeats itself, and the harmonics of a cycle that it has power in.
+"""The cycle of a periodic stimulus, and the harmonics in which it has power.
 
-A pseudorandom ternary sequence (PRTS) has its period, and COMTEST's bands. Sines have power at
-their own frequencies only: a cycle is the shortest time of 20 s or more in which all of them go
-round a whole number of times. So one sine lasts as long as COMTEST's sequence does, and three
-cycles are the minute of COMTEST's sine.
+The cycle of a pseudorandom ternary sequence (PRTS) is its period, and its bands are COMTEST's.
+Sines have power only at their own frequencies. Their cycle is the shortest time of at least 20 s
+that contains a whole number of periods of each. One cycle thus lasts about as long as COMTEST's
+sequence, and three cycles match the minute of COMTEST's sine.
 """
 
 from collections.abc import Sequence
@@ -19,22 +19,22 @@ from decmesh.studies.posture.frequency_response import (
 from protocol.robot.stimuli import Prts, Sines
 
 STATE_S = 0.25
-"""Of a tilt, in COMTEST and for Peterka. Shorter states shift all bands to higher frequencies."""
+"""Duration of a PRTS state in COMTEST's and Peterka's tilts. Shorter states shift all bands up."""
 LONGEST_S = 1000.0
 WHOLE = 1e-6
-"""So near to a whole number of turns is one."""
+"""Tolerance within which a number of periods counts as whole."""
 
 
 class StimulusCycle(NamedTuple):
-    """What of a stimulus repeats itself."""
+    """The repeating part of a stimulus."""
 
     duration_s: float
     repeats: int
-    """Whole ones in the stimulus."""
+    """The number of whole cycles in the stimulus."""
     after_s: float
-    """Since the stimulus began, until the first: it fades in."""
+    """The fade-in time, from the start of the stimulus to its first cycle."""
     bands: Sequence[Band]
-    """Harmonics of a cycle that belong together."""
+    """The harmonics of a cycle, grouped into bands."""
 
 
 def cycle_of(stimulus: Prts | Sines, tick_s: float) -> StimulusCycle:
@@ -55,10 +55,10 @@ def cycle_of(stimulus: Prts | Sines, tick_s: float) -> StimulusCycle:
 
 
 def common_cycle_s(frequencies_hz: Sequence[float], tick_s: float) -> float:
-    """Find a time in which each frequency goes round a whole number of times. Raises ValueError."""
+    """Find a duration with a whole number of periods of each frequency. Raises ValueError."""
     first_hz = frequencies_hz[0]
-    for turns in range(ceil(SHORT_CYCLE_S * first_hz - WHOLE), int(LONGEST_S * first_hz) + 1):
-        duration_s = turns / first_hz
+    for periods in range(ceil(SHORT_CYCLE_S * first_hz - WHOLE), int(LONGEST_S * first_hz) + 1):
+        duration_s = periods / first_hz
         whole = all(abs(hz * duration_s - round(hz * duration_s)) < WHOLE for hz in frequencies_hz)
         if whole and whole_ticks(duration_s * 1e3, tick_s * 1e3) is not None:
             return duration_s

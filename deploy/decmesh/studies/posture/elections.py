@@ -1,9 +1,9 @@
-"""What electing one joint at a time does to the answer to a moving support, over T_e and loss.
+"""The effect of elections on the response to a moving support, over T_e and frame loss.
 
-Every T_e is run with every loss, and compared with the original controller, where all boards move
-at once. Without loss nothing is drawn by chance, so that one run is enough.
+Every T_e is run with every loss and compared with the original controller, in which all joints move
+at once. Without loss there are no random link faults, so one run is enough.
 
-Rule: a case is a scenario, and its run that of `decmesh measure posture`.
+Each case is a scenario, and is run as in `decmesh measure posture`.
 """
 
 from collections.abc import Iterable, Sequence
@@ -36,7 +36,7 @@ CSV = "elections.csv"
 
 
 class ElectionSway(NamedTuple):
-    """One T_e, one loss and one angle; of its runs the mean, the least and the most."""
+    """Statistics of one angle over the runs with one T_e and one loss."""
 
     period_s: float
     loss: float
@@ -44,11 +44,11 @@ class ElectionSway(NamedTuple):
     runs: int
     fell: int
     rms_share: "Spread | None"
-    """Rms of the sway over that of the original controller; None if all fell."""
+    """RMS sway relative to that of the original controller; None if all runs fell."""
     apart: "Spread | None"
-    """Rms over the bands of H less H of the original, over the rms of the latter."""
+    """RMS over the bands of H minus the original's H, relative to the RMS of the original's H."""
     coherence_share: "Spread | None"
-    """Mean coherence of the bands over that of the original controller."""
+    """Mean coherence of the bands, relative to that of the original controller."""
     failed: int = 0
     """Runs with a controller fault."""
 
@@ -64,7 +64,7 @@ class ElectionSway(NamedTuple):
 
 
 class Spread(NamedTuple):
-    """Of a number over runs."""
+    """The mean, minimum and maximum of a value over runs."""
 
     mean: float
     least: float
@@ -80,39 +80,41 @@ def grid(
     seeds: int,
     cycles: int,
 ) -> list[PostureCase]:
-    """Run the original first, then every T_e with every loss. Raises `ScenarioError`."""
+    """Return the original's case, then every T_e with every loss. Raises `ScenarioError`."""
     common = settings_of(scenario, settings, AskedMotion(cycles))
     order, first_seed = SettingOrder(scenario, common), load(scenario, common).run.seed
     cases: list[PostureCase] = []
-    complaints: dict[str, None] = {}
+    errors: dict[str, None] = {}
 
     def add(
-        body: str, seed: int, own: Point, period_s: float | None = None, loss: float = 0.0
+        body: str, seed: int, overrides: Point, period_s: float | None = None, loss: float = 0.0
     ) -> None:
-        changes = tuple(order.of(own))
+        changes = tuple(order.of(overrides))
         try:
             resolved = load(scenario, list(changes))
         except ScenarioError as error:
-            complaints.update(dict.fromkeys(str(error).splitlines()))
+            errors.update(dict.fromkeys(str(error).splitlines()))
         else:
             cases.append(PostureCase(scenario, body, seed, changes, resolved, period_s, loss))
 
     add(ORIGINAL, first_seed, {"election.enabled": "false"})
     for period_s, loss in product(periods_s, losses):
         for seed in range(first_seed, first_seed + (seeds if loss else 1)):
-            own = {"election.period_s": period_s, "link.loss": loss, "run.seed": seed}
-            point = {"election.enabled": "true"} | {key: str(value) for key, value in own.items()}
+            overrides = {"election.period_s": period_s, "link.loss": loss, "run.seed": seed}
+            point = {"election.enabled": "true"} | {
+                key: str(value) for key, value in overrides.items()
+            }
             add(DISTRIBUTED, seed, point, period_s, loss)
-    if complaints:
-        raise ScenarioError("\n".join(complaints))
+    if errors:
+        raise ScenarioError("\n".join(errors))
     return cases
 
 
 def summed_up(results: Iterable[PostureResult]) -> list[ElectionSway]:
-    """Compare with the original; empty if that has not been run, or has fallen."""
-    found = list(results)
-    originals = [result for result in found if result.case.body == ORIGINAL and result.angles]
-    elected = [result for result in found if result.case.body == DISTRIBUTED]
+    """Compare the runs with the original. The list is empty if that did not run, or fell."""
+    runs = list(results)
+    originals = [result for result in runs if result.case.body == ORIGINAL and result.angles]
+    elected = [result for result in runs if result.case.body == DISTRIBUTED]
     if not originals:
         return []
     keys = sorted({(result.case.loss, result.case.period_s or 0.0) for result in elected})
@@ -139,9 +141,9 @@ def write_csv(rows: Sequence[ElectionSway], path: Path) -> None:
 
 
 def _summed_up(runs: Sequence[PostureResult], original: PostureResult, angle: str) -> ElectionSway:
-    stood = [run.angles[angle] for run in runs if run.angles]
-    usual, usual_sway = original.angles[angle]
-    size = np.linalg.norm(usual.response)
+    measured = [run.angles[angle] for run in runs if run.angles]
+    baseline, baseline_sway = original.angles[angle]
+    size = np.linalg.norm(baseline.response)
     case, failed = runs[0].case, sum(run.failure is not None for run in runs)
     assert case.period_s is not None, "it is of a run with elections"
     return ElectionSway(
@@ -149,16 +151,19 @@ def _summed_up(runs: Sequence[PostureResult], original: PostureResult, angle: st
         case.loss,
         angle,
         len(runs),
-        len(runs) - len(stood) - failed,
-        _spread([answer.sway.rms_deg / usual_sway.rms_deg for answer in stood]),
+        len(runs) - len(measured) - failed,
+        _spread([result.sway.rms_deg / baseline_sway.rms_deg for result in measured]),
         _spread(
             [
-                float(np.linalg.norm(answer.response.response - usual.response) / size)
-                for answer in stood
+                float(np.linalg.norm(result.response.response - baseline.response) / size)
+                for result in measured
             ]
         ),
         _spread(
-            [float(answer.response.coherence.mean() / usual.coherence.mean()) for answer in stood]
+            [
+                float(result.response.coherence.mean() / baseline.coherence.mean())
+                for result in measured
+            ]
         ),
         failed,
     )

@@ -1,6 +1,6 @@
-"""The figure of elections on a moving support: sway, response and coherence over T_e, for losses.
+"""The figure of elections on a moving support: sway, response and coherence over T_e, by loss.
 
-Rule: as in `decmesh.plots.figures`, the same results give the same file, byte for byte.
+As in `decmesh.plots.figures`, the same results give a byte-identical file.
 """
 
 from collections.abc import Callable, Sequence
@@ -26,43 +26,43 @@ HEIGHT_IN = 3.4
 FALLS_IN = 1.8
 """Added height for the fall rate, if a run fell."""
 ASIDE = 0.04
-"""Lines are moved apart by such a share of T_e, where they would hide each other."""
+"""Horizontal offset between lines that would overlap, as a fraction of T_e."""
 ROOM = 1.15
-"""Beside the shortest T_e and the longest."""
+"""Factor by which the axis extends beyond the shortest and the longest T_e."""
 PANELS: tuple[tuple[str, Callable[[ElectionSway], Spread | None], float], ...] = (
     ("RMS sway relative to original", lambda row: row.rms_share, 1.0),
     ("Relative response difference", lambda row: row.apart, 0.0),
     ("Coherence relative to original", lambda row: row.coherence_share, 1.0),
 )
-"""Title, what of a row, and what it would be for the original controller."""
+"""Title, getter of a row's value, and the value of the original controller."""
 WITHOUT: dict[str, Any] = {"color": PALE, "linewidth": 3.0, "zorder": 0}
 
 
 def elections_figure(rows: Sequence[ElectionSway], stem: Path) -> list[Path]:
-    """Draw all panels; return the files written. Raises OSError."""
+    """Draw all panels and return the files written. Raises OSError."""
     with style.context(["default", STYLE]):
         figure = elections_drawing(rows)
         return save_figure(figure, stem)
 
 
 def elections_drawing(rows: Sequence[ElectionSway]) -> Figure:
-    """Draw all panels. To be called, as all that draws, in the style."""
+    """Draw all panels. The caller must have activated the plot style."""
     falls = any(row.fell for row in rows)
     height_in = HEIGHT_IN + (FALLS_IN if falls else 0.0)
     figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
-    bottom, top = (1.0 - (1.0 - share) * HEIGHT_IN / height_in for share in (0.11, 0.84))
+    bottom, top = (1.0 - (1.0 - fraction) * HEIGHT_IN / height_in for fraction in (0.11, 0.84))
     figure.subplots_adjust(left=0.09, right=0.99, bottom=bottom, top=top, wspace=0.18, hspace=0.16)
     panels = figure.subplots(2, len(PANELS), sharex=True, sharey="col")
     losses = sorted({row.loss for row in rows})
     for angle, line in zip((BODY_SWAY, TRUNK), panels, strict=True):
         line[0].set_ylabel(angle.capitalize())
-        for letter, axes, (title, reading, usual) in zip("ABC", line, PANELS, strict=True):
+        for letter, axes, (title, value_of, baseline) in zip("ABC", line, PANELS, strict=True):
             if angle == BODY_SWAY:
                 axes.set_title(rf"$\bf{{{letter}}}$  {title}", loc="left", parse_math=True)
-            axes.axhline(usual, **WITHOUT)
+            axes.axhline(baseline, **WITHOUT)
             for order, loss in enumerate(losses):
-                some = [row for row in rows if (row.angle, row.loss) == (angle, loss)]
-                _draw(axes, some, reading, order, 1.0 + ASIDE * (order - (len(losses) - 1) / 2))
+                series = [row for row in rows if (row.angle, row.loss) == (angle, loss)]
+                _draw(axes, series, value_of, order, 1.0 + ASIDE * (order - (len(losses) - 1) / 2))
     lowest = list(panels[-1])
     if falls:
         lowest.append(figure.add_axes((0.09, 0.1, 0.9, 0.2)))
@@ -77,9 +77,9 @@ def elections_drawing(rows: Sequence[ElectionSway]) -> Figure:
 def _draw_falls(axes: Axes, rows: Sequence[ElectionSway], losses: Sequence[float]) -> None:
     """Draw the fall rate, one line per loss (D)."""
     for order, loss in enumerate(losses):
-        aside = 1.0 + ASIDE * (order - (len(losses) - 1) / 2)
-        own = [row for row in rows if (row.angle, row.loss) == (BODY_SWAY, loss)]
-        rates = [(row.period_s * aside, row.fall_rate) for row in own]
+        shift = 1.0 + ASIDE * (order - (len(losses) - 1) / 2)
+        series = [row for row in rows if (row.angle, row.loss) == (BODY_SWAY, loss)]
+        rates = [(row.period_s * shift, row.fall_rate) for row in series]
         draw_fall_rates(axes, rates, **series_look(order), linewidth=0.9, markersize=2.8)
     axes.set_title(rf"$\bf{{D}}$  {TITLE}", loc="left", parse_math=True)
 
@@ -87,23 +87,25 @@ def _draw_falls(axes: Axes, rows: Sequence[ElectionSway], losses: Sequence[float
 def _draw(
     axes: Axes,
     rows: Sequence[ElectionSway],
-    reading: Callable[[ElectionSway], Spread | None],
+    value_of: Callable[[ElectionSway], Spread | None],
     order: int,
-    aside: float,
+    shift: float,
 ) -> None:
-    """Draw a line through the means, and bars from the least to the most."""
-    look = {**series_look(order), "linewidth": 0.9, "markersize": 2.8}
-    found = {row.period_s * aside: spread for row in rows if (spread := reading(row)) is not None}
-    axes.plot(list(found), [spread.mean for spread in found.values()], **look)
-    for at, spread in found.items():
-        axes.plot((at, at), (spread.least, spread.most), color=look["color"], linewidth=0.8)
+    """Draw a line through the means, with a bar from each minimum to its maximum."""
+    line_style = {**series_look(order), "linewidth": 0.9, "markersize": 2.8}
+    spreads = {
+        row.period_s * shift: spread for row in rows if (spread := value_of(row)) is not None
+    }
+    axes.plot(list(spreads), [spread.mean for spread in spreads.values()], **line_style)
+    for x, spread in spreads.items():
+        axes.plot((x, x), (spread.least, spread.most), color=line_style["color"], linewidth=0.8)
     for row in rows:
-        if row.partial and (partial := reading(row)) is not None:
-            mark_point(axes, row.period_s * aside, partial.mean, LEFT_OUT, look["color"])
+        if row.partial and (partial := value_of(row)) is not None:
+            mark_point(axes, row.period_s * shift, partial.mean, LEFT_OUT, line_style["color"])
 
 
 def _period_axis(lowest: Sequence[Axes], periods_s: Sequence[float]) -> None:
-    """Scale T_e logarithmically, with a tick for each."""
+    """Scale T_e logarithmically, with a tick for each value."""
     for axes in lowest:
         axes.set_xscale("log")
         axes.set_xlim(periods_s[0] / ROOM, periods_s[-1] * ROOM)
@@ -114,7 +116,7 @@ def _period_axis(lowest: Sequence[Axes], periods_s: Sequence[float]) -> None:
 
 
 def _key(figure: Figure, losses: Sequence[float]) -> None:
-    """Say once, above the panels, what lines are."""
+    """Draw one legend for all panels, above them."""
     handles = [
         Line2D([], [], **{**series_look(order), "linewidth": 0.9, "markersize": 2.8})
         for order in range(len(losses))

@@ -1,4 +1,4 @@
-"""What elections do on a moving support, as a table for a terminal: at most 80 columns."""
+"""The terminal table of elections on a moving support, at most 80 columns wide."""
 
 from collections.abc import Iterator, Sequence
 
@@ -18,7 +18,7 @@ HEADINGS = ("rms", "diff", "coh")
 
 
 def elections_table(rows: Sequence[ElectionSway]) -> Table:
-    """Means of all runs of each T_e and loss, body sway and trunk beside each other."""
+    """Tabulate the means of each T_e and loss, with body sway and trunk side by side."""
     table = titled_table("Effect of election period and packet loss on a moving support")
     angles = [f"{angle}\n{heading}" for angle in ("body", "trunk") for heading in HEADINGS]
     falls = any(row.fell for row in rows)

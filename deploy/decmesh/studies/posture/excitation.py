@@ -1,7 +1,7 @@
-"""What moves the support of a scenario, and how it is changed: stimulus, amplitude and cycles.
+"""Find the event that moves a scenario's support, and change its stimulus, amplitude and cycles.
 
-A frequency response needs a stimulus that repeats itself: the first event of the scenario that
-tilts or translates the support in a pseudorandom ternary sequence (PRTS) or in sines.
+A frequency response needs a periodic stimulus. It uses the first event that tilts or translates the
+support with a pseudorandom ternary sequence (PRTS) or with sines.
 """
 
 from collections.abc import Sequence
@@ -30,13 +30,13 @@ NO_MOTION = "no event tilts or translates the support; add one as in the scenari
 
 
 class AskedMotion(NamedTuple):
-    """How a support is to move, where not as its scenario says."""
+    """Requested changes to the support motion of a scenario."""
 
     cycles: int
     amplitude: float | None = None
-    """Peak to peak, in the motion's unit."""
+    """Peak-to-peak amplitude in the motion's unit, or None to keep the scenario's."""
     sines_hz: tuple[float, ...] = ()
-    """In place of the scenario's stimulus, whatever that is."""
+    """Frequencies of sines that replace the scenario's stimulus."""
 
 
 class SupportMotion(NamedTuple):
@@ -46,16 +46,16 @@ class SupportMotion(NamedTuple):
     """`TILT` or `TRANSLATION`."""
     begins_tick: int
     size: float
-    """Peak to peak, in `unit`."""
+    """Peak-to-peak amplitude, in `unit`."""
     stimulus: Stimulus
 
     @property
     def unit(self) -> str:
-        """Degrees of a tilt, centimetres of a translation."""
+        """The unit of the motion: degrees for a tilt, centimetres for a translation."""
         return UNITS[self.axis]
 
     def of(self, run: Trajectory) -> Floats:
-        """Where the support is at each state of a run, in `unit`, (T + 1,)."""
+        """Return the support's position in each state of a run, in `unit`, (T + 1,)."""
         assert run.support is not None, "its event came"
         if self.axis == TILT:
             return np.degrees(run.support[:, 0])
@@ -64,7 +64,7 @@ class SupportMotion(NamedTuple):
 
 
 class Excitation(NamedTuple):
-    """A stimulus that moves a support over and over."""
+    """A periodic stimulus that moves a support."""
 
     motion: SupportMotion
     cycle: StimulusCycle
@@ -72,29 +72,29 @@ class Excitation(NamedTuple):
 
     @property
     def first_tick(self) -> int:
-        """Of the first cycle."""
+        """The tick in which the first cycle starts."""
         return self.motion.begins_tick + round(self.cycle.after_s / self.tick_s)
 
     @property
     def ticks_per_cycle(self) -> int:
-        """Of the plant."""
+        """The length of a cycle in plant ticks."""
         return round(self.cycle.duration_s / self.tick_s)
 
     @property
     def bands(self) -> Sequence[Band]:
-        """Harmonics of a cycle that belong together."""
+        """The harmonics of a cycle, grouped into bands."""
         return self.cycle.bands
 
     @property
     def compares_with_humans(self) -> bool:
-        """Whether it is a tilt whose bands are those that humans were measured in."""
+        """Whether it is a tilt with the frequency bands in which humans were measured."""
         stimulus = self.motion.stimulus
         prts = isinstance(stimulus, Prts) and stimulus.state_s == STATE_S
         return prts and self.motion.axis == TILT
 
 
 def excitation(scenario: Scenario) -> Excitation:
-    """Find what moves the support. Raises `ScenarioError` if nothing does that repeats itself."""
+    """Find the periodic stimulus of the support. Raises `ScenarioError` if there is none."""
     motion = support_motion(scenario, Prts, Sines)
     if motion is None:
         raise ScenarioError(
@@ -110,7 +110,7 @@ def excitation(scenario: Scenario) -> Excitation:
 
 
 def support_motion(scenario: Scenario, *kinds: type[Stimulus]) -> SupportMotion | None:
-    """Find the first event that moves the support by such a stimulus, or by any."""
+    """Find the first event that moves the support, with one of `kinds` if any are given."""
     for event in scenario.events:
         command = event.command
         if not isinstance(command, Tilt | Translation):
@@ -123,8 +123,8 @@ def support_motion(scenario: Scenario, *kinds: type[Stimulus]) -> SupportMotion 
     return None
 
 
-def settings_of(source: str, settings: Sequence[str], asked: AskedMotion) -> list[str]:
-    """Add to the settings of a scenario those that move its support as is asked for.
+def settings_of(source: str, settings: Sequence[str], request: AskedMotion) -> list[str]:
+    """Return `settings` followed by the settings that produce the requested motion.
 
     Raises `ScenarioError`.
     """
@@ -132,23 +132,28 @@ def settings_of(source: str, settings: Sequence[str], asked: AskedMotion) -> lis
     motion, tick_s = support_motion(scenario), scenario.run.tick_s
     if motion is None:
         raise ScenarioError(f"{scenario.name}: {NO_MOTION}")
-    if asked.sines_hz:
+    if request.sines_hz:
         key = event_key(source, settings, motion, tick_s)
-        settings = [*settings, f"{key}.stimulus={_sines(asked.sines_hz)}"]
+        settings = [*settings, f"{key}.stimulus={_sines(request.sines_hz)}"]
         scenario = load(source, list(settings))
-    found = excitation(scenario)
-    key = event_key(source, settings, found.motion, tick_s)
-    steady_s = asked.cycles * found.cycle.duration_s
-    if isinstance(found.motion.stimulus, Prts):
-        length = f"{key}.stimulus.cycles={asked.cycles}"
+    periodic = excitation(scenario)
+    key = event_key(source, settings, periodic.motion, tick_s)
+    steady_s = request.cycles * periodic.cycle.duration_s
+    if isinstance(periodic.motion.stimulus, Prts):
+        length = f"{key}.stimulus.cycles={request.cycles}"
     else:
-        length = f"{key}.stimulus.length_s={steady_s + 2.0 * found.cycle.after_s:g}"
-    ends = f"run.duration_s={found.first_tick * tick_s + steady_s:g}"
-    return [*settings, length, ends, *amplitude_settings(key, found.motion, asked.amplitude)]
+        length = f"{key}.stimulus.length_s={steady_s + 2.0 * periodic.cycle.after_s:g}"
+    duration = f"run.duration_s={periodic.first_tick * tick_s + steady_s:g}"
+    return [
+        *settings,
+        length,
+        duration,
+        *amplitude_settings(key, periodic.motion, request.amplitude),
+    ]
 
 
 def amplitude_settings(key: str, motion: SupportMotion, amplitude: float | None) -> list[str]:
-    """What `--set` makes an event as large as is asked for, in `unit`; nothing for None."""
+    """Return the `--set` option for an event's amplitude in `unit`, or no option for None."""
     if amplitude is None:
         return []
     size = amplitude if motion.axis == TILT else CM * amplitude
@@ -156,14 +161,14 @@ def amplitude_settings(key: str, motion: SupportMotion, amplitude: float | None)
 
 
 def _sines(frequencies_hz: Sequence[float]) -> str:
-    """A stimulus as a scenario's file has it; its length is for later."""
+    """Return a sines stimulus as a TOML inline table, with a placeholder length."""
     listed = ", ".join(f"{hz:g}" for hz in frequencies_hz)
     return f'{{kind = "sines", frequencies_hz = [{listed}], length_s = 2.0, fade_s = {FADE_S}}}'
 
 
 def event_key(source: str, settings: Sequence[str], motion: SupportMotion, tick_s: float) -> str:
-    """Where the event of a motion stands in its scenario, as `event.0`."""
+    """Return the scenario key of a motion's event, such as `event.0`."""
     events = tree_of(source, settings)["event"]
-    begins = motion.axis, motion.begins_tick
-    at = [(event["do"], whole_ticks(event["at_s"] * 1e3, tick_s * 1e3)) for event in events]
-    return f"event.{at.index(begins)}"
+    start = motion.axis, motion.begins_tick
+    starts = [(event["do"], whole_ticks(event["at_s"] * 1e3, tick_s * 1e3)) for event in events]
+    return f"event.{starts.index(start)}"

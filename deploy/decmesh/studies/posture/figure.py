@@ -1,6 +1,6 @@
-"""The figure of posture: gain, phase and coherence over frequency, humans' drawn behind ours.
+"""The posture figure: gain, phase and coherence over frequency, with human data behind them.
 
-Rule: as in `decmesh.plots.figures`, the same results give the same file, byte for byte.
+As in `decmesh.plots.figures`, the same results give a byte-identical file.
 """
 
 from collections.abc import Sequence
@@ -47,7 +47,7 @@ def posture_figures(means: Sequence[PostureMean], folder: Path) -> list[Path]:
 
 
 def posture_drawing(bodies: Sequence[PostureMean]) -> Figure:
-    """Draw all bodies on one support. To be called, as all that draws, in the style."""
+    """Draw all bodies on one support. The caller must have activated the plot style."""
     figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH)
     figure.subplots_adjust(left=0.07, right=0.99, bottom=0.075, top=0.875, wspace=0.09, hspace=0.1)
     panels = figure.subplots(
@@ -71,7 +71,7 @@ def posture_drawing(bodies: Sequence[PostureMean]) -> Figure:
 
 
 def draw_humans(gains: Axes, phases: Axes, group: HumanGroup) -> None:
-    """Draw the mean and the standard deviation of a group, and its phase."""
+    """Draw a group's mean gain with its standard deviation, and its phase."""
     low = np.maximum(group.gain - group.gain_deviation, GAIN_MIN)
     gains.fill_between(group.frequencies_hz, low, group.gain + group.gain_deviation, **BAND)
     gains.plot(group.frequencies_hz, group.gain, **HUMAN)
@@ -79,20 +79,20 @@ def draw_humans(gains: Axes, phases: Axes, group: HumanGroup) -> None:
 
 
 def draw_body(column: Sequence[Axes], body: PostureMean, angle: str, order: int) -> None:
-    """Draw one body's response, with bars from the least to the most gain of its runs."""
-    answer, look = body.angles[angle], _look(order)
-    response = answer.response
-    column[0].plot(response.frequencies_hz, response.gain, **look)
+    """Draw one body's response, with bars from the smallest to the largest gain of its runs."""
+    result, line_style = body.angles[angle], _look(order)
+    response = result.response
+    column[0].plot(response.frequencies_hz, response.gain, **line_style)
     column[0].vlines(
         response.frequencies_hz,
-        answer.gain_least,
-        answer.gain_most,
-        color=look["color"],
+        result.gain_least,
+        result.gain_most,
+        color=line_style["color"],
         linewidth=0.8,
     )
-    answers = response.gain >= GAIN_MIN
+    responds = response.gain >= GAIN_MIN
     for axes, values in zip(column[1:], (response.phase_deg, response.coherence), strict=True):
-        axes.plot(response.frequencies_hz, np.where(answers, values, np.nan), **look)
+        axes.plot(response.frequencies_hz, np.where(responds, values, np.nan), **line_style)
 
 
 def _look(order: int) -> dict[str, Any]:
@@ -121,7 +121,7 @@ def _axes(panels: Any, body: PostureMean) -> None:
 
 
 def _key(figure: Figure, bodies: Sequence[PostureMean]) -> None:
-    """Say once, above the panels, whose lines they are, and what moves."""
+    """Draw the stimulus and one legend above the panels, and any fall rates below them."""
     handles: list[Any] = [Line2D([], [], **_look(order)) for order in range(len(bodies))]
     labels = [f"{body.body}{_without(body)}" for body in bodies]
     if any(humans_beside(angle, bodies[0].excitation) for angle in ANGLES):
@@ -149,9 +149,9 @@ def _key(figure: Figure, bodies: Sequence[PostureMean]) -> None:
 
 
 def _without(body: PostureMean) -> str:
-    """Say why a line is not there, or is of fewer runs."""
+    """Return a label suffix that explains why a line is missing or covers fewer runs."""
     counts = {"fell": body.fell, "failed": body.failed}
     if reasons := [f"{ending} in {count}" for ending, count in counts.items() if count]:
         return f" ({', '.join(reasons)} of {body.runs} runs)"
-    answers = any((answer.gain_most >= GAIN_MIN).any() for answer in body.angles.values())
-    return "" if answers else f" (gain below {GAIN_MIN:g})"
+    responds = any((result.gain_most >= GAIN_MIN).any() for result in body.angles.values())
+    return "" if responds else f" (gain below {GAIN_MIN:g})"

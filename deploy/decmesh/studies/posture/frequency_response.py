@@ -1,16 +1,16 @@
-"""The frequency response of posture: what a body does of what its support does, by frequency.
+"""The frequency response from the motion of a support to the sway of a body.
 
-The estimator is the one of COMTEST, the benchmark of posture of EUROBENCH (V. Lippi, T. Mergner
-et al.), and before it of Peterka (J. Neurophysiol. 88, 2002):
+The estimator is that of COMTEST, the posture benchmark of EUROBENCH (V. Lippi, T. Mergner et al.),
+which follows Peterka (J. Neurophysiol. 88, 2002):
 
     H = mean(conj(X) Y) / mean(|X|^2)
     coherence = |mean(conj(X) Y)|^2 / (mean(|X|^2) mean(|Y|^2))
 
-X and Y are the discrete Fourier transforms of stimulus and answer, one per cycle of the stimulus.
+X and Y are the discrete Fourier transforms of stimulus and output, one per cycle of the stimulus.
 Means are over cycles and over the harmonics of a band. A pseudorandom ternary sequence (PRTS) has
-power in its odd harmonics only, less and less of it, so bands become wider with frequency.
+power only in its odd harmonics. That power decreases with frequency, so the bands become wider.
 
-Rule: the first cycle does not count; in it the body only gets used to the stimulus.
+The first cycle is discarded, because it contains the transient.
 """
 
 from collections.abc import Sequence
@@ -24,10 +24,10 @@ from decmesh.tabular.columns import Floats
 
 Complexes = NDArray[np.complex128]
 Band = tuple[int, ...]
-"""Harmonics of a cycle, 1 being one period in a cycle."""
+"""Harmonic numbers; harmonic 1 has one period per cycle."""
 
 CYCLES_MIN = 2
-"""The one that does not count, and one that does."""
+"""One discarded cycle and one evaluated cycle."""
 _ODD = (
     (1, 1),
     (2, 2),
@@ -42,20 +42,20 @@ _ODD = (
     (20, 25),
 )
 BANDS: tuple[Band, ...] = tuple(tuple(range(2 * first - 1, 2 * last, 2)) for first, last in _ODD)
-"""COMTEST's eleven, of the 80-state sequence: the first odd harmonic, the second, two more, ..."""
+"""COMTEST's eleven bands of odd harmonics of the 80-state sequence."""
 SHORT_CYCLE_S = 20.0
-"""In which the 80-state sequence turns a support: its bands are around 0.05 to 2.2 Hz."""
+"""The period of the 80-state sequence, whose bands are centred on 0.05 to 2.2 Hz."""
 
 
 class FrequencyResponse(NamedTuple):
-    """How an answer follows a stimulus, for each of B bands."""
+    """The response of an output to a stimulus in each of B bands."""
 
     frequencies_hz: Floats
     """Centres of the bands, (B,)."""
     response: Complexes
-    """H, in units of the answer per unit of the stimulus, (B,)."""
+    """H, in units of the output per unit of the stimulus, (B,)."""
     coherence: Floats
-    """Share of the answer that follows the stimulus, 0 to 1, (B,)."""
+    """Fraction of the output's power that the stimulus explains, 0 to 1, (B,)."""
 
     @property
     def gain(self) -> Floats:
@@ -64,44 +64,44 @@ class FrequencyResponse(NamedTuple):
 
     @property
     def phase_deg(self) -> Floats:
-        """The phase of H, positive where the answer leads; without jumps from band to band.
+        """The phase of H, unwrapped across the bands; positive where the output leads.
 
-        Within half a turn of 0 where the coherence is highest.
+        It is within 180 degrees of 0 in the band with the highest coherence.
         """
-        turned_deg = np.degrees(np.unwrap(np.angle(self.response)))
-        surest = int(np.argmax(np.nan_to_num(self.coherence)))
-        whole_turns_deg = 360.0 * np.round(turned_deg[surest] / 360.0)
-        phase_deg: Floats = turned_deg - whole_turns_deg
+        unwrapped_deg = np.degrees(np.unwrap(np.angle(self.response)))
+        most_coherent = int(np.argmax(np.nan_to_num(self.coherence)))
+        whole_turns_deg = 360.0 * np.round(unwrapped_deg[most_coherent] / 360.0)
+        phase_deg: Floats = unwrapped_deg - whole_turns_deg
         return phase_deg
 
 
 def frequency_response(
-    stimulus: Floats, answer: Floats, *, cycle_s: float, cycles: int, bands: Sequence[Band] = BANDS
+    stimulus: Floats, output: Floats, *, cycle_s: float, cycles: int, bands: Sequence[Band] = BANDS
 ) -> FrequencyResponse:
-    """Estimate H from whole cycles of a stimulus and of what answers it, both (cycles * n,).
+    """Estimate H from whole cycles of a stimulus and an output, both (cycles * n,).
 
-    A stimulus without power in a band has no response there: not a number.
+    The response is NaN in a band in which the stimulus has no power.
     """
     assert cycles >= CYCLES_MIN, "the first cycle does not count"
-    x, y = _spectra(stimulus, cycles), _spectra(answer, cycles)
+    x, y = _spectra(stimulus, cycles), _spectra(output, cycles)
     with np.errstate(divide="ignore", invalid="ignore"):
         cross = _band_means(np.conj(x) * y, bands)
         stimulus_power = _band_means(np.abs(x) ** 2, bands)
-        answer_power = _band_means(np.abs(y) ** 2, bands)
-        coherence = np.abs(cross) ** 2 / (stimulus_power.real * answer_power.real)
+        output_power = _band_means(np.abs(y) ** 2, bands)
+        coherence = np.abs(cross) ** 2 / (stimulus_power.real * output_power.real)
         return FrequencyResponse(centres_hz(bands, cycle_s), cross / stimulus_power, coherence)
 
 
 def centres_hz(bands: Sequence[Band], cycle_s: float) -> Floats:
-    """Mean frequency of each band, (B,)."""
+    """Return the mean frequency of each band, (B,)."""
     return np.array([np.mean(band) / cycle_s for band in bands])
 
 
 def bands_of_long_cycle(cycle_s: float) -> tuple[Band, ...]:
-    """The odd harmonics of a longer sequence that lie in COMTEST's bands, so that they compare.
+    """Group the odd harmonics of a longer sequence into COMTEST's bands, for comparison.
 
-    A band reaches to half way to the next odd harmonic of the 80-state sequence, to both sides.
-    With Peterka's 242 states in 60.5 s there are three times as many harmonics in each.
+    On both sides, a band extends halfway to the next odd harmonic of the 80-state sequence. With
+    Peterka's 242 states in 60.5 s, each band has three times as many harmonics.
     """
     ratio = cycle_s / SHORT_CYCLE_S
     assert ratio >= 1.0, "a shorter cycle leaves bands empty"
@@ -109,12 +109,12 @@ def bands_of_long_cycle(cycle_s: float) -> tuple[Band, ...]:
 
 
 def _odd(low: float, high: float) -> Band:
-    """Odd numbers from low up to, not including, high."""
+    """Return the odd numbers n with low <= n < high."""
     return tuple(n for n in range(ceil(low), ceil(high)) if n % 2 == 1)
 
 
 def _spectra(values: Floats, cycles: int) -> Complexes:
-    """One transform for each cycle that counts, (cycles - 1, n / 2 + 1)."""
+    """Return the transform of each cycle except the first, (cycles - 1, n / 2 + 1)."""
     per_cycle = values.reshape(cycles, -1)[1:]
     spectra: Complexes = np.fft.rfft(per_cycle, axis=1)
     return spectra

@@ -1,15 +1,15 @@
-"""Humans on a support that tilts: published group responses, and how near to them an answer is.
+"""Published human responses to a tilting support, and the distance of a response from them.
 
-Rule: only what holds of a group comes along, as facts with their source: means and deviations in
-      `humans.csv`, and in `humans_spread.csv` how the responses behind the score vary together.
-      Who has single responses of others can score by them (`response_file`).
+The package contains only group statistics, with their sources: means and standard deviations in
+`humans.csv`, and the covariance behind the score in `humans_spread.csv`. Users who have individual
+responses can score against those instead (`response_file`).
 
-The score is COMTEST's human-likeness (V. Lippi et al., EUROBENCH): with d the real and imaginary
-parts of a response less their human means m, and the covariance C of the human responses,
+The score is COMTEST's human-likeness (V. Lippi et al., EUROBENCH). Let d be the real and imaginary
+parts of a response minus their human means m, and C the covariance of the human responses. Then
 
     D = sqrt(d' S C^-1 S d),    S = diag([Sv, Sv])
 
-Sv weighs frequencies by the power of the stimulus there. Larger is less like a human.
+Sv weights each frequency by the power of the stimulus. A larger D is less human-like.
 """
 
 import csv
@@ -36,66 +36,66 @@ WEIGHTS = np.array(
         0.032990,
     ]
 )
-"""Sv, one for each of COMTEST's bands."""
+"""Sv, with one weight for each of COMTEST's bands."""
 RESPONSES_MIN = 2 * len(BANDS) + 1
-"""Fewer have no covariance that can be inverted."""
+"""With fewer responses, the covariance is singular."""
 FILE = Path(__file__).with_name("humans.csv")
 SPREAD_FILE = Path(__file__).with_name("humans_spread.csv")
 SCORED_GROUP = "com closed"
-"""Whose mean and spread the score goes by, unless told otherwise: body sway of 113 responses."""
+"""The default reference group of the score: the body sway of 113 responses."""
 
 
 class HumanGroup(NamedTuple):
-    """What is printed of one group of humans, eyes closed or open, (B,) each."""
+    """The published statistics of one group of humans, eyes closed or open. Arrays are (B,)."""
 
     name: str
-    """Such as `com closed` or `upper closed 1`."""
+    """The group's name, such as `com closed` or `upper closed 1`."""
     responses: int
     frequencies_hz: Floats
     gain: Floats
-    """Mean."""
+    """The mean gain."""
     gain_deviation: Floats
-    """Standard deviation."""
+    """The standard deviation of the gain."""
     phase_deg: Floats
-    """Of the mean response, or the median of phases."""
+    """The phase of the mean response, or the median of the phases."""
     mean: Complexes
-    """Mean response; not a number where it is not printed."""
+    """The mean response; NaN where it is not published."""
 
 
 class HumanLikeness(NamedTuple):
-    """What a group of humans measures others by."""
+    """The reference statistics from which the human-likeness score is computed."""
 
     mean: Floats
-    """m, real parts first, (2 B,)."""
+    """The mean m, real parts first, (2 B,)."""
     inverse: Floats
     """S C^-1 S, (2 B, 2 B)."""
 
     @classmethod
     def of(cls, mean: Floats, covariance: Floats) -> "HumanLikeness":
-        """Measure by m and C, real parts first."""
+        """Build the reference from m and C, real parts first."""
         weights = np.diag(np.concatenate([WEIGHTS, WEIGHTS]))
         return cls(mean, weights @ np.linalg.inv(covariance) @ weights)
 
     def score(self, response: Complexes) -> float:
-        """D of one response, (B,)."""
-        apart = _parts(response) - self.mean
-        return float(np.sqrt(apart @ self.inverse @ apart))
+        """Return the score D of one response, (B,)."""
+        difference = _parts(response) - self.mean
+        return float(np.sqrt(difference @ self.inverse @ difference))
 
 
 def human_groups() -> dict[str, HumanGroup]:
-    """All groups of which means and deviations are printed, by name."""
+    """Return all groups with published means and standard deviations, by name."""
     rows = _rows(FILE)
     names = dict.fromkeys(row["group"] for row in rows)
     return {name: _group(name, [row for row in rows if row["group"] == name]) for name in names}
 
 
 def published_likeness() -> HumanLikeness:
-    """What the published group measures others by, as COMTEST does."""
+    """Return the reference of the published group, which COMTEST uses."""
     return HumanLikeness.of(_parts(human_groups()[SCORED_GROUP].mean), human_covariance())
 
 
 def human_covariance() -> Floats:
-    """C of the published group, real parts first, (2 B, 2 B)."""
+    """Return the covariance C of the published group, real parts first, (2 B, 2 B)."""
     rows = _rows(SPREAD_FILE)
     correlations = np.eye(len(rows))
     for i, row in enumerate(rows):
@@ -107,7 +107,7 @@ def human_covariance() -> Floats:
 
 
 def human_likeness(responses: Complexes) -> HumanLikeness:
-    """What a set of human responses, (N, B), measures others by. Raises ValueError."""
+    """Build a reference from individual human responses, (N, B). Raises ValueError."""
     count, bands = responses.shape
     if bands != len(BANDS) or count < RESPONSES_MIN:
         raise ValueError(
@@ -129,7 +129,7 @@ def _rows(path: Path) -> list[dict[str, str]]:
 
 
 def _parts(response: Complexes) -> Floats:
-    """Real and imaginary parts beside each other along the last axis."""
+    """Concatenate the real and imaginary parts along the last axis."""
     return np.concatenate([response.real, response.imag], axis=-1)
 
 

@@ -23,22 +23,22 @@ PERIODIC_FIELDS = ("cycles", "ending", "ended_s", "path_mm_s", "state_sha256")
 
 
 def _encode_periodic(result: PostureResult) -> Entry:
-    angles = {name: _encode_answer(answer) for name, answer in result.angles.items()}
+    angles = {name: _encode_answer(angle) for name, angle in result.angles.items()}
     fields = {name: getattr(result, name) for name in PERIODIC_FIELDS}
     return {"angles": angles, **fields, **result.status._asdict()}
 
 
 def _decode_periodic(case: PostureCase, entry: Entry) -> PostureResult:
-    angles = {name: _decode_answer(answer) for name, answer in dict(entry["angles"]).items()}
+    angles = {name: _decode_answer(angle) for name, angle in dict(entry["angles"]).items()}
     fields = {name: entry[name] for name in PERIODIC_FIELDS}
     fields |= stored_status(case.resolved, entry)._asdict()
     return PostureResult(case, excitation(case.resolved), angles=angles, **fields)
 
 
-def _encode_answer(answer: Answer) -> Entry:
-    frequencies_hz, response, coherence = answer.response
+def _encode_answer(angle: Answer) -> Entry:
+    frequencies_hz, response, coherence = angle.response
     bands = np.array([frequencies_hz, response.real, response.imag, coherence])
-    return {"bands": bands.tolist(), "sway": answer.sway}
+    return {"bands": bands.tolist(), "sway": angle.sway}
 
 
 def _decode_answer(entry: Entry) -> Answer:
@@ -59,7 +59,7 @@ def _encode_step(result: StepResult) -> Entry:
 def _decode_step(case: PostureCase, entry: Entry) -> StepResult:
     motion = support_motion(case.resolved)
     assert motion is not None, "checked by raised_cosine.grid"
-    times_s, support, answer = (np.array(curve, np.float64) for curve in entry["curves"])
+    times_s, support, output = (np.array(curve, np.float64) for curve in entry["curves"])
     response = convert(entry["response"], StepResponse | None)
     ending, verdicts, failure = stored_status(case.resolved, entry)
     return StepResult(
@@ -68,7 +68,7 @@ def _decode_step(case: PostureCase, entry: Entry) -> StepResult:
         ending,
         times_s,
         support,
-        answer,
+        output,
         response,
         entry["state_sha256"],
         verdicts,

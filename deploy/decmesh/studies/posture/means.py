@@ -1,4 +1,4 @@
-"""Posture, seed by seed summed up: what tables and figures show of each scenario and body."""
+"""Posture results averaged over seeds, for each scenario and body."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
@@ -18,53 +18,53 @@ from decmesh.studies.posture.sway import Sway
 from decmesh.tabular.columns import Floats
 
 TRUNK_GROUPS = {0.5: "upper closed 0.5", 1.0: "upper closed 1"}
-"""By peak-to-peak tilt in degrees."""
+"""The human reference group for the trunk, by peak-to-peak tilt in degrees."""
 
 GAIN_MIN = 0.01
-"""Less is as good as no answer: its phase and its coherence are chance."""
+"""A response with a smaller gain is negligible; its phase and coherence are noise."""
 
 
 class PostureMean(NamedTuple):
-    """All seeds of one scenario and body."""
+    """The summary of all seeds of one scenario and body."""
 
     scenario: str
     body: str
     excitation: Excitation
     cycles: int
-    """Those that count, of each run."""
+    """Evaluated cycles per run."""
     runs: int
     fell: int
     """Runs that did not fail but have no response."""
     angles: "dict[str, MeanAnswer]"
-    """By name; none if all fell."""
+    """The mean results by angle name; empty if no run has a response."""
     path_mm_s: float | None
     score: float | None
-    """Mean human-likeness of the runs; None: humans were not measured on such a support."""
+    """Mean human-likeness of the runs, or None if there is no human data for this stimulus."""
     failed: int = 0
     """Runs with a controller fault."""
 
 
 class MeanAnswer(NamedTuple):
-    """What one angle did on average."""
+    """The results of one angle, averaged over runs."""
 
     response: FrequencyResponse
     """Means of H and of the coherence."""
     gain_least: Floats
-    """Of the runs, (B,)."""
+    """The smallest gain of any run, (B,)."""
     gain_most: Floats
     sway: Sway
 
 
 def means(results: Iterable[PostureResult], likeness: HumanLikeness) -> Iterator[PostureMean]:
-    """Sum up the seeds of each scenario and body, in the order of the grid."""
+    """Summarise the seeds of each scenario and body, in the order of the grid."""
     groups: dict[tuple[str, str], list[PostureResult]] = {}
     for result in results:
         groups.setdefault((result.case.scenario, result.case.body), []).append(result)
     for (scenario, body), runs in groups.items():
-        stood = [run for run in runs if run.angles]
-        paths = [run.path_mm_s for run in stood if run.path_mm_s is not None]
-        scores = [score for run in stood if (score := run.score(likeness)) is not None]
-        names = stood[0].angles if stood else ()
+        measured = [run for run in runs if run.angles]
+        paths = [run.path_mm_s for run in measured if run.path_mm_s is not None]
+        scores = [score for run in measured if (score := run.score(likeness)) is not None]
+        names = measured[0].angles if measured else ()
         failed = sum(run.failure is not None for run in runs)
         yield PostureMean(
             scenario,
@@ -72,8 +72,8 @@ def means(results: Iterable[PostureResult], likeness: HumanLikeness) -> Iterator
             runs[0].excitation,
             runs[0].cycles,
             len(runs),
-            len(runs) - len(stood) - failed,
-            {name: _mean([run.angles[name] for run in stood]) for name in names},
+            len(runs) - len(measured) - failed,
+            {name: _mean([run.angles[name] for run in measured]) for name in names},
             _average(paths),
             _average(scores),
             failed,
@@ -81,7 +81,7 @@ def means(results: Iterable[PostureResult], likeness: HumanLikeness) -> Iterator
 
 
 def humans_beside(angle: str, excitation: Excitation) -> HumanGroup | None:
-    """The group that an angle compares with: eyes closed, as our robots have none."""
+    """Return the human group to compare an angle with: eyes closed, as the robots lack vision."""
     if not excitation.compares_with_humans:
         return None
     groups = human_groups()
@@ -93,10 +93,10 @@ def humans_beside(angle: str, excitation: Excitation) -> HumanGroup | None:
     return None
 
 
-def _mean(answers: Sequence[Answer]) -> MeanAnswer:
-    responses = [answer.response for answer in answers]
+def _mean(results: Sequence[Answer]) -> MeanAnswer:
+    responses = [result.response for result in results]
     gains = np.array([response.gain for response in responses])
-    sways = np.array([answer.sway for answer in answers])
+    sways = np.array([result.sway for result in results])
     return MeanAnswer(
         FrequencyResponse(
             responses[0].frequencies_hz,

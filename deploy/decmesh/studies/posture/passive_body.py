@@ -1,10 +1,11 @@
-"""A body without motors, for scale: springs and dampers at the joints make it stand.
+"""A reference body without motors, which stands on springs and dampers at its joints.
 
-Every joint has a spring with ten times the stiffness that gravity takes away there, m g h of all
-that the joint carries when upright, at rest when the body is straight on its support, and a damper
-of 0.05 s times that. Its motors are limited to as good as nothing, whatever its boards ask for.
-Slowly tilted, such a body nearly is a statue: it goes with the support, and somewhat further, since
-gravity bends it.
+Each spring is ten times as stiff as the gravitational load stiffness of its joint: m g h of the
+carried mass when upright. It is at rest when the body is straight on its support. The damping is
+0.05 s times that stiffness. The torque limit is negligible, so the boards have no effect.
+
+On a slow tilt, such a body is nearly rigid. It follows the support and leans slightly further,
+because gravity bends it.
 """
 
 from collections.abc import Iterator
@@ -17,7 +18,7 @@ NOTHING_NM = 1e-9
 
 
 def passive_settings(scenario: Scenario) -> tuple[str, ...]:
-    """What `--set` makes a passive body of the body of a scenario."""
+    """Return the `--set` options that make a scenario's body passive."""
     return ("election.enabled=false", *_of_boards(scenario.boards))
 
 

@@ -1,11 +1,13 @@
-"""A support that moves once, in a raised cosine, and how a body gets over it.
+"""The response of a body to a support that moves once, along a raised cosine.
 
-COMTEST takes the answer so that a body that stands as upright as before has a step response: on a
-tilt it is the tilt less the body sway, on a translation where the centre of mass is in space. Here
-the second is exact, where COMTEST puts the centre of mass 0.95 m above the ankle. And a body that
-goes with a tilt, or farther, has no answer, where COMTEST turns what is below 0 round.
+COMTEST defines the output so that a body that ends upright has a step response. For a tilt, it is
+the tilt minus the body sway. For a translation, it is the position of the centre of mass in space.
 
-Rule: as in `run`, a case is a scenario, and a body that fell has no answer.
+There are two differences from COMTEST. The position of the centre of mass is exact here, whereas
+COMTEST assumes a height of 0.95 m above the ankle. A body that follows a tilt or leans further has
+no response here, whereas COMTEST inverts a negative output.
+
+As in `run`, each case is a scenario, and a body that fell has no response.
 """
 
 from collections.abc import Iterator, Sequence
@@ -36,26 +38,26 @@ from plant_server.session.record import COMPLETE
 from protocol.robot.scenario import ScenarioError
 
 HOLD_S = 10.0
-"""So long COMTEST's platform stays out, and so long the body has to settle."""
+"""The time for which COMTEST's platform holds its position, and in which the body can settle."""
 NOTHING = 1e-6
-"""Such a share of the support's way is no answer."""
+"""A final output below this fraction of the support's travel counts as no response."""
 CSV = "raised-cosine.csv"
 
 
 class StepResult(NamedTuple):
-    """What came of a run."""
+    """The result of one run."""
 
     case: PostureCase
     motion: SupportMotion
     ending: str
     times_s: Floats
-    """100 Hz samples since the support began to move, (S,)."""
+    """Times of the 100 Hz samples since the support started to move, (S,)."""
     support: Floats
-    """In the motion's unit, the way that it goes positive, (S,)."""
+    """The support's position in the motion's unit, positive in the direction of travel, (S,)."""
     answer: Floats
-    """Likewise, (S,)."""
+    """The body's output, with the same unit and sign, (S,)."""
     response: StepResponse | None
-    """None: the body fell, or goes with its support, so that nothing is left."""
+    """The step-response indices, or None if the body fell or follows its support."""
     state_sha256: str
     verdicts: str | None = None
     failure: str | None = None
@@ -69,13 +71,13 @@ class StepResult(NamedTuple):
 def grid(
     scenarios: Sequence[str], *, out_s: float, amplitude: float | None, settings: Sequence[str]
 ) -> list[PostureCase]:
-    """Every scenario and body, on a support that takes so long. Raises `ScenarioError`."""
+    """Return every scenario and body, with a motion that takes `out_s`. Raises `ScenarioError`."""
 
     def cases(scenario: str) -> Iterator[PostureCase]:
-        plain = load(scenario, list(settings))
-        motion, tick_s = support_motion(plain), plain.run.tick_s
+        base = load(scenario, list(settings))
+        motion, tick_s = support_motion(base), base.run.tick_s
         if motion is None:
-            raise ScenarioError(f"{plain.name}: {NO_MOTION}")
+            raise ScenarioError(f"{base.name}: {NO_MOTION}")
         key = event_key(scenario, settings, motion, tick_s)
         ends_s = motion.begins_tick * tick_s + out_s + HOLD_S
         common = [
@@ -90,35 +92,35 @@ def grid(
 
 
 def measure(case: PostureCase) -> StepResult:
-    """Run one case in the twin, and judge it."""
+    """Run one case in-process and analyse it."""
     return judged(case, simulated(case.resolved))
 
 
 def judged(case: PostureCase, run: Trajectory) -> StepResult:
-    """Judge a run from when its support begins to move."""
+    """Analyse a run from the tick in which its support starts to move."""
     motion = support_motion(run.scenario)
     assert motion is not None, "its grid saw to that"
-    apart = max(1, round(1.0 / (SAMPLES_PER_S * run.tick_s)))
-    ticks = slice(motion.begins_tick, None, apart)
+    stride = max(1, round(1.0 / (SAMPLES_PER_S * run.tick_s)))
+    ticks = slice(motion.begins_tick, None, stride)
     support = motion.of(run)[ticks] if run.ticks > motion.begins_tick else np.zeros(1)
-    places_m = com_m(run.scenario.boards, run.orientations_rad[ticks])
+    positions_m = com_m(run.scenario.boards, run.orientations_rad[ticks])
     if motion.axis == TILT:
-        answer: Floats = support - np.degrees(np.arctan2(*places_m.T))
+        output: Floats = support - np.degrees(np.arctan2(*positions_m.T))
     else:
-        answer = support + places_m[:, 0] / CM
+        output = support + positions_m[:, 0] / CM
     if motion.size < 0.0:
-        support, answer = -support, -answer
-    times_s = np.arange(len(answer), dtype=np.float64) * (apart * run.tick_s)
+        support, output = -support, -output
+    times_s = np.arange(len(output), dtype=np.float64) * (stride * run.tick_s)
     status = status_of(run)
-    stood = status.ending == COMPLETE and answer[-1] > NOTHING * abs(motion.size)
-    response = step_response(times_s, answer) if stood else None
+    responds = status.ending == COMPLETE and output[-1] > NOTHING * abs(motion.size)
+    response = step_response(times_s, output) if responds else None
     return StepResult(
         case,
         motion,
         status.ending,
         times_s,
         support,
-        answer,
+        output,
         response,
         run.state_sha256,
         status.verdicts,
@@ -132,9 +134,9 @@ def write_csv(results: Sequence[StepResult], path: Path) -> None:
 
 
 def facts(result: StepResult) -> dict[str, Any]:
-    """A run for programs: what moved and whom, and COMTEST's indicators."""
-    found = result.response
-    values = found or (None,) * len(StepResponse._fields)
+    """Return a run's CSV and JSON record: stimulus, body and COMTEST's indices."""
+    response = result.response
+    values = response or (None,) * len(StepResponse._fields)
     return {
         "scenario": result.case.scenario,
         "body": result.case.body,
@@ -143,7 +145,7 @@ def facts(result: StepResult) -> dict[str, Any]:
         "unit": result.motion.unit,
         "ending": result.ending,
         **dict(zip(StepResponse._fields, values, strict=True)),
-        "overshoot_percent": found and found.overshoot_percent,
+        "overshoot_percent": response and response.overshoot_percent,
         "state_sha256": result.state_sha256,
         **result.status._asdict(),
     }

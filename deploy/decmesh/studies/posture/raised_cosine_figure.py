@@ -1,6 +1,6 @@
-"""The figure of a support that moves once: how far it is, and how far each body is.
+"""The raised-cosine figure: the support's position and each body's output over time.
 
-Rule: as in `decmesh.plots.figures`, the same results give the same file, byte for byte.
+As in `decmesh.plots.figures`, the same results give a byte-identical file.
 """
 
 from collections.abc import Sequence
@@ -34,15 +34,15 @@ def raised_cosine_figures(results: Sequence[StepResult], folder: Path) -> list[P
 
 
 def raised_cosine_drawing(runs: Sequence[StepResult]) -> Figure:
-    """Draw all bodies on one support. To be called, as all that draws, in the style."""
+    """Draw all bodies on one support. The caller must have activated the plot style."""
     figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH)
     figure.subplots_adjust(left=0.07, right=0.99, bottom=0.14, top=0.9)
     axes = figure.subplots()
     longest = max(runs, key=lambda run: len(run.times_s))
     axes.plot(longest.times_s, longest.support, color=PALE, linewidth=3.0, label="support")
     for order, run in enumerate(runs):
-        look = {**series_look(order), "marker": "", "linewidth": 1.1}
-        axes.plot(run.times_s, run.answer, label=f"{run.case.body}{_without(run)}", **look)
+        line_style = {**series_look(order), "marker": "", "linewidth": 1.1}
+        axes.plot(run.times_s, run.answer, label=f"{run.case.body}{_without(run)}", **line_style)
     tilts = longest.motion.axis == TILT
     axes.set_title(describe(longest), loc="left")
     axes.set_xlabel("Time since stimulus onset (s)")
@@ -53,7 +53,7 @@ def raised_cosine_drawing(runs: Sequence[StepResult]) -> Figure:
 
 
 def _without(run: StepResult) -> str:
-    """Say why a body has no indicators."""
+    """Return a label suffix that explains why a body has no step-response indices."""
     if run.response:
         return ""
     return " (follows the support)" if run.ending == COMPLETE else f" ({run.ending})"

@@ -1,4 +1,4 @@
-"""How bodies get over a support that moves once, as a table for a terminal: at most 80 columns."""
+"""The terminal tables of the raised-cosine measurement, at most 80 columns wide."""
 
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -22,7 +22,7 @@ HEADINGS = (
 
 
 def raised_cosine_tables(results: Sequence[StepResult]) -> Iterator[Table | str]:
-    """One table for each scenario, with room between them."""
+    """Yield a table and a blank line for each scenario."""
     for scenario in dict.fromkeys(result.case.scenario for result in results):
         runs = [result for result in results if result.case.scenario == scenario]
         table = titled_table(describe(runs[0]))
@@ -36,20 +36,20 @@ def raised_cosine_tables(results: Sequence[StepResult]) -> Iterator[Table | str]
 
 
 def describe(result: StepResult) -> str:
-    """The stimulus in words, as `tilt: raised cosine by 1°`."""
+    """Describe the stimulus, such as `tilt: raised-cosine tilt of 1°`."""
     motion = result.motion
-    how = "tilt" if motion.axis == TILT else "translation"
+    kind = "tilt" if motion.axis == TILT else "translation"
     size = f"{motion.size:g}{SIGNS[motion.axis]}"
-    return f"{Path(result.case.scenario).stem}: raised-cosine {how} of {size}"
+    return f"{Path(result.case.scenario).stem}: raised-cosine {kind} of {size}"
 
 
 def _cells(result: StepResult) -> Iterator[str]:
-    found = result.response
-    if found is None:
+    response = result.response
+    if response is None:
         yield from [NOT_KNOWN] * len(HEADINGS)
         return
-    for time_s in (found.settling_s, found.rise_s, found.delay_s, found.peak_s):
+    for time_s in (response.settling_s, response.rise_s, response.delay_s, response.peak_s):
         yield f"{time_s:.2f}"
-    yield f"{found.overshoot_percent:.1f} %"
-    for value in (found.most, found.least, found.end):
+    yield f"{response.overshoot_percent:.1f} %"
+    for value in (response.most, response.least, response.end):
         yield f"{value:.3f}"

@@ -54,14 +54,14 @@ def _read_mat(path: Path) -> Complexes:
         raise ValueError(f"the file is larger than the limit of {FILE_BYTES_MAX >> 20} MiB")
     try:
         small = [name for name, shape, _ in whosmat(str(path)) if prod(shape) <= MAT_VALUES_MAX]
-        found = loadmat(str(path), variable_names=small)
+        variables = loadmat(str(path), variable_names=small)
     except Exception as error:  # SciPy raises many types for a damaged file.
         raise ValueError(
             f"invalid MATLAB file ({error}); save it again with save(..., '-v7')"
         ) from error
     matrices = [
         value
-        for value in found.values()
+        for value in variables.values()
         if isinstance(value, np.ndarray) and np.iscomplexobj(value)
     ]
     if len(matrices) != 1:

@@ -1,12 +1,12 @@
-"""Measuring posture: a support moves, and the frequency response of the body that stands on it.
+"""Measure the frequency response of a body that stands on a moving support.
 
-Every scenario is played in the twin by three bodies: *original*, where all boards move at once,
-*distributed*, where they elect the one that moves, and *passive*, which has springs and dampers at
-its joints and no motors, for scale.
+Every scenario is run in-process with three bodies. In *original*, all joints move at once. In
+*distributed*, the boards elect the joint that moves. *passive* is a reference with springs and
+dampers instead of motors.
 
-Rule 1: a case is a scenario, so every run can be had again with `decmesh run`, to the bit.
-Rule 2: the first cycle of the stimulus does not count, neither for responses nor for sway.
-Rule 3: a body that fell, or whose controller failed, has no response.
+Each case is a scenario, so `decmesh run` reproduces every run bit for bit. The first cycle of the
+stimulus is discarded for both responses and sway. A body that fell, or whose controller failed, has
+no response.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -41,41 +41,41 @@ from plant_server.session.record import COMPLETE
 from protocol.robot.scenario import Scenario, ScenarioError
 
 BODY_SWAY, TRUNK = "body sway", "trunk"
-"""The centre of mass as seen from the lowest joint, and the link on top, both in space."""
+"""The measured angles in space: from the lowest joint to the centre of mass, and of the trunk."""
 ORIGINAL, DISTRIBUTED, PASSIVE = "original", "distributed", "passive"
 BODIES = (ORIGINAL, DISTRIBUTED, PASSIVE)
 RESPONSES_CSV, SWAY_CSV = "responses.csv", "sway.csv"
 
 
 class PostureCase(NamedTuple):
-    """One run."""
+    """The definition of one run."""
 
     scenario: str
     body: str
     seed: int
     settings: tuple[str, ...]
-    """What `--set` makes of the scenario to get this run."""
+    """The `--set` options that turn the scenario into this run."""
     resolved: Scenario
     """The scenario with those settings, so that workers need no access to its file."""
     period_s: float | None = None
-    """T_e, where it is not the scenario's."""
+    """T_e, if the case overrides the scenario's."""
     loss: float = 0.0
-    """Share of all frames that is lost, where it is not the scenario's."""
+    """The frame loss probability, if the case overrides the scenario's."""
 
 
 class PostureResult(NamedTuple):
-    """What came of a run."""
+    """The result of one run."""
 
     case: PostureCase
     excitation: Excitation
     cycles: int
-    """Those that count."""
+    """The number of evaluated cycles."""
     ending: str
     ended_s: float
     angles: "dict[str, Answer]"
-    """By name; none if the body fell."""
+    """The results by angle name; empty if the body fell."""
     path_mm_s: float | None
-    """Way of the centre of mass in a second, relative to the lowest joint."""
+    """Path length of the centre of mass per second, relative to the lowest joint."""
     state_sha256: str
     verdicts: str | None = None
     failure: str | None = None
@@ -86,14 +86,14 @@ class PostureResult(NamedTuple):
         return RunStatus(self.ending, self.verdicts, self.failure)
 
     def score(self, likeness: HumanLikeness) -> float | None:
-        """How far from human its body sway is: of tilts at COMTEST's frequencies."""
+        """Return the human-likeness of the body sway, for tilts at COMTEST's frequencies."""
         if not self.excitation.compares_with_humans or not self.angles:
             return None
         return likeness.score(self.angles[BODY_SWAY].response.response)
 
 
 class Answer(NamedTuple):
-    """What one angle did."""
+    """The frequency response and the sway of one angle."""
 
     response: FrequencyResponse
     """Degrees per degree of tilt, or per centimetre of translation."""
@@ -101,18 +101,18 @@ class Answer(NamedTuple):
 
 
 def grid(
-    scenarios: Sequence[str], asked: AskedMotion, *, seeds: int, settings: Sequence[str]
+    scenarios: Sequence[str], request: AskedMotion, *, seeds: int, settings: Sequence[str]
 ) -> list[PostureCase]:
-    """Every scenario, seed and body. Raises `ScenarioError` with all mistakes."""
+    """Return every scenario, seed and body. Raises `ScenarioError` with all errors."""
     try:
         check_run_count(len(set(scenarios)) * seeds * len(BODIES))
     except DesignError as error:
         raise ScenarioError(str(error)) from error
 
     def cases(scenario: str) -> Iterator[PostureCase]:
-        common = settings_of(scenario, settings, asked)
-        for number in range(seeds):
-            yield from bodies_on(scenario, common, number)
+        common = settings_of(scenario, settings, request)
+        for seed_offset in range(seeds):
+            yield from bodies_on(scenario, common, seed_offset)
 
     return of_all(scenarios, cases)
 
@@ -120,52 +120,54 @@ def grid(
 def of_all(
     scenarios: Sequence[str], cases: Callable[[str], Iterable[PostureCase]]
 ) -> list[PostureCase]:
-    """Join the cases of several scenarios. Raises `ScenarioError` with the mistakes of all."""
-    found: list[PostureCase] = []
-    complaints: dict[str, None] = {}
+    """Concatenate the cases of several scenarios. Raises `ScenarioError` with all errors."""
+    all_cases: list[PostureCase] = []
+    errors: dict[str, None] = {}
     for scenario in dict.fromkeys(scenarios):
         try:
-            found += cases(scenario)
+            all_cases += cases(scenario)
         except ScenarioError as error:
-            complaints |= dict.fromkeys(str(error).splitlines())
-    if complaints:
-        raise ScenarioError("\n".join(complaints))
-    return found
+            errors |= dict.fromkeys(str(error).splitlines())
+    if errors:
+        raise ScenarioError("\n".join(errors))
+    return all_cases
 
 
-def bodies_on(scenario: str, common: Sequence[str], number: int) -> Iterator[PostureCase]:
-    """All bodies on one support, with a seed that is so much above the scenario's."""
-    plain = load(scenario, list(common))
-    seed = plain.run.seed + number
-    own = {
+def bodies_on(scenario: str, common: Sequence[str], seed_offset: int) -> Iterator[PostureCase]:
+    """Yield the three bodies on one support, with the scenario's seed plus `seed_offset`."""
+    base = load(scenario, list(common))
+    seed = base.run.seed + seed_offset
+    body_settings = {
         ORIGINAL: ("election.enabled=false",),
         DISTRIBUTED: ("election.enabled=true",),
-        PASSIVE: passive_settings(plain),
+        PASSIVE: passive_settings(base),
     }
     for body in BODIES:
-        settings = (*common, f"run.seed={seed}", *own[body])
+        settings = (*common, f"run.seed={seed}", *body_settings[body])
         yield PostureCase(scenario, body, seed, settings, load(scenario, list(settings)))
 
 
 def measure(case: PostureCase) -> PostureResult:
-    """Run one case in the twin, and judge it."""
+    """Run one case in-process and analyse it."""
     return judged(case, simulated(case.resolved))
 
 
 def judged(case: PostureCase, run: Trajectory) -> PostureResult:
-    """Judge a run by the whole cycles that it has, but for the first."""
-    found = excitation(run.scenario)
-    cycles = min(found.cycle.repeats, (run.ticks - found.first_tick) // found.ticks_per_cycle)
+    """Analyse the whole cycles of a run, except the first."""
+    periodic = excitation(run.scenario)
+    cycles = min(
+        periodic.cycle.repeats, (run.ticks - periodic.first_tick) // periodic.ticks_per_cycle
+    )
     status = status_of(run)
-    stood = status.ending == COMPLETE and cycles >= CYCLES_MIN
-    answers, path = _answers(run, found, cycles) if stood else ({}, None)
+    is_measurable = status.ending == COMPLETE and cycles >= CYCLES_MIN
+    angles, path = _answers(run, periodic, cycles) if is_measurable else ({}, None)
     return PostureResult(
         case,
-        found,
+        periodic,
         max(0, cycles - 1),
         status.ending,
         run.ticks * run.tick_s,
-        answers,
+        angles,
         path,
         run.state_sha256,
         status.verdicts,
@@ -173,32 +175,32 @@ def judged(case: PostureCase, run: Trajectory) -> PostureResult:
     )
 
 
-def _answers(run: Trajectory, found: Excitation, cycles: int) -> tuple[dict[str, Answer], float]:
-    per_cycle = found.ticks_per_cycle
-    ticks = slice(found.first_tick, found.first_tick + cycles * per_cycle)
+def _answers(run: Trajectory, periodic: Excitation, cycles: int) -> tuple[dict[str, Answer], float]:
+    per_cycle = periodic.ticks_per_cycle
+    ticks = slice(periodic.first_tick, periodic.first_tick + cycles * per_cycle)
     orientations_rad = run.orientations_rad[ticks]
-    places_m = as_it_was(run, np.arange(ticks.start, ticks.stop), orientations_rad, com_m)
+    positions_m = as_it_was(run, np.arange(ticks.start, ticks.stop), orientations_rad, com_m)
     angles_deg = {
-        BODY_SWAY: np.degrees(np.arctan2(*places_m.T)),
+        BODY_SWAY: np.degrees(np.arctan2(*positions_m.T)),
         TRUNK: np.degrees(orientations_rad[:, run.scenario.structure.trunk]),
     }
-    stimulus = found.motion.of(run)[ticks]
-    answers = {
+    stimulus = periodic.motion.of(run)[ticks]
+    results = {
         name: Answer(
             frequency_response(
                 stimulus,
                 angle_deg,
-                cycle_s=found.cycle.duration_s,
+                cycle_s=periodic.cycle.duration_s,
                 cycles=cycles,
-                bands=found.bands,
+                bands=periodic.bands,
             ),
             sway(stimulus[per_cycle:], angle_deg[per_cycle:]),
         )
         for name, angle_deg in angles_deg.items()
     }
-    apart = max(1, round(1.0 / (SAMPLES_PER_S * run.tick_s)))
-    counted_s = (cycles - 1) * found.cycle.duration_s
-    return answers, 1e3 * path_m(places_m[per_cycle::apart]) / counted_s
+    stride = max(1, round(1.0 / (SAMPLES_PER_S * run.tick_s)))
+    counted_s = (cycles - 1) * periodic.cycle.duration_s
+    return results, 1e3 * path_m(positions_m[per_cycle::stride]) / counted_s
 
 
 def write_csv(
@@ -215,7 +217,7 @@ def write_csv(
 
 
 def facts(result: PostureResult, likeness: HumanLikeness) -> dict[str, Any]:
-    """A run for programs: what is in both files."""
+    """Return a run's JSON record, with the contents of both CSV files."""
     responses: dict[str, dict[str, list[float]]] = {}
     for angle, (response, _) in result.angles.items():
         responses[angle.replace(" ", "_")] = {
@@ -229,8 +231,8 @@ def facts(result: PostureResult, likeness: HumanLikeness) -> dict[str, Any]:
 
 
 def _response_rows(result: PostureResult) -> Iterator[dict[str, Any]]:
-    for angle, answer in result.angles.items():
-        response = answer.response
+    for angle, angle_result in result.angles.items():
+        response = angle_result.response
         for band, frequency_hz in enumerate(response.frequencies_hz):
             yield {
                 **_which(result),
@@ -248,8 +250,8 @@ def _sway_row(result: PostureResult, likeness: HumanLikeness) -> dict[str, Any]:
     row = {**_which(result), "cycles": result.cycles, "ending": result.ending}
     row["ended_s"] = result.ended_s
     for angle in (BODY_SWAY, TRUNK):
-        answer = result.angles.get(angle)
-        values = answer.sway if answer else (None,) * len(Sway._fields)
+        angle_result = result.angles.get(angle)
+        values = angle_result.sway if angle_result else (None,) * len(Sway._fields)
         names = (f"{angle.replace(' ', '_')}_{name}" for name in Sway._fields)
         row |= dict(zip(names, values, strict=True))
     row |= {"path_mm_s": result.path_mm_s, "human_likeness": result.score(likeness)}
@@ -257,13 +259,13 @@ def _sway_row(result: PostureResult, likeness: HumanLikeness) -> dict[str, Any]:
 
 
 def _which(result: PostureResult) -> dict[str, Any]:
-    """Which run a row is of: what moved, and whom."""
-    found = result.excitation
+    """Return the columns that identify a run and its stimulus."""
+    periodic = result.excitation
     return {
         "scenario": result.case.scenario,
         "body": result.case.body,
         "seed": result.case.seed,
-        "stimulus": found.motion.axis,
-        "peak_to_peak": found.motion.size,
-        "unit": found.motion.unit,
+        "stimulus": periodic.motion.axis,
+        "peak_to_peak": periodic.motion.size,
+        "unit": periodic.motion.unit,
     }

@@ -1,8 +1,8 @@
-"""How fast and how well something gets to where it stays: indicators as those of a step response.
+"""Step-response indices: rise, delay, peak and settling time, and overshoot.
 
-They are COMTEST's for a support that tilts or moves once, in a raised cosine (V. Lippi et al.,
-EUROBENCH). All levels are shares of the last value, so that a body that ends elsewhere than another
-is measured by its own end.
+They are COMTEST's indices for a support that tilts or translates once, along a raised cosine (V.
+Lippi et al., EUROBENCH). All levels are fractions of the final value, so each body is measured
+against its own final position.
 """
 
 from typing import NamedTuple
@@ -16,48 +16,48 @@ RISEN, HALF_WAY = 0.9, 0.5
 
 
 class StepResponse(NamedTuple):
-    """Of one answer; its values are in the answer's unit."""
+    """The indices of one output. `most`, `least` and `end` are in the output's unit."""
 
     settling_s: float
-    """The sample after the last one that is 2 % of the end away from it."""
+    """Time of the sample after the last one that is more than 2 % from the final value."""
     rise_s: float
-    """When nine tenths of the end are passed first."""
+    """Time at which the output first exceeds 90 % of the final value."""
     delay_s: float
-    """When half of it is."""
+    """Time at which the output first exceeds 50 % of the final value."""
     peak_s: float
-    """When it is largest."""
+    """Time of the maximum."""
     most: float
     least: float
-    """From the peak on."""
+    """The minimum from the peak onward."""
     end: float
 
     @property
     def overshoot_percent(self) -> float:
-        """How far the peak is past the end, of the end."""
+        """The excess of the peak over the final value, in percent of the final value."""
         return 100.0 * (self.most / self.end - 1.0)
 
 
-def step_response(times_s: Floats, answer: Floats) -> StepResponse:
-    """Sum up an answer, (S,), that ends above 0."""
-    end = float(answer[-1])
+def step_response(times_s: Floats, output: Floats) -> StepResponse:
+    """Compute the indices of an output, (S,), whose final value is positive."""
+    end = float(output[-1])
     assert end > 0.0, "the caller turns it round"
-    away = np.flatnonzero(np.abs(answer - end) > SETTLED * end)
-    settled = min(int(away[-1]) + 1, len(answer) - 1) if len(away) else 0
-    peak = int(np.argmax(answer))
+    outside = np.flatnonzero(np.abs(output - end) > SETTLED * end)
+    settled = min(int(outside[-1]) + 1, len(output) - 1) if len(outside) else 0
+    peak = int(np.argmax(output))
     return StepResponse(
         float(times_s[settled]),
-        passing_s(times_s, answer, RISEN * end),
-        passing_s(times_s, answer, HALF_WAY * end),
+        passing_s(times_s, output, RISEN * end),
+        passing_s(times_s, output, HALF_WAY * end),
         float(times_s[peak]),
-        float(answer[peak]),
-        float(answer[peak:].min()),
+        float(output[peak]),
+        float(output[peak:].min()),
         end,
     )
 
 
-def passing_s(times_s: Floats, answer: Floats, level: float) -> float:
-    """When an answer gets above a level first, straight between its samples."""
-    above = int(np.argmax(answer > level))
+def passing_s(times_s: Floats, output: Floats, level: float) -> float:
+    """Return the time at which an output first exceeds a level, interpolated linearly."""
+    above = int(np.argmax(output > level))
     if above == 0:
         return float(times_s[0])
-    return float(np.interp(level, answer[above - 1 : above + 1], times_s[above - 1 : above + 1]))
+    return float(np.interp(level, output[above - 1 : above + 1], times_s[above - 1 : above + 1]))

@@ -1,7 +1,8 @@
-"""How much a body sways: rms, peak to peak, and the way of its centre of mass.
+"""Sway measures: RMS, peak-to-peak amplitude and the path length of the centre of mass.
 
-Peak-to-peak gain and power are two of COMTEST's four indicators for sines (V. Lippi et al.,
-EUROBENCH): of the answer over the stimulus, whatever that is. The others are gain and phase.
+Peak-to-peak gain and power are two of COMTEST's four indices for sines (V. Lippi et al.,
+EUROBENCH); the others are gain and phase. Both are ratios of output to stimulus, and are computed
+here for any stimulus.
 """
 
 from typing import NamedTuple
@@ -12,27 +13,27 @@ from decmesh.tabular.columns import Floats
 
 
 class Sway(NamedTuple):
-    """One angle while its support moves, over whole cycles."""
+    """The sway of one angle over whole cycles of the stimulus."""
 
     rms_deg: float
-    """About its mean."""
+    """RMS about the mean."""
     peak_to_peak_deg: float
     peak_to_peak_gain: float
-    """Peak to peak of the answer over that of the stimulus, in its unit."""
+    """Peak-to-peak amplitude of the output, per unit of that of the stimulus."""
     power: float
-    """Mean square of the answer over that of the stimulus: a lean that stays counts."""
+    """Ratio of the mean squares of output and stimulus, which includes a constant lean."""
 
 
-def sway(stimulus: Floats, answer_deg: Floats) -> Sway:
-    """Sum up an answer beside its stimulus, both (S,)."""
+def sway(stimulus: Floats, output_deg: Floats) -> Sway:
+    """Compute the sway measures of an output and its stimulus, both (S,)."""
     return Sway(
-        float(np.std(answer_deg)),
-        float(np.ptp(answer_deg)),
-        float(np.ptp(answer_deg) / np.ptp(stimulus)),
-        float(np.mean(answer_deg**2) / np.mean(stimulus**2)),
+        float(np.std(output_deg)),
+        float(np.ptp(output_deg)),
+        float(np.ptp(output_deg) / np.ptp(stimulus)),
+        float(np.mean(output_deg**2) / np.mean(stimulus**2)),
     )
 
 
-def path_m(places_m: Floats) -> float:
-    """Length of the way through places, (S, 2)."""
-    return float(np.linalg.norm(np.diff(places_m, axis=0), axis=1).sum())
+def path_m(positions_m: Floats) -> float:
+    """Return the length of the path through positions, (S, 2)."""
+    return float(np.linalg.norm(np.diff(positions_m, axis=0), axis=1).sum())

@@ -1,4 +1,4 @@
-"""What was measured of posture, as tables for a terminal: at most 80 columns."""
+"""The terminal tables of the posture measurement, at most 80 columns wide."""
 
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -29,7 +29,7 @@ SIGNS = {TILT: "°", TRANSLATION: " cm"}
 
 
 def posture_tables(means: Sequence[PostureMean]) -> Iterator[Table | str]:
-    """All tables, with room between them."""
+    """Yield all tables, separated by blank lines."""
     for table in (*response_tables(means), sway_table(means)):
         yield table
         yield ""
@@ -38,7 +38,7 @@ def posture_tables(means: Sequence[PostureMean]) -> Iterator[Table | str]:
 
 
 def response_tables(means: Sequence[PostureMean]) -> Iterator[Table]:
-    """Gain, phase and coherence of each body, and humans', one table for each angle."""
+    """Yield one table per scenario and angle: gain, phase and coherence of bodies and humans."""
     for scenario in dict.fromkeys(mean.scenario for mean in means):
         bodies = [mean for mean in means if mean.scenario == scenario]
         for angle in (BODY_SWAY, TRUNK):
@@ -47,7 +47,7 @@ def response_tables(means: Sequence[PostureMean]) -> Iterator[Table]:
 
 
 def sway_table(means: Sequence[PostureMean]) -> Table:
-    """How much each body sways."""
+    """Tabulate the sway of each body."""
     falls = any(mean.fell for mean in means)
     headings = (
         "",
@@ -68,7 +68,7 @@ def sway_table(means: Sequence[PostureMean]) -> Table:
 
 
 def describe(mean: PostureMean) -> str:
-    """The stimulus in words, as `tilt: PRTS, 1° peak to peak, 2 cycles of 20 s`."""
+    """Describe the stimulus, such as `tilt: PRTS, 1° peak to peak, 2 cycles of 20 s`."""
     motion, cycle = mean.excitation.motion, mean.excitation.cycle
     kind = "PRTS" if isinstance(motion.stimulus, Prts) else "sines"
     size = f"{motion.size:g}{SIGNS[motion.axis]} peak to peak"
@@ -77,25 +77,25 @@ def describe(mean: PostureMean) -> str:
 
 
 def _response_table(angle: str, bodies: Sequence[PostureMean]) -> Table:
-    stood = [body for body in bodies if angle in body.angles]
+    measured = [body for body in bodies if angle in body.angles]
     group = humans_beside(angle, bodies[0].excitation)
     headings = ["Hz"]
-    for body in stood:
+    for body in measured:
         headings += [f"{body.body}{_mark(body)}\ngain", "\nphase", "\ncoh"]
     headings += ["humans\ngain", "\nSD", "\nphase"] if group else []
     table = _table(f"{angle.capitalize()} ({describe(bodies[0])})", headings)
-    for band, frequency_hz in enumerate(stood[0].angles[angle].response.frequencies_hz):
-        cells = [cell for body in stood for cell in _cells(body.angles[angle], band)]
+    for band, frequency_hz in enumerate(measured[0].angles[angle].response.frequencies_hz):
+        cells = [cell for body in measured for cell in _cells(body.angles[angle], band)]
         table.add_row(f"{frequency_hz:.2f}", *cells, *_human_cells(group, band))
     return table
 
 
-def _cells(answer: MeanAnswer, band: int) -> Iterator[str]:
-    response = answer.response
+def _cells(result: MeanAnswer, band: int) -> Iterator[str]:
+    response = result.response
     yield f"{response.gain[band]:.2f}"
-    answers = response.gain[band] >= GAIN_MIN
-    yield f"{response.phase_deg[band]:.0f}°" if answers else NOT_KNOWN
-    yield f"{response.coherence[band]:.2f}" if answers else NOT_KNOWN
+    responds = response.gain[band] >= GAIN_MIN
+    yield f"{response.phase_deg[band]:.0f}°" if responds else NOT_KNOWN
+    yield f"{response.coherence[band]:.2f}" if responds else NOT_KNOWN
 
 
 def _human_cells(group: HumanGroup | None, band: int) -> Iterator[str]:

@@ -1,15 +1,14 @@
-"""The runs of a study, from what is to vary in it.
+"""Expand the `--vary` options of a study into its runs.
 
-    election.period_s=0.05,0.1,0.2                  one by one
-    link.loss=0:0.5:0.1                             from, to, step
-    board.hip.servo.kd_s=0.01:1:x2                  each twice the one before
-    election.period_s=0.1,0.2 election.rounds=2,4   in step with each other
-    link.loss=0:0.5                                 anything between, to be drawn
+    election.period_s=0.05,0.1,0.2                  a list
+    link.loss=0:0.5:0.1                             a range: low, high, step
+    board.hip.servo.kd_s=0.01:1:x2                  a geometric range with the factor 2
+    election.period_s=0.1,0.2 election.rounds=2,4   keys that change together
+    link.loss=0:0.5                                 a continuous range, for sampling
 
-Rule 1: whatever is given separately is crossed; keys that are given together go in step.
-Rule 2: where samples are drawn, ranges are drawn from, each in its steps if it has some; lists are
-        crossed with them.
-Rule 3: a value is a text that `--set` takes, so that each run can be had again.
+Separate options are crossed, and the keys within one option change together. With sampling, each
+range is sampled, on its steps if it has any, and the lists are crossed with the samples. Every
+value is a text that `--set` accepts, so each run can be reproduced.
 """
 
 import re
@@ -29,27 +28,26 @@ INTEGER_MAX = 2**63 - 1
 
 Sampling = Literal["latin", "random"]
 Point = dict[str, str]
-"""What is set for a run, by key."""
+"""The varied values of one run, by key."""
 
 
 class DesignError(ValueError):
-    """What was asked for cannot be; the message is what the user should read."""
+    """The requested study is invalid. The message is shown to the user."""
 
 
 class ValueRange(NamedTuple):
-    """Values from one number to another."""
+    """A range of numbers, continuous or in steps."""
 
     low: float
     high: float
     steps: tuple[str, ...]
-    """All of them; none: anything between. Of steps that are factors, small ones are as dense as
-    large ones, also where they are drawn from."""
+    """All values, or empty for a continuous range. A geometric range is sampled logarithmically."""
 
-    def at(self, share: float) -> str:
-        """The value at a share of the way from low to high, as it is typed."""
+    def at(self, fraction: float) -> str:
+        """Return the value at a fraction of the range, as text for `--set`."""
         if self.steps:
-            return self.steps[min(int(share * len(self.steps)), len(self.steps) - 1)]
-        return f"{self.low + share * (self.high - self.low):.6g}"
+            return self.steps[min(int(fraction * len(self.steps)), len(self.steps) - 1)]
+        return f"{self.low + fraction * (self.high - self.low):.6g}"
 
 
 class VariedKey(NamedTuple):
@@ -60,11 +58,11 @@ class VariedKey(NamedTuple):
 
 
 Together = Sequence[VariedKey]
-"""Keys that were given together."""
+"""The keys of one `--vary` option, which change together."""
 
 
 def read(text: str) -> list[VariedKey]:
-    """Read what is to vary together, one key or several. Raises `DesignError`."""
+    """Parse one `--vary` option, which may have several keys. Raises `DesignError`."""
     return [_varied(part) for part in _split(text.strip(), _BEFORE_KEY)]
 
 
@@ -85,7 +83,9 @@ def seed_key(given: Sequence[Together]) -> str | None:
         tables = (
             map(value_of, values) if key == "run" and not isinstance(values, ValueRange) else ()
         )
-        if key == "run.seed" or any(isinstance(one, dict) and "seed" in one for one in tables):
+        if key == "run.seed" or any(
+            isinstance(table, dict) and "seed" in table for table in tables
+        ):
             return key
     return None
 
@@ -111,8 +111,11 @@ def constructor_settings(given: Sequence[Together], settings: Sequence[str]) -> 
 
     A class and its parameters are valid only together, so the base scenario is checked with them.
     """
-    varied = [one for keys in given for one in keys]
-    keys = [*(one.key for one in varied), *(text.partition("=")[0] for text in settings)]
+    varied = [varied_key for keys in given for varied_key in keys]
+    keys = [
+        *(varied_key.key for varied_key in varied),
+        *(text.partition("=")[0] for text in settings),
+    ]
     if not any("params" in key.split(".") for key in keys):
         return []
     return [
@@ -130,55 +133,62 @@ def points(
     *,
     runs_per_point: int = 1,
 ) -> list[Point]:
-    """Cross all that was given separately; with samples, draw from all ranges at once.
+    """Cross all `--vary` options. With `samples`, sample all ranges jointly.
 
     Raises `DesignError`.
     """
     _insist_on_once(given)
     grid = given
     if samples is not None:
-        grid = [[one for one in keys if not isinstance(one.values, ValueRange)] for keys in given]
+        grid = [
+            [varied for varied in keys if not isinstance(varied.values, ValueRange)]
+            for keys in given
+        ]
     lengths = [len(_values(keys[0])) for keys in grid if keys]
     check_run_count(prod(lengths) * (samples or 1) * runs_per_point)
     parts = [_in_step(keys) for keys in grid if keys]
     if samples is not None:
         parts.insert(0, _samples(ranges_of(given), samples, sampling, seed))
-    return [{key: value for one in row for key, value in one.items()} for row in product(*parts)]
+    return [{key: value for part in row for key, value in part.items()} for row in product(*parts)]
 
 
 def ranges_of(given: Sequence[Together]) -> dict[str, ValueRange]:
-    """All ranges, by their keys. Raises `DesignError` if there is none."""
-    found = {one.key: one.values for one in chain(*given) if isinstance(one.values, ValueRange)}
-    if not found:
+    """Return all ranges by key. Raises `DesignError` if there is none."""
+    ranges = {
+        varied.key: varied.values
+        for varied in chain(*given)
+        if isinstance(varied.values, ValueRange)
+    }
+    if not ranges:
         raise DesignError("no range to sample from; add --vary KEY=LOW:HIGH")
-    return found
+    return ranges
 
 
 def searched(given: Sequence[Together]) -> dict[str, ValueRange]:
-    """The ranges to search through, where nothing else may vary. Raises `DesignError`."""
+    """Return the ranges to optimise over. Raises `DesignError` if a key has a list instead."""
     _insist_on_once(given)
-    found = ranges_of(given)
-    if lists := [one.key for one in chain(*given) if one.key not in found]:
+    ranges = ranges_of(given)
+    if lists := [varied.key for varied in chain(*given) if varied.key not in ranges]:
         raise DesignError(
             f"{lists[0]}: optimisation needs a range instead of a list; use KEY=LOW:HIGH"
         )
-    return found
+    return ranges
 
 
 def axes(given: Sequence[Together], *, in_samples: bool) -> list[str]:
-    """Keys over which to look at the runs: one of those that go in step stands for all of them."""
-    found = []
+    """Return the keys by which to group and plot runs; one represents all that change together."""
+    axis_keys = []
     for keys in given:
         lists = [key for key, values in keys if not isinstance(values, ValueRange)]
         ranges = [key for key, values in keys if isinstance(values, ValueRange)]
-        found += [*ranges, *lists[:1]] if in_samples else [keys[0].key]
-    return found
+        axis_keys += [*ranges, *lists[:1]] if in_samples else [keys[0].key]
+    return axis_keys
 
 
 def _insist_on_once(given: Sequence[Together]) -> None:
-    keys = [one.key for one in chain(*given)]
-    if twice := [key for key in keys if keys.count(key) > 1]:
-        raise DesignError(f"{twice[0]} is given twice; vary each key only once")
+    keys = [varied.key for varied in chain(*given)]
+    if repeated := [key for key in keys if keys.count(key) > 1]:
+        raise DesignError(f"{repeated[0]} is given twice; vary each key only once")
 
 
 def _split(text: str, separator: str) -> list[str]:
@@ -198,33 +208,35 @@ def _varied(text: str) -> VariedKey:
     key, separator, values = (part.strip() for part in text.partition("="))
     if not separator or not values.strip(", "):
         raise DesignError(f"{text!r}: expected KEY=VALUES, such as link.loss=0,0.1,0.3")
-    found = _RANGE.fullmatch(values)
-    if found is None:
+    match = _RANGE.fullmatch(values)
+    if match is None:
         return VariedKey(key, tuple(filter(None, map(str.strip, _split(values, ",")))))
-    return VariedKey(key, _range(text, *found.groups()))
+    return VariedKey(key, _range(text, *match.groups()))
 
 
-def _range(text: str, first: str, last: str, times: str | None, by: str | None) -> ValueRange:
-    if not all(isfinite(float(number)) for number in (first, last, by or 0)):
+def _range(
+    text: str, first: str, last: str, geometric: str | None, step_text: str | None
+) -> ValueRange:
+    if not all(isfinite(float(number)) for number in (first, last, step_text or 0)):
         raise DesignError(f"{text!r}: invalid range; a number is too large")
     if not float(first) < float(last):
-        order = "LOW:HIGH" if by is None else "LOW:HIGH:STEP"
+        order = "LOW:HIGH" if step_text is None else "LOW:HIGH:STEP"
         raise DesignError(f"{text!r}: invalid range; LOW must be less than HIGH in {order}")
     low, high = (Decimal(number) if float(number) else Decimal(0) for number in (first, last))
-    if by is None:
+    if step_text is None:
         return ValueRange(float(low), float(high), ())
-    if times and not (low > 0 and float(by) > 1):
+    if geometric and not (low > 0 and float(step_text) > 1):
         raise DesignError(f"{text!r}: a geometric range needs a factor above 1 and a start above 0")
-    if not times and float(by) <= 0:
+    if not geometric and float(step_text) <= 0:
         raise DesignError(f"{text!r}: the step must be positive")
-    step = Decimal(by)
-    count = (log(high) - log(low)) / log(step) if times else (high - low) / step
+    step = Decimal(step_text)
+    count = (log(high) - log(low)) / log(step) if geometric else (high - low) / step
     if count > RUNS_MAX:
         raise DesignError(f"{text!r}: more than {RUNS_MAX:,} values; use a larger step")
     numbers = range(int(float(count) + 1e-9) + 1)
-    values = [low * step**i if times else low + i * step for i in numbers]
+    values = [low * step**i if geometric else low + i * step for i in numbers]
     written = tuple(
-        f"{float(value):.6g}" if times else f"{value.normalize():f}" for value in values
+        f"{float(value):.6g}" if geometric else f"{value.normalize():f}" for value in values
     )
     return ValueRange(float(low), float(high), written)
 
@@ -239,13 +251,13 @@ def _values(varied: VariedKey) -> tuple[str, ...]:
 
 
 def _in_step(keys: Together) -> list[Point]:
-    """The first value of each key together, then the second, and so on."""
-    columns = {one.key: _values(one) for one in keys}
+    """Zip the values of keys that change together into points."""
+    columns = {varied.key: _values(varied) for varied in keys}
     counts = {key: len(values) for key, values in columns.items()}
     if len(set(counts.values())) > 1:
-        told = ", ".join(f"{key} has {count}" for key, count in counts.items())
+        details = ", ".join(f"{key} has {count}" for key, count in counts.items())
         raise DesignError(
-            f"keys within one --vary change together and need the same number of values; {told}"
+            f"keys within one --vary change together and need the same number of values; {details}"
         )
     return [
         dict(zip(columns, values, strict=True)) for values in zip(*columns.values(), strict=True)
@@ -255,14 +267,17 @@ def _in_step(keys: Together) -> list[Point]:
 def _samples(
     ranges: dict[str, ValueRange], samples: int, sampling: Sampling, seed: int
 ) -> list[Point]:
-    """Points in all ranges at once: each evenly filled, or each wherever it falls."""
-    from scipy.stats import qmc  # noqa: PLC0415 - a second that no worker need spend
+    """Sample all ranges jointly, with a Latin hypercube or independently at random."""
+    from scipy.stats import qmc  # noqa: PLC0415 - slow to import; workers do not need it
 
     engine = qmc.LatinHypercube(len(ranges), rng=seed)
-    shares = (
+    fractions = (
         engine.random(samples) if sampling == "latin" else engine.rng.random((samples, len(ranges)))
     )
     return [
-        {key: values.at(share) for (key, values), share in zip(ranges.items(), row, strict=True)}
-        for row in shares.tolist()
+        {
+            key: values.at(fraction)
+            for (key, values), fraction in zip(ranges.items(), row, strict=True)
+        }
+        for row in fractions.tolist()
     ]

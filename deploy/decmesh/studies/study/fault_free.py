@@ -13,12 +13,12 @@ from protocol.robot.sensors import noises
 
 def without_faults(scenario: Scenario) -> Scenario:
     """Remove link faults, sensor faults and board outages. The seed and the hardware stay."""
-    kept = tuple(one for one in scenario.events if not _is_fault(one.command, scenario))
+    kept = tuple(event for event in scenario.events if not _is_fault(event.command, scenario))
     return replace(scenario, link_faults=(), events=kept)
 
 
 def first_baseline_differs(scenario: Scenario) -> bool:
-    """Whether releases up to 0.2.0 may have compared with another run.
+    """Return whether releases up to 0.2.0 may have compared with a different run.
 
     Their baseline kept the fault events and always had seed 1.
     """

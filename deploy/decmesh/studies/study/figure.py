@@ -1,11 +1,11 @@
-"""The figure of a study: a panel for each measure.
+"""The figure of a study, with a panel for each measure.
 
-Over one or two keys there are lines: means, with bars from the least to the most. Over more, or
-where values were drawn, there is a dot for each run, over each key in turn.
+With one or two keys, it shows lines through the means, with bars from minimum to maximum. With more
+keys, or with sampled values, it shows a dot for each run against each key in turn.
 
-Rule 1: as in `decmesh.plots.figures`, the same rows give the same file, byte for byte.
-Rule 2: if a run fell, there is a panel with the fall rate and its confidence interval.
-Rule 3: values that leave runs out, include a fall or are lower bounds have the table's marks.
+If a run fell, a further panel shows the fall rate and its confidence interval. Values that omit
+runs, include a fall or are lower bounds have the same marks as in the table. As in
+`decmesh.plots.figures`, the same rows give a byte-identical file.
 """
 
 from collections.abc import Sequence
@@ -33,18 +33,18 @@ from plant_server.session.record import FELL
 
 PANEL_IN = 1.95
 COLUMNS_MAX = 4
-"""Keys beside each other; further ones are in the file alone."""
+"""The largest number of keys that are plotted. Further keys appear only in the data files."""
 LOG_FROM = 20.0
-"""Positive values that are so many times apart are drawn on a logarithmic scale."""
+"""Positive values that span at least this ratio get a logarithmic axis."""
 ALIKE_MAX = 6
-"""More lines have colours that go from one to the next."""
+"""More lines than this are coloured along a gradient."""
 LABELS_MAX = 8
 FALLS = "fell"
 """The measure whose panel shows the fall rate."""
 BINS, BIN_RUNS_MIN = 6, 5
-"""Sampled runs are pooled for the fall rate, into at most so many bins of at least so many runs."""
+"""For the fall rate, sampled runs are pooled: the most bins, and the fewest runs per bin."""
 ASIDE_PT = 2.5
-"""Distance between the fall rates of several lines, whose intervals would hide each other."""
+"""Horizontal offset between the fall rates of several lines, whose intervals would overlap."""
 NOTE_IN = 0.2
 NO_VALUE = "_nolegend_"
 """Label of the crosses that stand for points without a value."""
@@ -56,19 +56,19 @@ MARKS = {
 
 
 class KeyScale(NamedTuple):
-    """Where the values of a key are along an axis."""
+    """The positions of a key's values along an axis."""
 
     key: str
     values: Sequence[Any]
-    """Each once, in the order of the study."""
+    """The distinct values, in the order of the study."""
 
     @property
     def numeric(self) -> bool:
-        """Whether they are numbers, and no names."""
+        """Whether all values are numbers."""
         return all(isinstance(value, int | float) for value in self.values)
 
     def at(self, value: Any) -> float:
-        """The place of a value: itself, or that of its name."""
+        """Return the position of a value: the number itself, or the index of a name."""
         return float(value) if self.numeric else float(self.values.index(value))
 
     def label(self, axes: Axes) -> None:
@@ -92,7 +92,10 @@ def study_figure(
     *,
     drawn: bool,
 ) -> list[Path]:
-    """Draw all panels; return the files written. `drawn`: values were drawn. Raises OSError."""
+    """Draw all panels and return the files written. Raises OSError.
+
+    `sampled` indicates that the values were sampled instead of forming a grid.
+    """
     with style.context(["default", STYLE]):
         return save_figure(study_drawing(rows, keys, measured, drawn=drawn), stem)
 
@@ -100,33 +103,33 @@ def study_figure(
 def study_drawing(
     rows: Sequence[dict[str, Any]], keys: Sequence[str], measured: Sequence[str], *, drawn: bool
 ) -> Figure:
-    """Draw all panels. Call it within the figure style."""
+    """Draw all panels. The caller must have activated the plot style."""
     if FALLS not in measured and any(row["ending"] == FELL for row in rows):
         measured = [*measured, FALLS]
     scales = [KeyScale(key, list(dict.fromkeys(row[key] for row in rows))) for key in keys]
-    lines = not drawn and len(keys) <= 2  # noqa: PLR2004 - as above
+    lines = not drawn and len(keys) <= 2  # noqa: PLR2004 - one key for the axis, one for the lines
     return _of_lines(rows, scales, measured) if lines else _of_dots(rows, scales, measured)
 
 
 def _of_lines(
     rows: Sequence[dict[str, Any]], scales: Sequence[KeyScale], measured: Sequence[str]
 ) -> Figure:
-    """The key with the most values is along the axis, the other has a line for each of its own."""
+    """Plot against the key with the most values, with a line for each value of the other key."""
     x, *others = sorted(scales, key=lambda scale: -len(scale.values))
     series = others[0] if others else None
     count, columns = len(series.values) if series else 1, min(2, len(measured))
     figure, panels = _panels(ceil(len(measured) / columns), columns)
     for axes, name in zip(panels, measured, strict=False):
         for order, value in enumerate(series.values if series else [None]):
-            own = [row for row in rows if series is None or row[series.key] == value]
-            look = _look(order, count)
+            line_rows = [row for row in rows if series is None or row[series.key] == value]
+            line_style = _look(order, count)
             label = f"{series.key} = {value}" if series and _has_label(order, series) else None
-            groups = grouped(own, [x.key], [name])
+            groups = grouped(line_rows, [x.key], [name])
             if name == FALLS:
-                aside_pt = min(ASIDE_PT, 6 * ASIDE_PT / count) * (order - (count - 1) / 2)
-                _fall_line(axes, x, groups, aside_pt, label=label, **look)
+                offset_pt = min(ASIDE_PT, 6 * ASIDE_PT / count) * (order - (count - 1) / 2)
+                _fall_line(axes, x, groups, offset_pt, label=label, **line_style)
             else:
-                _line(axes, x, groups, name, label=label, **look)
+                _line(axes, x, groups, name, label=label, **line_style)
         axes.set_title(_title(rows, name), loc="left")
         x.label(axes)
         if all(row.get(name) is None or not is_valid(row) for row in rows):
@@ -150,39 +153,45 @@ def _title(rows: Sequence[dict[str, Any]], name: str, separator: str = " ") -> s
 
 
 def _fall_line(
-    axes: Axes, x: KeyScale, groups: Sequence[StudyGroup], aside_pt: float, **look: Any
+    axes: Axes, x: KeyScale, groups: Sequence[StudyGroup], offset_pt: float, **line_style: Any
 ) -> None:
     rates = [(x.at(group.values[x.key]), group.fall_rate) for group in groups]
     drawn = len(axes.lines)
-    draw_fall_rates(axes, rates, **look)
-    aside = axes.transData + ScaledTranslation(aside_pt / 72.0, 0.0, axes.figure.dpi_scale_trans)
+    draw_fall_rates(axes, rates, **line_style)
+    shifted = axes.transData + ScaledTranslation(offset_pt / 72.0, 0.0, axes.figure.dpi_scale_trans)
     for line in axes.lines[drawn:]:
-        line.set_transform(aside)
+        line.set_transform(shifted)
     for (place, rate), group in zip(rates, groups, strict=True):
         if rate is not None:
-            mark_point(axes, place, rate.rate, marks(group, FALLS), look["color"])
+            mark_point(axes, place, rate.rate, marks(group, FALLS), line_style["color"])
     _crosses(axes, [place for place, rate in rates if rate is None])
 
 
-def _line(axes: Axes, x: KeyScale, groups: Sequence[StudyGroup], name: str, **look: Any) -> None:
-    """Draw the means, and a bar from the least to the most of each."""
+def _line(
+    axes: Axes, x: KeyScale, groups: Sequence[StudyGroup], name: str, **line_style: Any
+) -> None:
+    """Draw a line through the means, with a bar from each minimum to its maximum."""
     places = [x.at(group.values[x.key]) for group in groups]
     spreads = [group.spreads[name] for group in groups]
-    known = [(place, spread) for place, spread in zip(places, spreads, strict=True) if spread]
-    for place, spread in known:
-        axes.plot([place] * 2, [spread.least, spread.most], color=look["color"], linewidth=0.8)
-    axes.plot([place for place, _ in known], [spread.mean for _, spread in known], **look)
+    defined = [(place, spread) for place, spread in zip(places, spreads, strict=True) if spread]
+    for place, spread in defined:
+        axes.plot(
+            [place] * 2, [spread.least, spread.most], color=line_style["color"], linewidth=0.8
+        )
+    axes.plot([place for place, _ in defined], [spread.mean for _, spread in defined], **line_style)
     for place, group in zip(places, groups, strict=True):
-        if (own := group.spreads[name]) is not None:
-            bound = LOWER_BOUND if own.lower_bound else ""
-            mark_point(axes, place, own.mean, bound + marks(group, name), look["color"])
+        if (statistics := group.spreads[name]) is not None:
+            bound = LOWER_BOUND if statistics.lower_bound else ""
+            mark_point(
+                axes, place, statistics.mean, bound + marks(group, name), line_style["color"]
+            )
     _crosses(axes, [place for place, spread in zip(places, spreads, strict=True) if not spread])
 
 
 def _of_dots(
     rows: Sequence[dict[str, Any]], scales: Sequence[KeyScale], measured: Sequence[str]
 ) -> Figure:
-    """A row of panels for each measure, a column for each key."""
+    """Draw a row of panels for each measure and a column for each key."""
     shown = scales[:COLUMNS_MAX]
     figure, panels = _panels(len(measured), len(shown))
     for i, axes in enumerate(panels):
@@ -199,10 +208,10 @@ def _of_dots(
 
 
 def _dots(axes: Axes, x: KeyScale, rows: Sequence[dict[str, Any]], name: str) -> None:
-    known = [row for row in rows if is_valid(row) and row.get(name) is not None]
+    defined = [row for row in rows if is_valid(row) and row.get(name) is not None]
     dots: dict[str, Any] = {**_look(0, 1), "linestyle": "none", "markersize": 2.0}
-    axes.plot([x.at(row[x.key]) for row in known], [row[name] for row in known], **dots)
-    for row in known:
+    axes.plot([x.at(row[x.key]) for row in defined], [row[name] for row in defined], **dots)
+    for row in defined:
         bound = LOWER_BOUND if is_lower_bound(row, name) else ""
         text = bound + marks(group_of([row], [name]), name) if row["ending"] == FELL else bound
         mark_point(axes, x.at(row[x.key]), row[name], text, dots["color"])
@@ -213,17 +222,22 @@ def _binned_fall_rates(axes: Axes, x: KeyScale, rows: Sequence[dict[str, Any]]) 
     """Draw the fall rate at each value of a key, or in bins of neighbouring values."""
     # An optimisation may ask for a run several times, which is still only one trial.
     runs = {row.get("digest") or id(row): row for row in rows if is_valid(row)}.values()
-    at: dict[float, list[dict[str, Any]]] = {}
+    by_place: dict[float, list[dict[str, Any]]] = {}
     for row in sorted(runs, key=lambda row: x.at(row[x.key])):
-        at.setdefault(x.at(row[x.key]), []).append(row)
-    count = len(at)
+        by_place.setdefault(x.at(row[x.key]), []).append(row)
+    count = len(by_place)
     if x.numeric and count > BINS:
         count = max(1, min(BINS, len(runs) // BIN_RUNS_MIN))
-    places = list(at)
-    bins = [places[i * len(at) // count : (i + 1) * len(at) // count] for i in range(count)]
+    places = list(by_place)
+    bins = [
+        places[i * len(by_place) // count : (i + 1) * len(by_place) // count] for i in range(count)
+    ]
     rates = [
-        (median(own), group_of([row for place in own for row in at[place]], []).fall_rate)
-        for own in bins
+        (
+            median(bin_places),
+            group_of([row for place in bin_places for row in by_place[place]], []).fall_rate,
+        )
+        for bin_places in bins
     ]
     draw_fall_rates(axes, rates, **_look(0, 1))
     axes.update_datalim([(place, 0.0) for place in places])
@@ -249,16 +263,16 @@ def _panels(rows: int, columns: int) -> tuple[Figure, list[Axes]]:
 
 def _crosses(axes: Axes, places: Sequence[float]) -> None:
     if places:
-        look: dict[str, Any] = {"color": INK, "markersize": 4.0, "clip_on": False}
+        line_style: dict[str, Any] = {"color": INK, "markersize": 4.0, "clip_on": False}
         foot = axes.get_xaxis_transform()
-        axes.plot(places, [0.0] * len(places), "x", transform=foot, label=NO_VALUE, **look)
+        axes.plot(places, [0.0] * len(places), "x", transform=foot, label=NO_VALUE, **line_style)
 
 
-def _look(order: int, of: int) -> dict[str, Any]:
-    look = series_look(order)
-    if of > ALIKE_MAX:
-        look |= {"color": board_colour(order, of), "linestyle": "-", "marker": "."}
-    return {**look, "markersize": 3.4}
+def _look(order: int, count: int) -> dict[str, Any]:
+    line_style = series_look(order)
+    if count > ALIKE_MAX:
+        line_style |= {"color": board_colour(order, count), "linestyle": "-", "marker": "."}
+    return {**line_style, "markersize": 3.4}
 
 
 def _has_label(order: int, series: KeyScale) -> bool:

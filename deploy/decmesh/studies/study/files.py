@@ -1,4 +1,4 @@
-"""The files of a study: all rows as CSV and Parquet, and a scenario to go on with."""
+"""The output files of a study: all rows as CSV and Parquet, and a scenario with chosen values."""
 
 from collections.abc import Sequence
 from importlib.util import find_spec
@@ -15,24 +15,26 @@ RUNS = "runs"
 
 
 def write_scenario(source: str, settings: Sequence[str], file: Path) -> None:
-    """Write a scenario with some values changed, to be run. Raises OSError."""
+    """Write a runnable scenario with some values changed. Raises OSError."""
     tables = tree_of(source, settings)
     with atomic_text(file) as output:
         output.write(scenario_text(tables, written(source).path, file.parent))
 
 
 def write_rows(study: Study) -> list[Path]:
-    """Write all rows as CSV and, where there is pyarrow, as Parquet. Raises OSError."""
+    """Write all rows as CSV and, if pyarrow is installed, as Parquet. Raises OSError."""
     names = dict.fromkeys(name for row in study.rows for name in row if name != SUMMARY)
     table = {name: _column([row.get(name) for row in study.rows]) for name in names}
-    endings = ["csv", *(["parquet"] if find_spec("pyarrow") else [])]
+    extensions = ["csv", *(["parquet"] if find_spec("pyarrow") else [])]
     return [
-        file for ending in endings for file in write_tables({RUNS: table}, study.folder, ending)
+        file
+        for extension in extensions
+        for file in write_tables({RUNS: table}, study.folder, extension)
     ]
 
 
 def _column(values: list[Any]) -> Column:
-    """Values of one kind, with nothing where there is none."""
+    """Convert values to a column of one type, in which None is a missing value."""
     kinds = {type(value) for value in values if value is not None}
     if kinds <= {int}:
         return sparse(values, 0)

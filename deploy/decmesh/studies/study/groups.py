@@ -15,7 +15,7 @@ from plant_server.session.record import COMPLETE, FELL
 
 
 class MeasureSpread(NamedTuple):
-    """One measure of several runs."""
+    """Statistics of one measure over several runs."""
 
     mean: float
     least: float
@@ -39,7 +39,7 @@ class StudyGroup(NamedTuple):
     complete: int
     """Runs that reached their last tick."""
     spreads: dict[str, MeasureSpread | None]
-    """By measure; None if it is undefined in all runs."""
+    """The statistics by measure; None for a measure that is undefined in all runs."""
     failed: int
     """Runs that were invalid, crashed or had a controller fault."""
     verdicts: dict[str, int]
@@ -47,7 +47,7 @@ class StudyGroup(NamedTuple):
     fell: int
     """Runs that ended in a fall."""
     fall_rate: FallRate | None
-    """Over the runs that completed or fell; None if there are none."""
+    """The fall rate of the runs that completed or fell; None if there are none."""
     elections: int
     """Elections in the runs that completed or fell."""
     elections_covered: dict[str, int]
@@ -58,12 +58,12 @@ def grouped(
     rows: Iterable[dict[str, Any]], keys: Sequence[str], measured: Sequence[str]
 ) -> list[StudyGroup]:
     """Summarise the runs with the same values of `keys`, in the order of their first rows."""
-    together: dict[tuple[Any, ...], list[dict[str, Any]]] = {}
+    by_values: dict[tuple[Any, ...], list[dict[str, Any]]] = {}
     for row in rows:
-        together.setdefault(tuple(row[key] for key in keys), []).append(row)
+        by_values.setdefault(tuple(row[key] for key in keys), []).append(row)
     return [
         group_of(runs, measured, dict(zip(keys, values, strict=True)))
-        for values, runs in together.items()
+        for values, runs in by_values.items()
     ]
 
 
@@ -92,27 +92,27 @@ def group_of(
 
 
 def is_valid(run: dict[str, Any]) -> bool:
-    """Whether the measures of a run count: it completed or fell."""
+    """Return whether the measures of a run count, because it completed or fell."""
     return run["ending"] in (COMPLETE, FELL)
 
 
 def is_lower_bound(run: dict[str, Any], name: str) -> bool:
-    """Whether a measure of a run is only a lower bound."""
+    """Return whether a measure of a run is only a lower bound."""
     return name in (run.get(LOWER_BOUNDS) or "").split()
 
 
 def _spread(name: str, valid: Sequence[dict[str, Any]], runs: int) -> MeasureSpread | None:
-    known = [run for run in valid if run.get(name) is not None]
-    if not known:
+    defined = [run for run in valid if run.get(name) is not None]
+    if not defined:
         return None
-    values = [run[name] for run in known]
-    fallen = sum(run["ending"] == FELL for run in known)
+    values = [run[name] for run in defined]
+    fallen = sum(run["ending"] == FELL for run in defined)
     return MeasureSpread(
         mean=sum(values) / len(values),
         least=min(values),
         most=max(values),
-        never=len(valid) - len(known),
-        left_out=runs - len(known),
+        never=len(valid) - len(defined),
+        left_out=runs - len(defined),
         fallen=0 if name in OutcomeMeasures._fields else fallen,
-        lower_bound=any(is_lower_bound(run, name) for run in known),
+        lower_bound=any(is_lower_bound(run, name) for run in defined),
     )

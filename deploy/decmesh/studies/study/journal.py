@@ -43,9 +43,9 @@ def study_folder(out: Path | None, name: str, *, exclusive: bool = False) -> Pat
 def _lock(folder: Path) -> None:
     """Create the journal if necessary and lock it, where the file system has locks."""
     descriptor = os.open(folder / JOURNAL, os.O_WRONLY | os.O_CREAT, 0o666)
-    ours = any(os.path.sameopenfile(descriptor, held) for held in _LOCKS)
+    already_held = any(os.path.sameopenfile(descriptor, held) for held in _LOCKS)
     with suppress(OSError):  # Some network file systems have no locks; studies still run there.
-        if not ours and not try_lock(descriptor):
+        if not already_held and not try_lock(descriptor):
             os.close(descriptor)
             line = f"{folder} is in use by another study; wait for it or choose another --out"
             raise FailedError(ExitCode.NO_OUTPUT, line)
@@ -100,10 +100,10 @@ class Journal:
 
 def _check_format(path: Path, writer: dict[str, Any]) -> None:
     """Reject an entry of a newer format. Entries of version 0.1.0 name no writer."""
-    found = writer.get("format", FORMAT)
-    if found != FORMAT:
+    version = writer.get("format", FORMAT)
+    if version != FORMAT:
         raise FailedError(
             ExitCode.BAD_INPUT,
-            f"{path} has journal format {found!r:.20}, but decmesh {RELEASE} reads format {FORMAT};"
-            " upgrade decmesh or choose another --out",
+            f"{path} has journal format {version!r:.20}, but decmesh {RELEASE} reads format"
+            f" {FORMAT}; upgrade decmesh or choose another --out",
         )

@@ -33,7 +33,7 @@ from protocol.robot.scenario import Scenario, canonical, decode
 from protocol.robot.states import State
 
 STANDING_FROM_S = 2.0
-"""The paper's body has risen by then; what follows is standing."""
+"""The time by which the paper's body has risen. Later samples count as standing."""
 LOWER_BOUNDS = "lower_bounds"
 """The column that lists, separated by spaces, the measures of a run that are only lower bounds."""
 COVERED_BY = {
@@ -45,7 +45,7 @@ COVERED_BY = {
 
 
 class OutcomeMeasures(NamedTuple):
-    """How a run ended."""
+    """The ending of a run."""
 
     ended_s: float
     """Simulated time at which the run ended; for a fall, the time of the fall."""
@@ -161,10 +161,10 @@ class FurtherMeasures(NamedTuple):
 
 
 def names_for(scenario: Scenario) -> list[str]:
-    """Everything that a run of this body can be measured by."""
+    """Return the names of all measures of a scenario's runs."""
     upright_rad = np.zeros((1, len(scenario.boards)))
-    variables = [one.name for one in variables_of(scenario, upright_rad)]
-    of_each = [f"{name}_{index}" for name in variables for index in Indices._fields]
+    variables = [variable.name for variable in variables_of(scenario, upright_rad)]
+    per_variable = [f"{name}_{index}" for name in variables for index in Indices._fields]
     emulated = McuMeasures._fields if scenario.emulated else ()
     return [
         *OutcomeMeasures._fields,
@@ -173,7 +173,7 @@ def names_for(scenario: Scenario) -> list[str]:
         *emulated,
         *(BusMeasures._fields if scenario.bus else ()),
         *FurtherMeasures._fields,
-        *of_each,
+        *per_variable,
     ]
 
 
@@ -184,26 +184,28 @@ def outcome_measures(run: Trajectory) -> OutcomeMeasures:
 
 def measures(run: Trajectory) -> RunMeasures:
     """Measure a run."""
-    found = list(all_indices(run).values())
-    work, path, held = energy(run), com_path(run), elections(run)
-    epochs = 0 if held is None else held.epochs
-    overshoots_deg = [one.overshoot_deg for one in found if one.overshoot_deg is not None]
+    indices = list(all_indices(run).values())
+    work, path, counts = energy(run), com_path(run), elections(run)
+    epochs = 0 if counts is None else counts.epochs
+    overshoots_deg = [
+        variable.overshoot_deg for variable in indices if variable.overshoot_deg is not None
+    ]
     return RunMeasures(
         overshoot_deg=max(overshoots_deg, default=None),
-        rise_s=_last(found, "rise_s"),
-        settling_band_s=_last(found, "settling_band_s"),
+        rise_s=_last(indices, "rise_s"),
+        settling_band_s=_last(indices, "settling_band_s"),
         energy_j=work.positive,
         energy_absolute_j=work.absolute,
         energy_net_j=work.net,
         lean_deg=_rms_deg(_farthest_rad(samples(run).orientations_rad)),
         standing_deg=_standing_deg(run),
-        chatter_nm=max((one.amplitude_nm for one in chatter(run)), default=0.0),
+        chatter_nm=max((oscillation.amplitude_nm for oscillation in chatter(run)), default=0.0),
         forward_cm=path.forward_cm,
         enclosed_cm2=path.enclosed_cm2,
-        epochs=None if held is None else epochs,
-        agreed=(epochs - held.rounds_to_agreement[NEVER]) / epochs if held and epochs else None,
-        several_enabled=held.enabled_2_or_more / epochs if held and epochs else None,
-        none_enabled=held.enabled_0 / epochs if held and epochs else None,
+        epochs=None if counts is None else epochs,
+        agreed=(epochs - counts.rounds_to_agreement[NEVER]) / epochs if counts and epochs else None,
+        several_enabled=counts.enabled_2_or_more / epochs if counts and epochs else None,
+        none_enabled=counts.enabled_0 / epochs if counts and epochs else None,
         holding=_share(run, State.HOLDING),
         extrapolating=_share(run, State.EXTRAPOLATING),
         reckoning=_share(run, State.RECKONING),
@@ -212,31 +214,31 @@ def measures(run: Trajectory) -> RunMeasures:
 
 def latency_measures(run: Trajectory) -> dict[str, float | str | None]:
     """Return the `LatencyMeasures` by name, and `LOWER_BOUNDS`."""
-    found: dict[str, float | str | None] = dict.fromkeys((*LatencyMeasures._fields, LOWER_BOUNDS))
+    by_name: dict[str, float | str | None] = dict.fromkeys((*LatencyMeasures._fields, LOWER_BOUNDS))
     epochs = find_epochs(run)
     if epochs is None:
-        return found
+        return by_name
     leader = leader_summary(time_to_leader(run, epochs))
-    found |= {f"leader_{rank}_ms": ms for rank, ms in (leader.time_to_leader_ms or {}).items()}
+    by_name |= {f"leader_{rank}_ms": ms for rank, ms in (leader.time_to_leader_ms or {}).items()}
     bounds = leader.time_to_leader_lower_bound or {}
-    found[LOWER_BOUNDS] = " ".join(f"leader_{rank}_ms" for rank in bounds if bounds[rank])
+    by_name[LOWER_BOUNDS] = " ".join(f"leader_{rank}_ms" for rank in bounds if bounds[rank])
     if not len(epochs.number):
-        return found
+        return by_name
     latency = election_latency(run, epochs)
     times = latency_summary(latency)
     for name, values in (("latency", times.latency_ms), ("decision", times.decision_ms)):
-        found |= {f"{name}_{rank}_ms": value for rank, value in (values or {}).items()}
-        found[f"{name}_elections"] = times.elections_covered[f"{name}_ms"]
-    found["messages_per_election"] = float(latency.messages.mean())
+        by_name |= {f"{name}_{rank}_ms": value for rank, value in (values or {}).items()}
+        by_name[f"{name}_elections"] = times.elections_covered[f"{name}_ms"]
+    by_name["messages_per_election"] = float(latency.messages.mean())
     if times.bytes_per_election is not None:
-        found["bytes_per_election"] = float(latency.bytes.mean())
+        by_name["bytes_per_election"] = float(latency.bytes.mean())
     recoveries_s = [
         *(heal.correct_election_s for heal in heal_timings(run, epochs)),
         *(plug.correct_election_s for plug in plug_timings(run, epochs) if not plug.rejected),
     ]
     if recoveries_s and None not in recoveries_s:
-        found["recovery_ms"] = round(1e3 * max(time_s or 0.0 for time_s in recoveries_s), 6)
-    return found
+        by_name["recovery_ms"] = round(1e3 * max(time_s or 0.0 for time_s in recoveries_s), 6)
+    return by_name
 
 
 def mcu_measures(run: Trajectory) -> dict[str, float | None]:
@@ -262,18 +264,18 @@ def bus_measures(run: Trajectory) -> dict[str, float | None]:
 
 def further_measures(run: Trajectory) -> FurtherMeasures:
     """Compare a run with its fault-free counterpart, for as long as both last."""
-    there_rad = _orientations_rad(canonical(without_faults(run.scenario)))
-    here_rad = samples(run).orientations_rad
-    both = min(len(there_rad), len(here_rad))
-    return FurtherMeasures(_rms_deg(_farthest_rad(here_rad[:both] - there_rad[:both])))
+    baseline_rad = _orientations_rad(canonical(without_faults(run.scenario)))
+    actual_rad = samples(run).orientations_rad
+    common = min(len(baseline_rad), len(actual_rad))
+    return FurtherMeasures(_rms_deg(_farthest_rad(actual_rad[:common] - baseline_rad[:common])))
 
 
 def of_variables(run: Trajectory) -> dict[str, float | None]:
-    """The indices of each controlled variable, such as `TS_overshoot_deg`."""
+    """Return the indices of each controlled variable, such as `TS_overshoot_deg`."""
     return {
         f"{name}_{index}": value
-        for name, found in all_indices(run).items()
-        for index, value in found._asdict().items()
+        for name, indices in all_indices(run).items()
+        for index, value in indices._asdict().items()
     }
 
 
@@ -283,19 +285,19 @@ def _orientations_rad(written: bytes) -> Floats:
     return samples(trajectory(scenario, *run_twin(scenario))).orientations_rad
 
 
-def _last(found: Sequence[Indices], index: str) -> float | None:
-    times_s = [getattr(one, index) for one in found]
+def _last(indices: Sequence[Indices], index: str) -> float | None:
+    times_s = [getattr(variable, index) for variable in indices]
     return None if None in times_s else max(times_s)
 
 
 def _standing_deg(run: Trajectory) -> float | None:
-    found = samples(run)
-    standing = found.times_s >= STANDING_FROM_S
-    return _rms_deg(_farthest_rad(found.orientations_rad[standing])) if standing.any() else None
+    sampled = samples(run)
+    standing = sampled.times_s >= STANDING_FROM_S
+    return _rms_deg(_farthest_rad(sampled.orientations_rad[standing])) if standing.any() else None
 
 
 def _farthest_rad(angles_rad: Floats) -> Floats:
-    """Of each sample, (S, N), the largest."""
+    """Return the largest magnitude in each sample of angles, (S, N)."""
     farthest: Floats = np.abs(angles_rad).max(axis=1)
     return farthest
 
@@ -305,5 +307,5 @@ def _rms_deg(values_rad: Floats) -> float:
 
 
 def _share(run: Trajectory, state: State) -> float:
-    """Share of all boards' ticks in a state."""
+    """Return the fraction of all board ticks that were spent in a state."""
     return float(np.mean(run.state == state))

@@ -1,19 +1,18 @@
-"""The values with which a measure is least, within ranges: differential evolution, by scipy.
+"""Minimise a measure within ranges, with SciPy's differential evolution (Storn and Price 1997).
 
-Storn and Price 1997. It needs no derivatives, a whole generation runs at once, and a fall here or
-there does not stop it.
+The method needs no derivatives, evaluates a whole generation in parallel and tolerates falls.
 
-Rule 1: a run that fails, falls, loses its posture, chatters, has growing sway or lacks the measure
-        costs more than any other. A late fall costs less than an early one, and a failed run costs
-        most.
-Rule 2: the same seed asks for the same runs, so whoever is stopped goes on by the journal.
+A run that fails, falls, loses its posture, chatters, has growing sway or lacks the measure costs
+more than any other. A late fall costs less than an early one, and a failed run costs most.
+
+The same seed requests the same runs, so an interrupted optimisation resumes from its journal.
 """
 
 from collections.abc import Callable, Iterable, Sequence
 from math import ceil
 from typing import Any
 
-import scipy  # Its parts are loaded when they are used: most studies optimise nothing.
+import scipy  # Submodules load on first use; most studies optimise nothing.
 
 from decmesh.metrics.verdicts import POSTURE_KINDS, VerdictKind
 from decmesh.studies.run_status import status_in
@@ -22,42 +21,45 @@ from decmesh.studies.study.run import Row
 from plant_server.session.record import COMPLETE
 
 GENERATION = 5
-"""Candidates for each key, in every generation."""
+"""Candidates per generation, for each varied key."""
 NEVER, FELL, FAILED = 1e6, 2e6, 3e6
-"""What a run costs at most that is no solution."""
+"""Upper bounds on the cost of a run that is disqualified, falls or fails."""
 DISQUALIFYING = frozenset({VerdictKind.GROWING_SWAY, *POSTURE_KINDS})
 
 RunAll = Callable[[list[Point]], list[Row]]
-"""Does the runs of points, seeds included, and returns their rows in that order."""
+"""A function that runs points with all their seeds, and returns the rows in the same order."""
 
 
 def least(
     measure: str, ranges: dict[str, ValueRange], run_all: RunAll, *, candidates: int, seed: int
 ) -> tuple[Point, float]:
-    """Find where a measure is least, and how much it is; `candidates` are looked at, about.
+    """Return the point that minimises a measure, and its cost, using about `candidates` points.
 
-    `run_all` may be asked for the same point twice.
+    `run_all` may be called with the same point twice.
     """
     size = max(GENERATION, min(GENERATION * len(ranges), candidates))
 
-    def points(shares: Iterable[Sequence[float]]) -> list[Point]:
+    def points(population: Iterable[Sequence[float]]) -> list[Point]:
         return [
-            {key: one.at(share) for (key, one), share in zip(ranges.items(), of, strict=True)}
-            for of in shares
+            {
+                key: values.at(fraction)
+                for (key, values), fraction in zip(ranges.items(), member, strict=True)
+            }
+            for member in population
         ]
 
-    def costs(_function: object, shares: Iterable[Sequence[float]]) -> list[float]:
-        asked = points(shares)
-        rows = run_all(asked)
-        each = len(rows) // len(asked)
+    def costs(_function: object, population: Iterable[Sequence[float]]) -> list[float]:
+        generation = points(population)
+        rows = run_all(generation)
+        seeds = len(rows) // len(generation)
         return [
-            sum(cost(row, measure) for row in rows[i : i + each]) / each
-            for i in range(0, len(rows), each)
+            sum(cost(row, measure) for row in rows[i : i + seeds]) / seeds
+            for i in range(0, len(rows), seeds)
         ]
 
     search: Any = scipy.optimize.differential_evolution
-    found = search(
-        cost,  # It is never called: a whole generation is, by `workers`.
+    result = search(
+        cost,  # Never called: `workers` evaluates a whole generation instead.
         [(0.0, 1.0)] * len(ranges),
         init=scipy.stats.qmc.LatinHypercube(len(ranges), rng=seed).random(size),
         maxiter=max(1, ceil(candidates / size) - 1),
@@ -66,7 +68,7 @@ def least(
         updating="deferred",
         workers=costs,
     )
-    return points([found.x.tolist()])[0], float(found.fun)
+    return points([result.x.tolist()])[0], float(result.fun)
 
 
 def cost(row: Row, measure: str) -> float:

@@ -38,10 +38,10 @@ Pattern = tuple[Part, ...]
 
 
 class SettingOrder:
-    """Puts the settings of a run in the order of rule 1."""
+    """The order, by rule 1, in which the settings of a run are applied."""
 
     def __init__(self, source: str, settings: Sequence[str]) -> None:
-        """`settings` apply to all runs."""
+        """Store the `settings` that apply to all runs."""
         self._settings = list(settings)
         self._tree: dict[str, Any] = {}
         with suppress(ScenarioError, RecursionError):  # Loading a run reports the error.
@@ -56,30 +56,30 @@ class SettingOrder:
             new = f"{key}={value}"
             later: list[str] = []
             for old in ordered:
-                if self._follows(old, new) or any(self._overlap(old, one) for one in later):
+                if self._follows(old, new) or any(self._overlap(old, moved) for moved in later):
                     later.append(old)
             ordered = [*(old for old in ordered if old not in later), new, *later]
         return ordered
 
-    def same_key(self, one: str, other: str) -> bool:
-        """Whether two settings address the same values, under whichever names."""
-        return self._pattern(one) == self._pattern(other)
+    def same_key(self, setting: str, other: str) -> bool:
+        """Return whether two settings address the same values, even under different names."""
+        return self._pattern(setting) == self._pattern(other)
 
-    def _overlap(self, one: str, other: str) -> bool:
-        parts = zip(self._pattern(one), self._pattern(other), strict=False)
+    def _overlap(self, setting: str, other: str) -> bool:
+        parts = zip(self._pattern(setting), self._pattern(other), strict=False)
         return all(a is None or b is None or a & b for a, b in parts)
 
-    def _follows(self, one: str, other: str) -> bool:
-        """Whether `one` must be applied after `other`."""
-        a, b = self._pattern(one), self._pattern(other)
-        if a == b or not self._overlap(one, other):
+    def _follows(self, setting: str, other: str) -> bool:
+        """Return whether `setting` must be applied after `other`."""
+        a, b = self._pattern(setting), self._pattern(other)
+        if a == b or not self._overlap(setting, other):
             return False
         if _within(a, b) or _within(b, a):
             return _within(a, b)
         # One board's table and a key of all boards: the table wins only if it has that key.
         if len(a) > len(b):
             return not _contains(other, a[len(b) :])
-        return len(a) < len(b) and _contains(one, b[len(a) :])
+        return len(a) < len(b) and _contains(setting, b[len(a) :])
 
     def _pattern(self, setting: str) -> Pattern:
         key, _, text = (part.strip() for part in setting.partition("="))
@@ -109,7 +109,7 @@ class SettingOrder:
 
 
 def _within(inner: Pattern, outer: Pattern) -> bool:
-    """Whether all that `inner` addresses is part of what `outer` addresses."""
+    """Return whether `outer` addresses every value that `inner` addresses."""
     parts = zip(inner, outer, strict=False)
     return len(inner) >= len(outer) and all(
         b is None or (a is not None and a <= b) for a, b in parts
@@ -117,7 +117,7 @@ def _within(inner: Pattern, outer: Pattern) -> bool:
 
 
 def _contains(setting: str, path: Pattern) -> bool:
-    """Whether the value of a setting is a table that has an entry at `path`."""
+    """Return whether the value of a setting is a table that has an entry at `path`."""
     values = [value_of(setting.partition("=")[2].strip())]
     for part in path:
         tables = [value for value in values if isinstance(value, dict)]
@@ -130,10 +130,11 @@ def replaced_settings(
 ) -> Iterator[str]:
     """Warn of each `--set` that a built-in study replaces. `runs` has the settings of each run."""
     order = SettingOrder(source, settings)
-    added = {one for run in runs for one in run if one not in settings}
-    added = {one for one in added if not one.startswith("run.seed=")}  # Seeds count up from it.
+    added = {option for run in runs for option in run if option not in settings}
+    # Seeds count up from the user's `run.seed`, so they do not override it.
+    added = {option for option in added if not option.startswith("run.seed=")}
     for setting in settings:
-        if any(order.same_key(setting, one) for one in added):
+        if any(order.same_key(setting, option) for option in added):
             yield f"warning: --set {setting} is overridden, because this study sets the key itself"
 
 
@@ -144,16 +145,16 @@ def overlap_warnings(source: str, settings: Sequence[str], given: Sequence[Toget
 
 
 class _EffectCheck:
-    """Finds keys without effect by resolving the scenario at a few points."""
+    """A check that finds keys without effect by resolving the scenario at a few points."""
 
     def __init__(self, source: str, settings: Sequence[str], given: Sequence[Together]) -> None:
         self._source, self._settings = source, tuple(settings)
         self._order = SettingOrder(source, settings)
-        self._probes = {one.key: _probes(one) for keys in given for one in keys}
+        self._probes = {varied.key: _probes(varied) for keys in given for varied in keys}
         self._first = {key: values[0] for key, values in self._probes.items()}
         self._points = [self._first, {key: values[-1] for key, values in self._probes.items()}]
         self._points += [
-            self._first | {one.key: self._probes[one.key][i] for one in keys}
+            self._first | {varied.key: self._probes[varied.key][i] for varied in keys}
             for keys in given
             for i in range(1, PROBES)
         ]
@@ -202,8 +203,8 @@ class _EffectCheck:
         return "all its values give the same run, because the scenario overrides or ignores the key"
 
     def _has_effect(self, key: str, without: str | None = None) -> bool | None:
-        """Whether a varied key matters, with another key or setting removed; None if unknown."""
-        settings = tuple(one for one in self._settings if one != without)
+        """Return whether a varied key matters, with `without` removed; None if unknown."""
+        settings = tuple(setting for setting in self._settings if setting != without)
         values = dict.fromkeys(self._probes[key])
 
         def digests(point: Point) -> set[bytes | None]:
@@ -211,13 +212,13 @@ class _EffectCheck:
             points = [point | {key: value} for value in values]
             if len(values) == 1:
                 points.append({name: value for name, value in point.items() if name != key})
-            return {self._digest(settings, tuple(one.items())) for one in points}
+            return {self._digest(settings, tuple(probe.items())) for probe in points}
 
         return _any_differ(map(digests, self._points))
 
     def _changes(self, setting: str, points: Sequence[Point]) -> bool | None:
-        """Whether a `--set` matters at any of these points; None if unknown."""
-        both = self._settings, tuple(one for one in self._settings if one != setting)
+        """Return whether a `--set` matters at any of these points; None if unknown."""
+        both = self._settings, tuple(other for other in self._settings if other != setting)
         return _any_differ(
             {self._digest(settings, tuple(point.items())) for settings in both} for point in points
         )
@@ -239,18 +240,18 @@ class _EffectCheck:
 
 
 def _any_differ(comparisons: Iterable[set[bytes | None]]) -> bool | None:
-    """Whether any set has several digests; None if all scenarios were invalid."""
-    found = None
+    """Return whether any set has several digests; None if all scenarios were invalid."""
+    result = None
     for digests in comparisons:
         if len(digests) > 1:
             return True
         if digests != {None}:
-            found = False
-    return found
+            result = False
+    return result
 
 
 def _probes(varied: VariedKey) -> list[str]:
-    shares, values = [i / (PROBES - 1) for i in range(PROBES)], varied.values
+    fractions, values = [i / (PROBES - 1) for i in range(PROBES)], varied.values
     if isinstance(values, ValueRange):
-        return [values.at(share) for share in shares]
-    return [values[round(share * (len(values) - 1))] for share in shares]
+        return [values.at(fraction) for fraction in fractions]
+    return [values[round(fraction * (len(values) - 1))] for fraction in fractions]

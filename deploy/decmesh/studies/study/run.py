@@ -1,11 +1,11 @@
-"""A study: many runs of a scenario in the twin, each with other values, one row each.
+"""A study: many in-process runs of a scenario with different values, one row per run.
 
-Rule 1: a row is a run, so it can be had again with `decmesh run`, to the bit.
-Rule 2: what is done is written down at once, by the digest of what was run. Whoever is killed goes
-        on from there, and a study with more values takes the old rows.
-Rule 3: what goes wrong with a run is a row, too: a scenario that cannot be, a run that ends its
-        process. None of them stops the others.
-Rule 4: rows are in the order of the grid, whoever was first.
+- Each row is one run, which `decmesh run` reproduces bit for bit.
+- A finished run is written to the journal at once, under its scenario digest. An interrupted study
+  resumes from there, and a study with more values reuses the existing rows.
+- A failure is also a row and does not stop the other runs. Examples are an invalid scenario and a
+  run that kills its process.
+- Rows are in the order of the grid, regardless of the order in which runs finish.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -52,17 +52,17 @@ FURTHER = FurtherMeasures._fields
 BASELINE = "baseline"
 """Key of a journal entry whose `FURTHER` measures compare with the run without any fault."""
 Row = dict[str, Any]
-"""A run: what was set for it, by key, and then what came of it, by the names in `measures`."""
+"""One run: its varied values by key, followed by its results under the names in `measures`."""
 
 
 class StudyTask(NamedTuple):
-    """A run that is to be done."""
+    """A pending run."""
 
     number: int
-    """Its place among those that were asked for with it."""
+    """The index of the run among those requested together."""
     scenario: Scenario
     further: bool
-    """Whether to measure what takes another run, too."""
+    """Whether to compute the measures that need a second run."""
     summarise: bool = False
     """Whether to include the run summary."""
     measured: tuple[str, ...] = ()
@@ -72,7 +72,7 @@ class StudyTask(NamedTuple):
 
 
 class Study:
-    """Runs a scenario with whatever values it is asked for."""
+    """A runner for one scenario with varying values."""
 
     def __init__(
         self,
@@ -88,15 +88,16 @@ class Study:
         on_row: Callable[[Row], object] = lambda _row: None,
         on_note: Callable[[str], object] = lambda _line: None,
     ) -> None:
-        """`settings` are for all runs. Seeds count up from the scenario's `run.seed`.
+        """Prepare a study; `settings` apply to all runs.
 
-        `further`: measure what takes another run for each, too. `on_note` receives each distinct
-        warning about a stimulus file, up to `NOTES_MAX`.
+        Seeds count up from the scenario's `run.seed`. With `further`, the measures that need a
+        second run are computed too. `on_note` receives each distinct warning about a stimulus file,
+        up to `NOTES_MAX`.
         """
         self.rows: list[Row] = []
-        """Of all that was asked for until now, in that order."""
+        """All rows so far, in the order requested."""
         self.complete = True
-        """Whether nothing of it was stopped."""
+        """Whether no run was interrupted."""
         self._source = source
         self._settings = list(settings)
         self._order = SettingOrder(source, settings)
@@ -116,27 +117,27 @@ class Study:
 
     @property
     def folder(self) -> Path:
-        """Where results belong."""
+        """The output folder."""
         return self._sweep.folder
 
     def run(self, points: Sequence[Point]) -> list[Row]:
-        """Do the runs of these points that the journal does not know; a row for each and each seed.
+        """Return a row for each point and seed, running those that are not in the journal.
 
-        Raises `StoppedError` when that comes up meanwhile; `rows` has what was done until then.
+        Raises `StoppedError` if interrupted; `rows` then contains the finished runs.
         """
         if self._seeds > 1:
             first = load(self._source, self._settings, self._may_import).run.seed
             seeds = range(first, first + self._seeds)
             points = [{**point, SEED: str(seed)} for point in points for seed in seeds]
-        found: dict[int, Row] = {}
+        by_number: dict[int, Row] = {}
 
         def keep(number: int, result: Row, digest: str | None = None) -> None:
             varied = {key: cell_of(value) for key, value in points[number].items()}
-            found[number] = {**varied, **result, DIGEST: digest}
-            self._on_row(found[number])
+            by_number[number] = {**varied, **result, DIGEST: digest}
+            self._on_row(by_number[number])
 
-        def pieces() -> Iterator[StudyTask]:
-            """Scenarios are checked when there is somebody to run them."""
+        def tasks() -> Iterator[StudyTask]:
+            """Validate each scenario lazily, when a worker is free to run it."""
             for number, point in enumerate(points):
                 try:
                     scenario = load(self._source, self.settings_of(point), self._may_import)
@@ -148,17 +149,17 @@ class Study:
                 yield self._piece(number, scenario)
 
         self._sweep.run(
-            pieces(), lambda piece, row: keep(piece.number, row, piece.scenario.digest.hex())
+            tasks(), lambda task, row: keep(task.number, row, task.scenario.digest.hex())
         )
         self.complete = self._sweep.complete
-        rows = [found[number] for number in sorted(found)]
+        rows = [by_number[number] for number in sorted(by_number)]
         self.rows += rows
         if not self.complete:
             raise StoppedError
         return rows
 
     def settings_of(self, point: Point) -> list[str]:
-        """What `--set` makes of the scenario to get a run."""
+        """Return the `--set` options that turn the scenario into the run of a point."""
         return self._order.of(point)
 
     def _report_notes(self, scenario: Scenario) -> None:
@@ -169,16 +170,16 @@ class Study:
                 self._on_note("further warnings about stimulus files are omitted" if last else note)
 
     def _may_import(self, source: Source) -> bool:
-        """A controller is tried once, and not for every run."""
+        """Allow each controller to be checked once, instead of once per run."""
         new = source not in self._tried
         self._tried.add(source)
         return new
 
 
-def play(piece: StudyTask) -> Row:
-    """Run a scenario in the twin, and measure it."""
+def play(task: StudyTask) -> Row:
+    """Run a scenario in-process and measure it."""
     try:
-        run = simulated(piece.scenario)
+        run = simulated(task.scenario)
         status = status_of(run)
         result = (
             measures(run)._asdict()
@@ -187,11 +188,11 @@ def play(piece: StudyTask) -> Row:
             | bus_measures(run)
             | of_variables(run)
         )
-        if piece.further:
+        if task.further:
             result |= further_measures(run)._asdict()
-        if piece.summarise:
+        if task.summarise:
             result[SUMMARY] = summary(run, mode="twin")
-    except Exception as error:  # noqa: BLE001 - one run is not worth all the others
+    except Exception as error:  # noqa: BLE001 - one failed run must not stop the others
         return failure(f"{type(error).__name__}: {error}")
     numbers = {
         name: None if isinstance(value, float) and not isfinite(value) else value
@@ -202,9 +203,9 @@ def play(piece: StudyTask) -> Row:
     return row if status.failure is None else row | failure(status.failure)
 
 
-def failure(why: str) -> Row:
-    """What stands for a run that was none."""
-    return {"ending": FAILED, "failure": " ".join(why.split())}
+def failure(reason: str) -> Row:
+    """Return the row of a failed run."""
+    return {"ending": FAILED, "failure": " ".join(reason.split())}
 
 
 def _encode(row: Row) -> Entry | None:
@@ -213,17 +214,17 @@ def _encode(row: Row) -> Entry | None:
     return row if row.keys().isdisjoint(FURTHER) else {**row, BASELINE: "fault-free"}
 
 
-def _decode(piece: StudyTask, entry: Entry) -> Row:
-    outdated = BASELINE not in entry and first_baseline_differs(piece.scenario)
+def _decode(task: StudyTask, entry: Entry) -> Row:
+    outdated = BASELINE not in entry and first_baseline_differs(task.scenario)
     dropped = (BASELINE, *(FURTHER if outdated else ()))
     entry = {name: value for name, value in entry.items() if name not in dropped}
-    latency = set(LatencyMeasures._fields).intersection(piece.measured)
+    latency = set(LatencyMeasures._fields).intersection(task.measured)
     latency |= {COVERED_BY[name] for name in latency if name in COVERED_BY}
-    if missing := {"ending", *latency, *(FURTHER if piece.further else ())} - entry.keys():
+    if missing := {"ending", *latency, *(FURTHER if task.further else ())} - entry.keys():
         raise KeyError(missing)
-    if piece.optimising and "fell" not in entry:  # Its release did not detect a collapsed posture.
+    if task.optimising and "fell" not in entry:  # Its release did not detect a collapsed posture.
         raise KeyError("fell")
-    status = stored_status(piece.scenario, entry)
+    status = stored_status(task.scenario, entry)
     if status.ending in (FELL, DIVERGED):  # Earlier releases stored settling times for these.
         entry = entry | {name: None for name in entry if name.endswith(SETTLING_TIMES)}
     return entry | {"fell": int(status.ending == FELL), "verdicts": status.verdicts}
@@ -232,8 +233,8 @@ def _decode(piece: StudyTask, entry: Entry) -> Row:
 SCENARIO_RUNS = Experiment[StudyTask, Row](
     task=play,
     scenario=attrgetter("scenario"),
-    key=lambda piece: journal_key(piece.scenario),
+    key=lambda task: journal_key(task.scenario),
     encode=_encode,
     decode=_decode,
-    lost=lambda _piece, error: failure(str(error)),
+    lost=lambda _task, error: failure(str(error)),
 )

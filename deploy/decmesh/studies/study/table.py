@@ -1,4 +1,4 @@
-"""A study as a table for a terminal."""
+"""The terminal table of a study."""
 
 from collections.abc import Iterator, Sequence
 
@@ -16,7 +16,7 @@ from decmesh.studies.study.groups import StudyGroup
 from decmesh.studies.tables import titled_table
 
 LINES_MAX = 50
-"""Further points are only in the files."""
+"""Further points appear only in the data files."""
 LOWER_BOUND = "≥"
 
 
@@ -60,13 +60,13 @@ def table_notes(groups: Sequence[StudyGroup]) -> Iterator[str]:
 
 def mark_legend(groups: Sequence[StudyGroup]) -> Iterator[str]:
     """Yield a line for each mark that the cells of these groups have."""
-    known = [spread for group in groups for spread in group.spreads.values() if spread]
+    spreads = [spread for group in groups for spread in group.spreads.values() if spread]
     falls = any(group.fell for group in groups)
-    if any(one.left_out for one in known) or (falls and any(map(_rate_is_partial, groups))):
+    if any(spread.left_out for spread in spreads) or (falls and any(map(_rate_is_partial, groups))):
         yield f"{LEFT_OUT} leaves out runs that failed, diverged or have no value for the measure."
-    if any(one.fallen for one in known):
+    if any(spread.fallen for spread in spreads):
         yield FALLEN_LEGEND
-    if any(one.lower_bound for one in known):
+    if any(spread.lower_bound for spread in spreads):
         yield f"{LOWER_BOUND} lower bound: a run ended before the next correct decision."
 
 
@@ -99,11 +99,11 @@ def _warnings(group: StudyGroup) -> str:
 def _cell(group: StudyGroup, name: str) -> str:
     spread, lines = group.spreads[name], ["-"]
     if spread is not None:
-        mean, least, most = map(_number, (spread.mean, spread.least, spread.most))
+        mean, low, high = map(_number, (spread.mean, spread.least, spread.most))
         bound = LOWER_BOUND if spread.lower_bound else ""
         lines = [bound + mean + marks(group, name)]
-        if least != most:
-            lines[0] += f" ({least} to {bound}{most})"
+        if low != high:
+            lines[0] += f" ({low} to {bound}{high})"
         if spread.left_out:
             lines.append(f"{group.runs - spread.left_out} of {group.runs} runs")
     if name in group.elections_covered and group.elections:

@@ -1,4 +1,4 @@
-"""Files of arcs: what they say, and what is wrong with them in one line."""
+"""Parsing of graph files, and their one-line error messages."""
 
 from pathlib import Path
 
@@ -9,7 +9,7 @@ from decmesh.studies.consensus.arc_file import GraphFileOptions, read_arcs
 from decmesh.studies.consensus.graphs import Arc
 from decmesh.studies.consensus.run import grid
 
-LEG = "ankle knee  # the ankle hears the knee\nknee hip 1,3-4\n\nhip ankle\n"
+LEG = "ankle knee  # ankle receives from knee\nknee hip 1,3-4\n\nhip ankle\n"
 
 
 def write(folder: Path, text: str) -> Path:
@@ -18,17 +18,17 @@ def write(folder: Path, text: str) -> Path:
     return path
 
 
-def test_a_line_says_who_hears_whom_and_when(tmp_path: Path) -> None:
-    found = read_arcs(write(tmp_path, LEG))
-    assert found[:2] == ("leg", 3)
-    labels = found.labels
+def test_a_line_defines_receiver_sender_and_rounds(tmp_path: Path) -> None:
+    topology = read_arcs(write(tmp_path, LEG))
+    assert topology[:2] == ("leg", 3)
+    labels = topology.labels
     assert sorted(labels) == ["ankle", "hip", "knee"]
     ankle, knee, hip = map(labels.index, ("ankle", "knee", "hip"))
-    assert set(found.arcs) == {Arc(knee, ankle), Arc(hip, knee, (1, 3, 4)), Arc(ankle, hip)}
+    assert set(topology.arcs) == {Arc(knee, ankle), Arc(hip, knee, (1, 3, 4)), Arc(ankle, hip)}
 
 
 @pytest.mark.parametrize(
-    ("text", "complaint"),
+    ("text", "error"),
     [
         ("", "leg.arcs: no arcs"),
         ("ankle\n", "leg.arcs:1: no sender"),
@@ -52,10 +52,8 @@ def test_a_line_says_who_hears_whom_and_when(tmp_path: Path) -> None:
         ("b a\nc a\nd a\ne a\nf a\na b\n", "f to b, a, c, 2 more"),
     ],
 )
-def test_a_slip_is_one_line_that_says_what_would_do(
-    text: str, complaint: str, tmp_path: Path
-) -> None:
-    with pytest.raises(ValueError, match=complaint) as caught:
+def test_invalid_file_gives_a_one_line_error(text: str, error: str, tmp_path: Path) -> None:
+    with pytest.raises(ValueError, match=error) as caught:
         read_arcs(write(tmp_path, text))
     assert len(str(caught.value).splitlines()) == 1
 
@@ -63,8 +61,11 @@ def test_a_slip_is_one_line_that_says_what_would_do(
 def read(path, **options):
     """Return the arcs as (sender, receiver) with their rounds, and the printed lines."""
     notes = []
-    found = read_arcs(path, GraphFileOptions(**options, report=notes.append))
-    arcs = {(found.labels[one], found.labels[other]): rounds for one, other, rounds in found.arcs}
+    topology = read_arcs(path, GraphFileOptions(**options, report=notes.append))
+    arcs = {
+        (topology.labels[sender], topology.labels[receiver]): rounds
+        for sender, receiver, rounds in topology.arcs
+    }
     return arcs, "\n".join(notes)
 
 

@@ -45,8 +45,8 @@ def case(
 
 
 def row(*arguments, **options):
-    one = case(*arguments, **options)
-    return next(rows([one], map(play, pieces([one]))))
+    single = case(*arguments, **options)
+    return next(rows([single], map(play, pieces([single]))))
 
 
 @pytest.fixture
@@ -58,14 +58,14 @@ def switching(tmp_path):
 @pytest.mark.parametrize(("delay", "bus"), [(0, "none"), (2, "none"), (1, "can-fd")])
 @pytest.mark.parametrize("graph", ["ring", "random", None])
 def test_arrays_and_firmware_give_the_same_row(graph, delay, bus, switching):
-    one = case(graph or switching, 9, 0.3, delay=delay, bus=bus)
-    network = RuleNetwork(one)
-    by_arrays = play(EpochBatch(one, 0, 20))
+    network_case = case(graph or switching, 9, 0.3, delay=delay, bus=bus)
+    network = RuleNetwork(network_case)
+    by_arrays = play(EpochBatch(network_case, 0, 20))
     by_boards = [network.run_epoch(number) for number in range(20)]
     assert [epoch[:3] for epoch in by_boards] == [epoch[:3] for epoch in by_arrays.epochs]
-    (found,) = rows([one], [by_arrays])
+    (result,) = rows([network_case], [by_arrays])
     assert {(epoch.messages, epoch.bytes, epoch.decided_ticks) for epoch in by_boards} == {
-        (found.messages_per_election, found.bytes_per_election, found.decision_ms.max)
+        (result.messages_per_election, result.bytes_per_election, result.decision_ms.max)
     }
 
 
@@ -76,14 +76,14 @@ def test_the_default_rounds_give_one_winner_without_loss(protocol, delay, switch
     assert row("tree", 7, protocol=protocol, delay=delay).enabled_1 == 20
 
 
-def test_a_delay_costs_what_it_costs_on_the_robot():
+def test_delay_gives_the_same_latency_and_traffic_as_on_the_robot():
     run = recordings.run("paper", "run.duration_s=0.5", "link.delay_ms=2", "election.rounds=6")
-    robot, found = summary(run, mode="twin")["consensus"], row(delay=2)
-    assert found.rounds == found.latency_ms.max == robot["latency_ms"]["max"] == 6
-    assert found.messages_per_election == robot["messages_per_election"]["max"]
+    robot, result = summary(run, mode="twin")["consensus"], row(delay=2)
+    assert result.rounds == result.latency_ms.max == robot["latency_ms"]["max"] == 6
+    assert result.messages_per_election == robot["messages_per_election"]["max"]
 
 
-def test_silence_saves_bytes_and_bus_time_but_no_rounds():
+def test_event_triggering_saves_bytes_and_bus_time_but_not_rounds():
     names = ("max-consensus", "event-triggered")
     plain, triggered = (row(boards=8, protocol=name, bus="can") for name in names)
     assert triggered.rounds_to_agreement == plain.rounds_to_agreement
@@ -110,17 +110,17 @@ def test_only_the_quorum_never_has_several_winners():
     ],
 )
 def test_a_round_lasts_until_its_last_frame_has_arrived(bus, round_ms):
-    found = row(bus=bus)
-    assert found.bytes_per_election == 2 * 2 * (52 + 30)
-    assert found.decision_ms.max == 2 * round_ms
+    result = row(bus=bus)
+    assert result.bytes_per_election == 2 * 2 * (52 + 30)
+    assert result.decision_ms.max == 2 * round_ms
 
 
 def test_wireless_elections_count_broadcasts():
     """All three boards send in the first round; at least the winner sends in the second."""
     cases = air_grid(air(0.5, 0.0), [2], boards=[3], losses=[0.0], rounds=2, epochs=20, seed=1)
-    _, found = rows(cases, map(play, pieces(cases)))
-    assert 4 <= found.messages_per_election <= 5
-    assert found.bytes_per_election is None
+    _, result = rows(cases, map(play, pieces(cases)))
+    assert 4 <= result.messages_per_election <= 5
+    assert result.bytes_per_election is None
 
 
 def test_the_journal_key_of_a_plain_case_is_that_of_earlier_releases():
@@ -145,7 +145,7 @@ def test_the_journal_key_of_a_plain_case_is_that_of_earlier_releases():
         (lambda text: parse_delays(text, 10**6), "9" * 400 + "s", "31ms"),
     ],
 )
-def test_invalid_values_are_named(parse, text, named):
+def test_invalid_values_are_rejected_with_a_hint(parse, text, named):
     with pytest.raises(ValueError, match=named):
         parse(text)
 
@@ -165,9 +165,9 @@ def test_a_quorum_of_too_many_boards_is_rejected():
     ],
 )
 def test_unsupported_combinations_are_rejected_by_name(options, tmp_path):
-    done = decmesh("measure", "consensus", *SMALL, *options, "--out", tmp_path / "out")
-    assert done.returncode == 2
-    assert all(option.split("=")[0] in done.stderr for option in options)
+    process = decmesh("measure", "consensus", *SMALL, *options, "--out", tmp_path / "out")
+    assert process.returncode == 2
+    assert all(option.split("=")[0] in process.stderr for option in options)
     assert not (tmp_path / "out").exists()
 
 
@@ -175,8 +175,8 @@ def test_unsupported_combinations_are_rejected_by_name(options, tmp_path):
 def test_a_custom_protocol_is_measured_again_when_its_code_changes(tmp_path, monkeypatch):
     def measured():
         options = ("--rounds", "30", "--protocol", "max-consensus,mine:Average/step=0.3")
-        done = decmesh("measure", "consensus", *SMALL, *options, "--out", "out", "--json")
-        return done, json.loads(done.stdout)["cases"]
+        process = decmesh("measure", "consensus", *SMALL, *options, "--out", "out", "--json")
+        return process, json.loads(process.stdout)["cases"]
 
     monkeypatch.chdir(tmp_path)
     rule = AVERAGE.replace("tolerance=0.01", "tolerance=TOLERANCE")
@@ -188,10 +188,10 @@ def test_a_custom_protocol_is_measured_again_when_its_code_changes(tmp_path, mon
     (tmp_path / "limits.py").write_text("TOLERANCE = 1.0")
     assert measured()[1][1]["latency_ms"]["max"] == 0
     (tmp_path / "mine.py").write_text(AVERAGE.replace("now.urgency", "1 / 0"))
-    done, cases = measured()
-    assert [one["protocol"] for one in cases] == ["max-consensus"]
-    assert done.returncode == 21
-    assert "ZeroDivisionError" in done.stderr
+    process, cases = measured()
+    assert [entry["protocol"] for entry in cases] == ["max-consensus"]
+    assert process.returncode == 21
+    assert "ZeroDivisionError" in process.stderr
 
 
 def test_json_states_how_a_graph_file_was_read(tmp_path, monkeypatch):

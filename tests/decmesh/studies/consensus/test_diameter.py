@@ -1,4 +1,4 @@
-"""How wide networks are: against max-plus algebra, taken at its word."""
+"""Network diameters, checked against a direct max-plus matrix product."""
 
 import numpy as np
 import pytest
@@ -15,15 +15,15 @@ pytestmark = pytest.mark.sampling
 
 
 def tropical_rounds(topology: Topology) -> int | None:
-    """How many matrices it takes until no minus infinity is left in their max-plus product."""
+    """Return the number of matrices after which their max-plus product has no minus infinity."""
     table = arc_table(topology)
     product: Floats = np.full((topology.boards, topology.boards), -np.inf)
     np.fill_diagonal(product, 0.0)
     for rounds in range(1, topology.boards * len(table.there) + 1):
-        there = table.in_round(rounds)
+        present = table.in_round(rounds)
         matrix = np.full_like(product, -np.inf)
         np.fill_diagonal(matrix, 0.0)
-        matrix[table.listeners[there], table.speakers[there]] = 0.0
+        matrix[table.listeners[present], table.speakers[present]] = 0.0
         product = (matrix[:, :, None] + product[None, :, :]).max(axis=1)
         if np.isfinite(product).all():
             return rounds
@@ -32,9 +32,7 @@ def tropical_rounds(topology: Topology) -> int | None:
 
 @pytest.mark.parametrize("graph", GRAPHS)
 @pytest.mark.parametrize("boards", [2, 3, 4, 7, 20, 61])
-def test_the_tropical_power_is_whole_after_as_many_rounds_as_the_diameter(
-    graph: str, boards: int
-) -> None:
+def test_diameter_matches_the_max_plus_product(graph: str, boards: int) -> None:
     topology = Topology(graph, boards, 3)
     assert rounds_needed(topology) == tropical_rounds(topology)
     assert unheard(topology) is None
@@ -42,7 +40,7 @@ def test_the_tropical_power_is_whole_after_as_many_rounds_as_the_diameter(
 
 @st.composite
 def networks(draw: st.DrawFn) -> Topology:
-    """Any arcs, each always there or in some rounds of three."""
+    """Generate arbitrary arcs, each permanent or scheduled within up to three rounds."""
     boards = draw(st.integers(2, 8))
     pairs = [(a, b) for a in range(boards) for b in range(boards) if a != b]
     chosen = draw(st.lists(st.sampled_from(pairs), unique=True, min_size=1))
@@ -52,27 +50,29 @@ def networks(draw: st.DrawFn) -> Topology:
 
 @given(networks())
 @settings(max_examples=300, deadline=None, derandomize=True)
-def test_so_it_is_with_directions_and_a_schedule(topology: Topology) -> None:
-    """And where it is never whole, somebody is named who is never heard by the boards named."""
+def test_diameter_matches_the_max_plus_product_for_directed_scheduled_arcs(
+    topology: Topology,
+) -> None:
+    """If the product never becomes finite, a source and its unreachable boards are reported."""
     missing = unheard(topology)
     needed = tropical_rounds(topology)
     if missing is None:
         assert rounds_needed(topology) == needed
         return
     assert needed is None
-    speaker, boards = missing
+    source, boards = missing
     arcs = {arc[:2] for arc in topology.arcs}
-    heard, before = {speaker}, set[int]()
-    while heard != before:
-        before = set(heard)
-        heard |= {listener for by, listener in arcs if by in heard}
-    assert {*boards.tolist()} == {*range(topology.boards)} - heard != set()
+    reached, before = {source}, set[int]()
+    while reached != before:
+        before = set(reached)
+        reached |= {receiver for sender, receiver in arcs if sender in reached}
+    assert {*boards.tolist()} == {*range(topology.boards)} - reached != set()
 
 
-def test_what_searches_leave_open_is_swept_and_large_networks_are_not(
+def test_estimate_for_large_networks_is_close_to_the_exact_diameter(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """In a random one nobody stands out; the searches alone are at most two rounds short."""
+    """In a random graph the searches give weak bounds, and are at most two rounds short."""
     for seed in range(5):
         topology = Topology("random", 300, 100 + seed)
         exact = rounds_needed(topology)
@@ -83,8 +83,8 @@ def test_what_searches_leave_open_is_swept_and_large_networks_are_not(
 
 @pytest.mark.parametrize("boards", [2, 3, 50, 1000])
 @pytest.mark.parametrize("loss", [0.0, 0.1, 0.5, 0.9])
-def test_an_epoch_is_watched_until_agreement_is_all_but_certain(boards: int, loss: float) -> None:
-    """Never less than the hops; a binomial tail for each board, by another library."""
+def test_an_epoch_is_observed_until_agreement_is_almost_certain(boards: int, loss: float) -> None:
+    """The rounds cover the diameter, and SciPy's binomial tail confirms the bound."""
     for graph in ("line", "tree"):
         topology = Topology(graph, boards)
         hops = rounds_needed(topology)

@@ -1,4 +1,4 @@
-"""What was measured of consensus, summed up: rows, file, tables, figure, and the command."""
+"""The outputs of `measure consensus`: rows, CSV file, tables, figure and command."""
 
 import csv
 import json
@@ -33,7 +33,7 @@ def measure(*arguments: str) -> subprocess.CompletedProcess[str]:
     return decmesh("measure", "consensus", *arguments)
 
 
-def test_the_grid_is_every_loss_of_every_size_of_every_graph_with_the_diameter_as_r() -> None:
+def test_grid_crosses_graphs_sizes_and_losses_with_the_diameter_as_r() -> None:
     assert [(case.topology.name, case.boards, case.loss) for case in CASES[:4]] == [
         ("line", 3, 0.0),
         ("line", 3, 0.3),
@@ -45,7 +45,7 @@ def test_the_grid_is_every_loss_of_every_size_of_every_graph_with_the_diameter_a
 
 
 @pytest.mark.parametrize(
-    ("boards", "graph", "loss", "epochs", "complaint"),
+    ("boards", "graph", "loss", "epochs", "error"),
     [
         (1, "line", 0.0, 1, "--boards 1 .*2 to"),
         (100_001, "line", 0.0, 1, "to 100000"),
@@ -56,14 +56,14 @@ def test_the_grid_is_every_loss_of_every_size_of_every_graph_with_the_diameter_a
         (1000, "line", 0.9, 10**6, "32-bit"),
     ],
 )
-def test_what_cannot_be_measured_is_refused(
-    boards: int, graph: str, loss: float, epochs: int, complaint: str
+def test_invalid_grid_is_rejected(
+    boards: int, graph: str, loss: float, epochs: int, error: str
 ) -> None:
-    with pytest.raises(ValueError, match=complaint):
+    with pytest.raises(ValueError, match=error):
         grid(boards=[boards], graphs=[graph], losses=[loss], rounds=None, epochs=epochs, seed=1)
 
 
-def test_percentiles_are_values_that_came_up_and_never_comes_last() -> None:
+def test_percentiles_use_the_nearest_rank_and_sort_none_last() -> None:
     assert spread(range(1, 101)) == (50, 90, 99, 100)
     assert spread([7]) == (7, 7, 7, 7)
     assert spread([1, None, 2]) == (2, None, None, None)
@@ -81,14 +81,14 @@ def test_a_row_counts_its_epochs() -> None:
     assert row.agreement_rounds == (2, None, None, None)
 
 
-def test_rows_come_in_the_order_of_the_grid_whoever_was_first(found: list[ConsensusRow]) -> None:
-    backwards = [play(piece) for piece in reversed(pieces(CASES))]
+def test_rows_follow_the_grid_regardless_of_completion_order(found: list[ConsensusRow]) -> None:
+    backwards = [play(batch) for batch in reversed(pieces(CASES))]
     assert list(rows(CASES, backwards)) == found
 
 
 def test_a_case_without_an_epoch_has_no_row() -> None:
-    some = [play(EpochBatch(CASES[3], 0, 2)), BatchResult(CASES[0], [])]
-    assert [row.boards for row in rows(CASES, some)] == [6]
+    results = [play(EpochBatch(CASES[3], 0, 2)), BatchResult(CASES[0], [])]
+    assert [row.boards for row in rows(CASES, results)] == [6]
 
 
 def test_the_file_has_a_line_for_each_case(found: list[ConsensusRow], tmp_path: Path) -> None:
@@ -100,7 +100,7 @@ def test_the_file_has_a_line_for_each_case(found: list[ConsensusRow], tmp_path: 
         assert (line["graph"], int(line["boards"])) == (row.graph, row.boards)
         assert int(line["agreement_rounds_p99"]) == row.agreement_rounds.p99
         assert int(line["enabled_1"]) == row.enabled_1
-        assert line["wall_ms_p50"] == "", "the twin has no wall time"
+        assert line["wall_ms_p50"] == "", "an in-process run has no wall time"
 
 
 def shown(table: object) -> list[list[str]]:
@@ -116,10 +116,10 @@ def test_the_table_fits_a_terminal_and_has_the_numbers_of_the_file(
     cells = [line for line in shown(rounds_table(found)) if {"0%", "30%"} & set(line)]
     assert len(cells) == 8
     for line, row in zip(cells, found, strict=True):
-        shares = (row.agreed_in_diameter, row.agreed_in_rounds, *_enabled(row))
-        assert line[-5:] == [f"{100.0 * share:.1f}" for share in shares]
+        fractions = (row.agreed_in_diameter, row.agreed_in_rounds, *_enabled(row))
+        assert line[-5:] == [f"{100.0 * fraction:.1f}" for fraction in fractions]
         assert line[-9:-5] == [f"{value:.0f}" for value in row.agreement_rounds if value]
-    assert not any("…" in word for line in shown(rounds_table(found)) for word in line)
+    assert not any("…" in cell for line in shown(rounds_table(found)) for cell in line)
 
 
 def _enabled(row: ConsensusRow) -> Sequence[float]:
@@ -127,37 +127,34 @@ def _enabled(row: ConsensusRow) -> Sequence[float]:
     return [count / row.epochs for count in counts]
 
 
-def test_wall_time_has_a_table_and_panels_of_its_own(
-    found: list[ConsensusRow], tmp_path: Path
-) -> None:
+def test_wall_time_gets_its_own_table_and_panels(found: list[ConsensusRow], tmp_path: Path) -> None:
     timed = [row._replace(wall_ms=spread([1.25, 2.5, 20.0])) for row in found]
     assert (
         sum(line[-4:] == ["2.50", "20.00", "20.00", "20.00"] for line in shown(wall_table(timed)))
         == 8
     )
     drawn = [
-        consensus_figure(some, tmp_path / name)[0] for name, some in (("a", found), ("b", timed))
+        consensus_figure(subset, tmp_path / name)[0]
+        for name, subset in (("a", found), ("b", timed))
     ]
     assert drawn[0].read_bytes() != drawn[1].read_bytes()
 
 
-def test_the_figure_is_the_same_for_the_same_results(
-    found: list[ConsensusRow], tmp_path: Path
-) -> None:
+def test_figure_is_deterministic(found: list[ConsensusRow], tmp_path: Path) -> None:
     paths = [consensus_figure(found, tmp_path / name) for name in ("a", "b")]
     assert [path.name for path in paths[0]] == ["a.svg", "a.png"]
-    for one, other in zip(*paths, strict=True):
-        assert one.read_bytes() == other.read_bytes()
+    for first, second in zip(*paths, strict=True):
+        assert first.read_bytes() == second.read_bytes()
 
 
-def test_many_losses_of_few_bodies_are_drawn_over_the_loss(
+def test_loss_is_the_x_axis_if_it_has_more_values_than_the_size(
     found: list[ConsensusRow], tmp_path: Path
 ) -> None:
     size = found[0].boards
-    some = [row for row in found if row.boards == size]
+    one_size = [row for row in found if row.boards == size]
     over_loss, over_boards = (
-        consensus_figure(which, tmp_path / name)[0].read_text(encoding="utf-8")
-        for name, which in (("a", some), ("b", found))
+        consensus_figure(subset, tmp_path / name)[0].read_text(encoding="utf-8")
+        for name, subset in (("a", one_size), ("b", found))
     )
     assert "<!-- Packet loss -->" in over_loss
     assert f"<!-- {size} boards -->" in over_loss
@@ -171,32 +168,32 @@ def test_one_case_that_never_agreed_can_be_drawn(tmp_path: Path) -> None:
     )
 
 
-def test_the_command_leaves_tables_file_and_figure(tmp_path: Path) -> None:
+def test_command_prints_tables_and_writes_csv_and_figure(tmp_path: Path) -> None:
     small = ("--boards", "3,4", "--graph", "line", "--loss", "0,0.3", "--epochs", "20")
-    done = measure(*small, "--out", str(tmp_path))
-    assert done.returncode == 0, done.stderr
-    assert done.stderr == ""
-    assert "\x1b" not in done.stdout
-    assert "theory" in done.stdout
+    process = measure(*small, "--out", str(tmp_path))
+    assert process.returncode == 0, process.stderr
+    assert process.stderr == ""
+    assert "\x1b" not in process.stdout
+    assert "theory" in process.stdout
     names = ["consensus.csv", "consensus.svg", "consensus.png"]
     assert {path.name for path in tmp_path.iterdir()} == {*names, "runs.jsonl"}
-    assert done.stdout.splitlines()[-3:] == [str(tmp_path / name) for name in names]
+    assert process.stdout.splitlines()[-3:] == [str(tmp_path / name) for name in names]
 
 
-def test_json_has_the_same_facts_and_is_all_there_is(tmp_path: Path) -> None:
+def test_json_is_the_only_output_and_contains_the_results(tmp_path: Path) -> None:
     small = ("--boards", "3", "--graph", "line", "--loss", "0.3", "--epochs", "20")
-    done = measure(*small, "--out", str(tmp_path), "--json")
-    assert done.stderr == ""
-    told = json.loads(done.stdout)
-    assert told["complete"] is True
-    (case,) = told["cases"]
+    process = measure(*small, "--out", str(tmp_path), "--json")
+    assert process.stderr == ""
+    output = json.loads(process.stdout)
+    assert output["complete"] is True
+    (case,) = output["cases"]
     assert sum(case["rounds_to_agreement"].values()) == case["epochs"] == 20
-    assert {row["place"] for row in told["line_of_three"]} <= {
+    assert {row["place"] for row in output["line_of_three"]} <= {
         "two ends",
         "end, middle",
         "middle, end",
     }
-    assert [Path(path).name for path in told["files"]] == [
+    assert [Path(path).name for path in output["files"]] == [
         "consensus.csv",
         "consensus.svg",
         "consensus.png",
@@ -204,7 +201,7 @@ def test_json_has_the_same_facts_and_is_all_there_is(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("arguments", "complaint"),
+    ("arguments", "error"),
     [
         (["--boards", "three"], "'three'"),
         (["--boards", "1"], "2 to 100000"),
@@ -212,19 +209,21 @@ def test_json_has_the_same_facts_and_is_all_there_is(tmp_path: Path) -> None:
         (["--loss", "2"], "0 to 0.9"),
     ],
 )
-def test_a_slip_is_one_line(arguments: list[str], complaint: str, tmp_path: Path) -> None:
-    done = measure(*arguments, "--out", str(tmp_path / "none"))
-    assert done.returncode == 2
-    assert complaint in done.stderr
-    assert len(done.stderr.splitlines()) == 1
-    assert not (tmp_path / "none").exists(), "nothing was begun"
+def test_invalid_option_gives_a_one_line_error(
+    arguments: list[str], error: str, tmp_path: Path
+) -> None:
+    process = measure(*arguments, "--out", str(tmp_path / "none"))
+    assert process.returncode == 2
+    assert error in process.stderr
+    assert len(process.stderr.splitlines()) == 1
+    assert not (tmp_path / "none").exists(), "no output folder is created"
 
 
-def test_more_processes_than_the_machine_takes_are_refused_with_how_many_it_takes(
+def test_too_many_processes_for_the_machine_are_rejected(
     tmp_path: Path,
 ) -> None:
     too_many = str(boards_max() + 1)
-    done = measure("--processes", "--boards", too_many, "--out", str(tmp_path / "none"))
-    assert done.returncode == 2
-    assert f"{too_many} boards are too many processes" in done.stderr
+    process = measure("--processes", "--boards", too_many, "--out", str(tmp_path / "none"))
+    assert process.returncode == 2
+    assert f"{too_many} boards are too many processes" in process.stderr
     assert not (tmp_path / "none").exists()

@@ -1,4 +1,4 @@
-"""The air by arrays equals what each board makes of its sums, and agrees as theory says."""
+"""The vectorised wireless channel matches the firmware, and agrees as theory predicts."""
 
 from fractions import Fraction
 
@@ -18,35 +18,35 @@ from protocol.robot.events import PERFECT
 pytestmark = pytest.mark.sampling
 
 
-@pytest.mark.parametrize("carried", [Air(), Air(weakest=300, noise=20)])
+@pytest.mark.parametrize("channel", [Air(), Air(weakest=300, noise=20)])
 @pytest.mark.parametrize(("boards", "reach"), [(3, 2), (40, 1), (60, 60), (200, 5)])
-def test_after_every_pair_of_slots_every_board_knows_what_its_sums_tell_it(
-    carried: Air, boards: int, reach: int
+def test_vectorised_state_matches_the_firmware_after_every_slot_pair(
+    channel: Air, boards: int, reach: int
 ) -> None:
-    """`Antenna` and `AirConsensus`, one for each board; lost frames are absent from the sums."""
+    """The reference is an `Antenna` and an `AirConsensus` per board. Sums omit lost frames."""
     table = arc_table(Topology("line", boards, reach=reach))
-    air = WirelessFlood(table, carried, seed=4, loss=0.2, epochs=range(2, 5), period_ticks=500)
-    own = [AirConsensus(carried, level(urgency(4, board, 3), board)) for board in range(boards)]
+    flood = WirelessFlood(table, channel, seed=4, loss=0.2, epochs=range(2, 5), period_ticks=500)
+    rules = [AirConsensus(channel, level(urgency(4, board, 3), board)) for board in range(boards)]
     antennas = [
-        Antenna(carried, seed=4, receiver=board, senders=range(boards)) for board in range(boards)
+        Antenna(channel, seed=4, receiver=board, senders=range(boards)) for board in range(boards)
     ]
-    standing = PERFECT._replace(loss=0.2)
-    near = [
+    faults = PERFECT._replace(loss=0.2)
+    incoming = [
         [
-            (other, LinkModel(seed=4, sender=other, receiver=board, standing=standing))
+            (other, LinkModel(seed=4, sender=other, receiver=board, standing=faults))
             for other in table.speakers[table.listeners == board].tolist()
         ]
         for board in range(boards)
     ]
     for slot in range(1500, 1512):
-        said = {each: board.known for each, board in enumerate(own) if board.authorised}
-        for board, antenna, links in zip(own, antennas, near, strict=True):
-            heard = [other for other, link in links if link.fate(slot).late_ticks]
-            board.hear(antenna.receive(slot, [(o, said[o]) for o in heard if o in said]))
-        air.play()
-        assert air.known.reshape(-1, boards)[1].tolist() == [board.known for board in own]
-        assert air.authorised.reshape(-1, boards)[1].tolist() == [b.authorised for b in own]
-        assert air.enabled[1] == sum(board.enabled for board in own)
+        sent = {index: board.known for index, board in enumerate(rules) if board.authorised}
+        for board, antenna, links in zip(rules, antennas, incoming, strict=True):
+            senders = [other for other, link in links if link.fate(slot).late_ticks]
+            board.hear(antenna.receive(slot, [(o, sent[o]) for o in senders if o in sent]))
+        flood.play()
+        assert flood.known.reshape(-1, boards)[1].tolist() == [board.known for board in rules]
+        assert flood.authorised.reshape(-1, boards)[1].tolist() == [b.authorised for b in rules]
+        assert flood.enabled[1] == sum(board.enabled for board in rules)
 
 
 def cases(noise: float = 0.0, rounds: int | None = None) -> list[ConsensusCase]:
@@ -61,32 +61,34 @@ def cases(noise: float = 0.0, rounds: int | None = None) -> list[ConsensusCase]:
     )
 
 
-def test_all_agree_in_finitely_many_slots_and_never_before_the_maximum_can_be_there() -> None:
-    """It goes one range further a pair of slots, at best."""
+def test_all_epochs_agree_and_the_slowest_takes_at_least_the_diameter() -> None:
+    """The maximum advances by at most one wireless range per pair of slots."""
     for case in cases():
         epochs = play(EpochBatch(case, 0, case.epochs)).epochs
-        taken = [epoch.agreed_round for epoch in epochs]
-        assert all(taken), case
-        assert max(map(int, filter(None, taken))) >= case.diameter
+        rounds = [epoch.agreed_round for epoch in epochs]
+        assert all(rounds), case
+        assert max(map(int, filter(None, rounds))) >= case.diameter
 
 
-def test_with_noise_the_largest_still_takes_itself_for_it() -> None:
-    """The failure is several, never none: at any loss, noise or number of slots."""
+def test_at_least_one_board_is_enabled_despite_noise() -> None:
+    """With loss and noise, an election may have several winners, but never none."""
     for case in cases(noise=0.04, rounds=30):
         epochs = play(EpochBatch(case, 0, case.epochs)).epochs
         assert min(epoch.enabled for epoch in epochs) >= 1
 
 
-def test_wires_stand_beside_the_air_with_as_many_rounds() -> None:
-    made = cases()
-    assert [case.network for case in made[::4]] == ["line", "air 1", "air 4", "air all"]
-    assert [case.diameter for case in made[::2]] == [2, 11, 2, 11, 1, 3, 1, 1]
-    assert {case.rounds for case in made if case.boards == 12} == {11}
-    assert Fraction(made[4].air.weakest, 1024) <= Fraction(1, 10) if made[4].air else False
+def test_wired_and_wireless_cases_have_the_same_number_of_rounds() -> None:
+    all_cases = cases()
+    assert [case.network for case in all_cases[::4]] == ["line", "air 1", "air 4", "air all"]
+    assert [case.diameter for case in all_cases[::2]] == [2, 11, 2, 11, 1, 3, 1, 1]
+    assert {case.rounds for case in all_cases if case.boards == 12} == {11}
+    assert (
+        Fraction(all_cases[4].air.weakest, 1024) <= Fraction(1, 10) if all_cases[4].air else False
+    )
 
 
 @pytest.mark.parametrize(
-    ("weakest", "noise", "complaint"),
+    ("weakest", "noise", "error"),
     [
         (0.0, 0.0, "--weakest 0 .*to 1"),
         (2.0, 0.0, "0.001 to 1"),
@@ -94,12 +96,12 @@ def test_wires_stand_beside_the_air_with_as_many_rounds() -> None:
         (0.1, -1.0, "--noise -1"),
     ],
 )
-def test_air_that_does_not_carry_is_refused(weakest: float, noise: float, complaint: str) -> None:
-    with pytest.raises(ValueError, match=complaint):
+def test_invalid_channel_is_rejected(weakest: float, noise: float, error: str) -> None:
+    with pytest.raises(ValueError, match=error):
         air(weakest, noise)
 
 
 @pytest.mark.parametrize("text", ["0", "near", "1,,2", "-1"])
-def test_a_range_is_a_number_of_joints_or_all(text: str) -> None:
+def test_invalid_range_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match="--range"):
         reaches(text)

@@ -1,4 +1,4 @@
-"""T_e: which values are run, what is made of the runs, and the command."""
+"""The T_e measurement: its values, its table and figure, and the command."""
 
 import json
 import subprocess
@@ -32,8 +32,8 @@ VALUES = (0.02, 0.05, 0.1)
 @pytest.fixture(scope="module")
 def rows(tmp_path_factory: pytest.TempPathFactory) -> list[Row]:
     folder = study_folder(tmp_path_factory.mktemp("te"), "te")
-    with LocalPool(SCENARIO_RUNS.work) as crew, Journal(folder) as journal:
-        return Study("paper", SHORT, Sweep(SCENARIO_RUNS, journal, crew)).run(points(VALUES, SHORT))
+    with LocalPool(SCENARIO_RUNS.work) as pool, Journal(folder) as journal:
+        return Study("paper", SHORT, Sweep(SCENARIO_RUNS, journal, pool)).run(points(VALUES, SHORT))
 
 
 def shown(rows: list[Row]) -> list[list[str]]:
@@ -43,30 +43,30 @@ def shown(rows: list[Row]) -> list[list[str]]:
     return [line.split() for line in capture.get().splitlines()]
 
 
-def test_values_are_read_one_by_one() -> None:
+def test_a_list_of_periods_is_sorted_and_deduplicated() -> None:
     assert periods_s("0.2, 0.05,0.1,0.1", tick_s=1e-3) == [0.05, 0.1, 0.2]
 
 
 @pytest.mark.parametrize("tick_s", [1e-4, 1e-3, 5e-3])
-def test_a_range_is_filled_with_whole_ticks_about_evenly_on_a_logarithmic_scale(
+def test_a_range_gives_whole_ticks_with_roughly_logarithmic_spacing(
     tick_s: float,
 ) -> None:
-    found = periods_s("0.02:1.0", tick_s=tick_s)
-    assert (found[0], found[-1]) == (0.02, 1.0)
-    assert found == sorted(set(found))
-    assert all(whole_ticks(value * 1e3, tick_s * 1e3) is not None for value in found)
-    ratios = [b / a for a, b in pairwise(found)]
+    values = periods_s("0.02:1.0", tick_s=tick_s)
+    assert (values[0], values[-1]) == (0.02, 1.0)
+    assert values == sorted(set(values))
+    assert all(whole_ticks(value * 1e3, tick_s * 1e3) is not None for value in values)
+    ratios = [b / a for a, b in pairwise(values)]
     assert max(ratios) < (1.3 if tick_s < 5e-3 else 1.6)
-    assert len(found) > (30 if tick_s < 5e-3 else 20)
+    assert len(values) > (30 if tick_s < 5e-3 else 20)
 
 
 @pytest.mark.parametrize("text", ["", "x", "0.1,", "0", "-1", "nan", "inf", "1:0.1", "0.1:", "1:1"])
-def test_what_is_no_value_is_refused(text: str) -> None:
+def test_invalid_period_or_range_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match=r"invalid (period|range)"):
         periods_s(text, tick_s=1e-3)
 
 
-def test_every_t_e_that_the_scenario_cannot_have_is_named_before_anything_runs() -> None:
+def test_all_invalid_periods_are_reported_before_any_run() -> None:
     with pytest.raises(ScenarioError) as caught:
         points([0.0155, 0.002, 0.1], SHORT)
     lines = str(caught.value).splitlines()
@@ -75,10 +75,10 @@ def test_every_t_e_that_the_scenario_cannot_have_is_named_before_anything_runs()
     assert "election.rounds: 2 rounds" in lines[1]
 
 
-def test_a_row_is_a_run_that_can_be_had_again(rows: list[Row]) -> None:
-    again = recordings.run("paper", *SHORT, "election.period_s=0.05")
+def test_a_row_is_reproducible_as_a_single_run(rows: list[Row]) -> None:
+    repeated = recordings.run("paper", *SHORT, "election.period_s=0.05")
     assert [row.get(PERIOD) for row in rows] == [None, *VALUES]
-    assert rows[2]["state_sha256"] == again.state_sha256
+    assert rows[2]["state_sha256"] == repeated.state_sha256
     assert [row["epochs"] for row in rows] == [None, 15, 6, 3]
 
 
@@ -100,12 +100,12 @@ def test_a_fall_is_marked_and_its_numbers_are_not_shown(rows: list[Row], tmp_pat
     assert standing.read_bytes() != fallen.read_bytes()
 
 
-def test_only_falls_can_be_drawn(rows: list[Row], tmp_path: Path) -> None:
+def test_figure_can_be_drawn_if_all_runs_fell(rows: list[Row], tmp_path: Path) -> None:
     assert te_figure([{**row, "ending": "fell"} for row in rows], 0.1, tmp_path / "fell")
 
 
 @pytest.mark.parametrize("letter", ["", "W"])
-def test_the_key_has_room_for_names_of_16_letters(rows: list[Row], letter: str) -> None:
+def test_legend_fits_names_of_16_letters(rows: list[Row], letter: str) -> None:
     longer = {name: letter * (15 - i) + name for i, name in enumerate(("TS", "KNEE", "BS"))}
     named = [
         {
@@ -117,8 +117,8 @@ def test_the_key_has_room_for_names_of_16_letters(rows: list[Row], letter: str) 
     with style.context(["default", STYLE]):
         figure = te_drawing(named, 0.1)
         FigureCanvasAgg(figure).draw()  # type: ignore[no-untyped-call]
-        (key,) = figure.legends
-        box, width = key.get_window_extent(), figure.get_size_inches()[0] * figure.dpi
+        (legend,) = figure.legends
+        box, width = legend.get_window_extent(), figure.get_size_inches()[0] * figure.dpi
     assert 0.0 <= box.x0 < box.x1 <= width
     titles = [axes.title.get_window_extent() for axes in figure.axes]
     titles += [axes._left_title.get_window_extent() for axes in figure.axes]  # type: ignore[attr-defined]
@@ -126,37 +126,39 @@ def test_the_key_has_room_for_names_of_16_letters(rows: list[Row], letter: str) 
     assert (len(figure.axes), figure.get_size_inches()[1] > 4.0) == (4, bool(letter))
 
 
-def test_the_figure_is_the_same_for_the_same_rows(rows: list[Row], tmp_path: Path) -> None:
+def test_figure_is_deterministic(rows: list[Row], tmp_path: Path) -> None:
     paths = [te_figure(rows, 0.1, tmp_path / name) for name in ("a", "b")]
     assert [path.name for path in paths[0]] == ["a.svg", "a.png"]
-    for one, other in zip(*paths, strict=True):
-        assert one.read_bytes() == other.read_bytes()
+    for first, second in zip(*paths, strict=True):
+        assert first.read_bytes() == second.read_bytes()
 
 
 def te(*arguments: str) -> subprocess.CompletedProcess[str]:
     return decmesh("measure", "te", *arguments, "--set", SHORT[0])
 
 
-def test_the_command_leaves_table_file_and_figure(tmp_path: Path) -> None:
-    done = te("--values", "0.05,0.1", "--out", str(tmp_path))
-    assert done.returncode == 0, done.stderr
-    assert done.stderr == ""
-    assert "\x1b" not in done.stdout
-    assert done.stdout.splitlines()[-2:] == [str(tmp_path / name) for name in ("te.svg", "te.png")]
+def test_command_writes_csv_and_figure(tmp_path: Path) -> None:
+    process = te("--values", "0.05,0.1", "--out", str(tmp_path))
+    assert process.returncode == 0, process.stderr
+    assert process.stderr == ""
+    assert "\x1b" not in process.stdout
+    assert process.stdout.splitlines()[-2:] == [
+        str(tmp_path / name) for name in ("te.svg", "te.png")
+    ]
     assert (tmp_path / "runs.csv").read_text("utf-8").count("\n") == 4
 
 
-def test_json_has_the_same_rows_and_is_all_there_is(rows: list[Row], tmp_path: Path) -> None:
-    done = te("--values", "0.05", "--out", str(tmp_path), "--json")
-    told = json.loads(done.stdout)
-    assert told["complete"] is True
-    for run, row in zip(told["runs"], [rows[0], rows[2]], strict=True):
+def test_json_is_the_only_output_and_contains_the_rows(rows: list[Row], tmp_path: Path) -> None:
+    process = te("--values", "0.05", "--out", str(tmp_path), "--json")
+    output = json.loads(process.stdout)
+    assert output["complete"] is True
+    for run, row in zip(output["runs"], [rows[0], rows[2]], strict=True):
         assert run.items() >= row.items()
 
 
-def test_a_slip_is_one_line(tmp_path: Path) -> None:
+def test_invalid_option_gives_a_one_line_error(tmp_path: Path) -> None:
     for values in ("0.1:0.05", "x", "0.0155"):
-        done = te("--values", values, "--out", str(tmp_path / "none"))
-        assert done.returncode == 2
-        assert len(done.stderr.splitlines()) == 1
+        process = te("--values", values, "--out", str(tmp_path / "none"))
+        assert process.returncode == 2
+        assert len(process.stderr.splitlines()) == 1
         assert not (tmp_path / "none").exists()

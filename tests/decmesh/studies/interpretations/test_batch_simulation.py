@@ -1,4 +1,4 @@
-"""A swarm plays the twin's own runs: for every reading, with other values in every body."""
+"""The batch simulation matches in-process runs, for every interpretation and different values."""
 
 import numpy as np
 import pytest
@@ -17,7 +17,7 @@ from tests.decmesh import recordings
 pytestmark = pytest.mark.slow
 
 ODD = Values(2.3, -7.1, 21.4, 0.037, 0.43, 0.71)
-"""An election in every 37 ticks, with a heavy integral and little help against gravity."""
+"""An election every 37 ticks, with a large integral gain and little gravity compensation."""
 DURATION_S = 0.3
 
 
@@ -26,12 +26,14 @@ def twin(settings: list[str]) -> Trajectory:
     return trajectory(scenario, *run_twin(scenario))
 
 
-@pytest.mark.parametrize("reading", readings(), ids=lambda reading: reading.name)
-def test_bodies_move_as_the_twin_does(reading: TextReading) -> None:
-    """Two bodies, of which one elects, to a billionth of a radian, whatever the reading."""
+@pytest.mark.parametrize(
+    "interpretation", readings(), ids=lambda interpretation: interpretation.name
+)
+def test_batch_motion_matches_the_in_process_run(interpretation: TextReading) -> None:
+    """Bodies with and without elections both match to 1e-9 rad."""
     pair = (KNOWN[0], "false"), (ODD, "true")
     runs = [
-        twin([*reading.settings, *values.settings, f"election.enabled={elects}"])
+        twin([*interpretation.settings, *values.settings, f"election.enabled={elects}"])
         for values, elects in pair
     ]
     bodies = Bodies(
@@ -41,19 +43,19 @@ def test_bodies_move_as_the_twin_does(reading: TextReading) -> None:
         np.array([round(1e3 * values.period_s) for values, _ in pair]),
         np.array([False, True]),
     )
-    scenario = load(SCENARIO, list(reading.settings))
+    scenario = load(SCENARIO, list(interpretation.settings))
     motion = simulate(scenario, bodies, samples=round(100 * DURATION_S))
     for body, run in enumerate(runs):
-        apart = motion.orientations_rad[:, :, body] - samples(run).orientations_rad
-        assert np.abs(apart).max() < 1e-9
+        difference = motion.orientations_rad[:, :, body] - samples(run).orientations_rad
+        assert np.abs(difference).max() < 1e-9
         last = 10 * (len(motion.orientations_rad) - 1) + 1
         work_j = run.torques_nm[:last] * np.diff(run.angles_rad[: last + 1], axis=0)
         assert motion.positive_j[body] == pytest.approx(np.maximum(work_j, 0.0).sum(), rel=1e-9)
 
 
 @pytest.mark.slow
-def test_a_body_that_falls_disturbs_no_other() -> None:
-    """It is left where it is, and its pair is the worst there can be."""
+def test_a_falling_body_does_not_affect_the_others() -> None:
+    """A fallen body is frozen, and its pair gets the worst score."""
     falling = Values(40.0, 0.0, 40.0, 0.1, 0.0, 0.0)
     scenario = load(SCENARIO, ["board.0.servo.kp_nm_rad=0", "board.0.servo.kd_nm_s_rad=0"])
     bodies = Bodies(
@@ -74,10 +76,10 @@ def test_a_body_that_falls_disturbs_no_other() -> None:
 
 
 @pytest.mark.slow
-def test_a_pair_is_judged_as_the_twins_summaries_are() -> None:
+def test_batch_score_matches_that_of_in_process_summaries() -> None:
     settings = "election.enabled=false", "election.enabled=true"
-    runs = [summary(recordings.run(SCENARIO, one), mode="twin") for one in settings]
-    told, searched = score(*runs), next(scores(load(SCENARIO), KNOWN[:1], 10.0))
-    assert (told.figures, told.shape, told.energies) == (8, 2, 0)
-    assert searched[:3] == told[:3]
-    assert searched.cost == pytest.approx(told.cost, abs=1e-3)
+    runs = [summary(recordings.run(SCENARIO, setting), mode="twin") for setting in settings]
+    expected, actual = score(*runs), next(scores(load(SCENARIO), KNOWN[:1], 10.0))
+    assert (expected.figures, expected.shape, expected.energies) == (8, 2, 0)
+    assert actual[:3] == expected[:3]
+    assert actual.cost == pytest.approx(expected.cost, abs=1e-3)

@@ -1,4 +1,4 @@
-"""Which readings there are, what meets the print, and what a search makes of a seed."""
+"""The catalogue of interpretations, their scoring and search, and `study readings`."""
 
 import csv
 import json
@@ -40,16 +40,16 @@ from decmesh.text.table_ii import PAPER
 from tests.commands import decmesh
 from tests.decmesh.cli.test_recordings import typed
 
-NAMES = [reading.name for reading in readings()]
+NAMES = [interpretation.name for interpretation in readings()]
 LITTLE = SearchEffort(6, 1)
 
 
 def run(column: int, **path: float | None) -> dict[str, Any]:
-    """A run that meets all that is printed, or what else is asked for."""
+    """Return a summary with the published values; `path` overrides the CoM path measures."""
     indices: dict[str, dict[str, float | None]] = {}
-    for (name, key), printed in PAPER.items():
+    for (name, key), published in PAPER.items():
         if name:
-            indices.setdefault(name, {})[key] = printed[column]
+            indices.setdefault(name, {})[key] = published[column]
             indices[name]["rise_90_s"] = 0.1
     shape = dict.fromkeys(("forward_cm", "enclosed_cm2", "path_over_chord", "backtrack_cm"), 1.0)
     return {
@@ -62,40 +62,45 @@ def run(column: int, **path: float | None) -> dict[str, Any]:
     }
 
 
-def test_four_questions_with_two_answers_make_sixteen_readings_and_one_has_no_integral() -> None:
+def test_catalogue_has_seventeen_distinct_valid_interpretations() -> None:
     assert len(NAMES) == len(set(NAMES)) == 17
     assert (NAMES[0], NAMES[-1]) == (EQUATION, "no-integral")
     assert "space+error+empty+bent" in NAMES
-    for reading in readings():
-        load(SCENARIO, list(reading.settings))
+    for interpretation in readings():
+        load(SCENARIO, list(interpretation.settings))
 
 
-def test_what_is_found_by_hand_has_a_place_in_the_search() -> None:
-    """So no fit of the equation is worse than the shipped scenario, or than the other."""
+def test_initial_guesses_lie_on_the_search_grid() -> None:
+    """The search can thus start from the built-in scenario and the other initial guess."""
     equation = readings()[0]
     for values in KNOWN:
         assert equation.at(equation.place(values)) == values
 
 
-def test_a_place_has_the_body_sway_that_it_says() -> None:
+def test_a_position_gives_a_posture_with_the_requested_body_sway() -> None:
     boards = load(SCENARIO).boards
     random = np.random.default_rng(3)
-    for reading in readings():
-        place = random.uniform(size=6).tolist()
-        values = reading.at(place)
-        wanted = reading.ranges.sway_deg.at(place[0])
+    for interpretation in readings():
+        position = random.uniform(size=6).tolist()
+        values = interpretation.at(position)
+        expected = interpretation.ranges.sway_deg.at(position[0])
         ((x, y),) = com_m(boards, np.radians([values.posture_deg]))
         assert degrees(np.arctan2(x, y)) == pytest.approx(sway_deg(values))
-        assert sway_deg(values) == pytest.approx(wanted, abs=0.06)  # The shank is on a grid.
+        assert sway_deg(values) == pytest.approx(expected, abs=0.06)  # The shank is on a grid.
 
 
-@pytest.mark.parametrize("of", [Range(-10.0, 10.0, 0.1), Range(0.01, 1.0, 0.001, logarithmic=True)])
-def test_a_range_is_gone_through_from_end_to_end(of: Range) -> None:
-    values = [of.at(share) for share in np.linspace(0.0, 1.0, 101)]
-    assert (values[0], values[-1]) == (of.low, of.high)
+@pytest.mark.parametrize(
+    "search_range", [Range(-10.0, 10.0, 0.1), Range(0.01, 1.0, 0.001, logarithmic=True)]
+)
+def test_fractions_map_monotonically_onto_the_whole_range(search_range: Range) -> None:
+    values = [search_range.at(fraction) for fraction in np.linspace(0.0, 1.0, 101)]
+    assert (values[0], values[-1]) == (search_range.low, search_range.high)
     assert values == sorted(values)
-    assert all(of.at(of.share(value)) == value for value in values)
-    assert (of.share(of.low - 0.001), of.share(of.high + 1.0)) == (0.0, 1.0)
+    assert all(search_range.at(search_range.share(value)) == value for value in values)
+    assert (
+        search_range.share(search_range.low - 0.001),
+        search_range.share(search_range.high + 1.0),
+    ) == (0.0, 1.0)
 
 
 def test_values_are_written_as_settings() -> None:
@@ -107,15 +112,15 @@ def test_values_are_written_as_settings() -> None:
     assert load(SCENARIO, KNOWN[0].settings).digest == load(SCENARIO).digest
 
 
-def test_the_papers_own_numbers_meet_everything() -> None:
-    found = score(run(0), run(1, forward_cm=0.5, enclosed_cm2=0.5, backtrack_cm=0.5))
-    assert found[:3] == (FIGURES, SHAPE, ENERGIES)
-    assert found.cost < 1.0
+def test_published_values_meet_all_criteria() -> None:
+    actual = score(run(0), run(1, forward_cm=0.5, enclosed_cm2=0.5, backtrack_cm=0.5))
+    assert actual[:3] == (FIGURES, SHAPE, ENERGIES)
+    assert actual.cost < 1.0
     assert score(run(0), run(1, forward_cm=1.1, backtrack_cm=None))[:3] == (FIGURES, 2, ENERGIES)
 
 
-def test_no_overshoot_is_met_by_what_never_gets_past_its_reference() -> None:
-    """The printed 0; a rise that never is, is not met all the same."""
+def test_zero_overshoot_is_met_if_the_reference_is_never_passed() -> None:
+    """This applies to the published overshoot of 0. A missing rise time is still not met."""
     distributed = run(1)
     for overshoot, met in ((0.049, 12), (0.051, 11), (None, 12)):
         distributed["indices"]["KNEE"]["overshoot_deg"] = overshoot
@@ -127,18 +132,18 @@ def test_no_overshoot_is_met_by_what_never_gets_past_its_reference() -> None:
     assert score(original, distributed).figures == 10
 
 
-def test_what_is_farther_off_costs_more_and_a_fall_most_of_all() -> None:
+def test_cost_grows_with_distance_and_a_fall_costs_most() -> None:
     costs = []
     for joules in (196.7, 210.0, 220.0, 400.0, 3000.0, 1e9):
         original = deepcopy(run(0))
         original["energy_j"]["positive"] = joules
         costs.append(score(original, run(1)).cost)
     assert costs == sorted(costs)
-    assert len(set(costs)) == len(costs) - 1  # The last two are as far off as can be.
+    assert len(set(costs)) == len(costs) - 1  # The last two both have the maximum cost.
     assert score({**run(0), "ending": "fell"}, run(1)) == LOST
 
 
-def test_readings_are_chosen_by_name_and_the_shipped_scenario_stands_beside_them() -> None:
+def test_cases_are_the_built_in_scenario_and_the_named_interpretations() -> None:
     chosen = cases(["empty", EQUATION, "empty"], LITTLE, 1)
     assert [case.name for case in chosen] == [AS_SHIPPED, "empty", EQUATION]
     assert [case.name for case in cases([], LITTLE, 1)] == [AS_SHIPPED, *NAMES]
@@ -146,7 +151,7 @@ def test_readings_are_chosen_by_name_and_the_shipped_scenario_stands_beside_them
         cases(["full"], LITTLE, 1)
 
 
-def test_combinations_are_for_those_who_have_time() -> None:
+def test_combined_interpretations_are_listed_only_on_request() -> None:
     assert reading_names(combined=True) == NAMES
     assert reading_names(combined=False) == [
         "equation",
@@ -161,18 +166,18 @@ def test_combinations_are_for_those_who_have_time() -> None:
 def result(name: str, *met: int, cost: float = 1.0, ending: str = "complete") -> ReadingResult:
     original = {**run(0), "ending": ending}
     figures, shape, energies = met
-    found = Score(figures, shape, energies, cost)
-    return ReadingResult(name, KNOWN[0], KNOWN[0].settings, found, original, run(1))
+    fit_score = Score(figures, shape, energies, cost)
+    return ReadingResult(name, KNOWN[0], KNOWN[0].settings, fit_score, original, run(1))
 
 
-def test_the_best_meets_most_and_of_equal_ones_comes_closest() -> None:
-    found = [result("a", 8, 2, 0), result("b", 9, 1, 1, cost=2.0), result("c", 7, 4, 0)]
-    assert best(found).name == "c"
-    assert best(found[:2]).name == "b"
+def test_best_fit_meets_most_criteria_and_ties_go_to_the_lower_cost() -> None:
+    results = [result("a", 8, 2, 0), result("b", 9, 1, 1, cost=2.0), result("c", 7, 4, 0)]
+    assert best(results).name == "c"
+    assert best(results[:2]).name == "b"
 
 
 @pytest.mark.slow
-def test_table_file_and_figure_have_a_row_for_each(tmp_path: Path) -> None:
+def test_outputs_have_a_row_for_each_interpretation(tmp_path: Path) -> None:
     chosen = cases(["space+error+empty+bent", EQUATION], LITTLE, 1)
     names = [case.name for case in chosen]
     results = [result(name, 8, 2, 0) for name in names]
@@ -192,8 +197,8 @@ def test_table_file_and_figure_have_a_row_for_each(tmp_path: Path) -> None:
     assert rows[0]["settings"].startswith("election.period_s=0.1 board.0.initial_deg=-4 ")
     paths = [readings_figure(results, tmp_path / stem) for stem in "ab"]
     assert [path.name for path in paths[0]] == ["a.svg", "a.png"]
-    for one, other in zip(*paths, strict=True):
-        assert one.read_bytes() == other.read_bytes()
+    for first, second in zip(*paths, strict=True):
+        assert first.read_bytes() == second.read_bytes()
 
 
 def command(*arguments: str) -> subprocess.CompletedProcess[str]:
@@ -201,28 +206,28 @@ def command(*arguments: str) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.slow
-def test_the_command_finds_what_is_known_and_leaves_table_file_and_figure(
+def test_command_finds_the_known_fit_and_writes_csv_and_figure(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A search of the equation is no worse than the best of the places where it begins."""
+    """The fit of the equation is no worse than its best initial guess."""
     monkeypatch.setattr(studies, "QUICK", LITTLE)
-    told = json.loads(
+    output = json.loads(
         typed("study", "readings", "--only", EQUATION, "--out", tmp_path, "--json").stdout
     )
-    assert told["complete"] is True
-    shipped, fit = told["fits"]
-    assert (shipped["reading"], fit["reading"]) == (AS_SHIPPED, EQUATION)
-    met = [shipped[f"{what}_met"] for what in ("figures", "path_measures", "energies")]
+    assert output["complete"] is True
+    built_in, fit = output["fits"]
+    assert (built_in["reading"], fit["reading"]) == (AS_SHIPPED, EQUATION)
+    met = [built_in[f"{criterion}_met"] for criterion in ("figures", "path_measures", "energies")]
     assert met == [8, 2, 0]
     assert fit["figures_met"] >= 9
     assert (fit["ki_per_s"], fit["trunk_deg"]) == (KNOWN[1].ki_per_s, KNOWN[1].posture_deg[2])
-    assert [Path(path).name for path in told["files"]] == [
+    assert [Path(path).name for path in output["files"]] == [
         "readings.csv", "readings.svg", "readings.png",
     ]  # fmt: skip
 
 
-def test_a_name_that_is_none_is_one_line(tmp_path: Path) -> None:
-    done = command("--only", "equations", "--out", str(tmp_path / "none"))
-    assert done.returncode == 2
-    assert len(done.stderr.splitlines()) == 1
+def test_unknown_interpretation_gives_a_one_line_error(tmp_path: Path) -> None:
+    process = command("--only", "equations", "--out", str(tmp_path / "none"))
+    assert process.returncode == 2
+    assert len(process.stderr.splitlines()) == 1
     assert not (tmp_path / "none").exists()

@@ -1,4 +1,4 @@
-"""K_d on the error, to the letter: what the kick at the start costs either controller."""
+"""The energy cost of the initial derivative kick when K_d acts on the error."""
 
 import numpy as np
 import pytest
@@ -8,12 +8,13 @@ from decmesh.studies.interpretations.batch_simulation import Bodies, simulate
 from decmesh.studies.interpretations.catalogue import SCENARIO, Values, readings
 
 FAR_OFF = Values(6.0, -10.0, 14.0, 0.5, 1.0, 0.5)
-"""Ankle and knee are farther from their references than in `paper`, the trunk is nearer."""
+"""Compared with `paper`, ankle and knee start farther from their references, and the trunk nearer.
+"""
 
 
 def energies_j(name: str, values: Values) -> tuple[float, float]:
-    """Positive work of the original controller and of the distributed one, in 2 s."""
-    reading = next(reading for reading in readings() if reading.name == name)
+    """Return the positive work of the original and the distributed controller in 2 s."""
+    interpretation = next(entry for entry in readings() if entry.name == name)
     bodies = Bodies(
         np.radians([values.posture_deg] * 2).T,
         np.full(2, values.gravity_weight),
@@ -21,14 +22,14 @@ def energies_j(name: str, values: Values) -> tuple[float, float]:
         np.full(2, round(1e3 * values.period_s)),
         np.array([False, True]),
     )
-    found = simulate(load(SCENARIO, list(reading.settings)), bodies, samples=200)
-    original, distributed = found.positive_j.tolist()
+    motion = simulate(load(SCENARIO, list(interpretation.settings)), bodies, samples=200)
+    original, distributed = motion.positive_j.tolist()
     return original, distributed
 
 
 @pytest.mark.slow
-def test_who_is_not_elected_before_the_first_torque_takes_no_part_in_the_kick() -> None:
-    """An empty delay line leaves time for the election; 154 J and 86 J are known of such a run."""
+def test_boards_disabled_before_the_first_torque_do_not_kick() -> None:
+    """An empty delay line lets the election finish first. The known energies are 154 J and 86 J."""
     assert energies_j("error+empty", FAR_OFF) == pytest.approx((154.0, 86.0), rel=0.03)
 
 

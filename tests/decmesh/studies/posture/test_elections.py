@@ -1,4 +1,4 @@
-"""Elections on a moving support: which runs are compared, and with what."""
+"""Elections on a moving support: the cases, and their comparison with the original controller."""
 
 import csv
 from pathlib import Path
@@ -26,8 +26,8 @@ PERIODS_S, LOSSES = (0.05, 0.1), (0.0, 0.2)
 
 
 def played() -> list[PostureResult]:
-    """Results without runs: elections make gain and sway twice as large, loss makes them fall."""
-    moved = excitation(load(SCENARIO))
+    """Return fake results: elections double gain and sway, and with loss, seed 2 falls."""
+    periodic = excitation(load(SCENARIO))
     results = []
     for case in grid(
         scenario=SCENARIO, settings=(), periods_s=PERIODS_S, losses=LOSSES, seeds=2, cycles=3
@@ -36,10 +36,10 @@ def played() -> list[PostureResult]:
         response = FrequencyResponse(
             centres_hz(BANDS, 10.0), np.full(11, gain + 0j), np.full(11, 1.0 / gain)
         )
-        answer = Answer(response, Sway(gain, 1.0, 1.0, 1.0))
+        angle_result = Answer(response, Sway(gain, 1.0, 1.0, 1.0))
         fell = case.loss > 0.0 and case.seed == 2
-        angles = {} if fell else {BODY_SWAY: answer, TRUNK: answer}
-        results.append(PostureResult(case, moved, 2, "complete", 36.0, angles, 1.0, "0" * 64))
+        angles = {} if fell else {BODY_SWAY: angle_result, TRUNK: angle_result}
+        results.append(PostureResult(case, periodic, 2, "complete", 36.0, angles, 1.0, "0" * 64))
     return results
 
 
@@ -55,12 +55,12 @@ def test_without_loss_one_seed_is_enough() -> None:
         assert {link.changes["loss"] for link in scenario.link_faults} == {case.loss}
 
 
-def test_what_cannot_be_is_named_before_anything_runs() -> None:
+def test_invalid_period_is_reported_before_any_run() -> None:
     with pytest.raises(ScenarioError, match="not a whole number of ticks"):
         grid(scenario=SCENARIO, settings=(), periods_s=(0.0155,), losses=(0.0,), seeds=1, cycles=3)
 
 
-def test_every_t_e_and_loss_is_compared_with_the_original() -> None:
+def test_every_period_and_loss_is_compared_with_the_original() -> None:
     rows = summed_up(reversed(played()))
     assert [(row.angle, row.loss, row.period_s) for row in rows] == [
         (angle, loss, period_s)
@@ -75,12 +75,12 @@ def test_every_t_e_and_loss_is_compared_with_the_original() -> None:
         assert row.coherence_share == pytest.approx((0.5, 0.5, 0.5))
 
 
-def test_without_the_original_there_is_nothing_to_compare_with() -> None:
+def test_comparison_is_empty_without_the_original() -> None:
     assert summed_up(played()[1:]) == []
 
 
 @pytest.mark.slow
-def test_table_and_file_and_figure_have_them_all(tmp_path: Path) -> None:
+def test_table_csv_and_figure_show_all_rows(tmp_path: Path) -> None:
     rows = summed_up(played())
     console = Console(width=80)
     with console.capture() as capture:
@@ -93,5 +93,5 @@ def test_table_and_file_and_figure_have_them_all(tmp_path: Path) -> None:
     assert len(written) == len(rows)
     assert [float(line["apart_mean"]) for line in written] == [1.0] * len(rows)
     paths = [elections_figure(rows, tmp_path / name) for name in ("a", "b")]
-    for one, other in zip(*paths, strict=True):
-        assert one.read_bytes() == other.read_bytes()
+    for first, second in zip(*paths, strict=True):
+        assert first.read_bytes() == second.read_bytes()

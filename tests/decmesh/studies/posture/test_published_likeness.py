@@ -1,6 +1,6 @@
-"""The score by the published group, against scores that others had with the single responses.
+"""Scores from the published group statistics, checked against scores from individual responses.
 
-Responses are at COMTEST's eleven frequencies, 0.05 to 2.2 Hz, of body sway over tilt.
+Responses are body sway over tilt, at COMTEST's eleven frequencies from 0.05 to 2.2 Hz.
 """
 
 import numpy as np
@@ -18,7 +18,7 @@ EXAMPLE = (
     -0.0708891 + 0.129711j, 0.0324538 + 0.505081j, -0.030153 + 0.252916j, 0.141727 + 0.00613862j,
     -0.0214691 - 0.0734285j, -0.137371 + 0.158373j, 0.038127 - 0.068603j,
 )  # fmt: skip
-"""What COMTEST prints of the example that comes with it, and of which it prints a score."""
+"""The response of COMTEST's example, for which COMTEST also prints a score."""
 DEC = (
     4.73068 - 1.90671j, 1.32710 - 3.31800j, 1.27945 - 2.63627j, -0.01659 - 1.87226j,
     -0.57620 - 1.11424j, -0.54642 - 0.46320j, -0.47551 - 0.29412j, -0.38764 - 0.10828j,
@@ -34,7 +34,7 @@ EM = (
     0.05013 - 0.03689j, 0.04202 - 0.03587j, 0.03310 - 0.03283j, 0.02743 - 0.02950j,
     0.02314 - 0.02610j, 0.01844 - 0.02148j, 0.01529 - 0.01773j,
 )  # fmt: skip
-"""Three systems whose responses come with the human ones."""
+"""DEC, IC and EM are three systems whose responses are published with the human ones."""
 
 
 @pytest.mark.parametrize(
@@ -42,20 +42,20 @@ EM = (
     [(EXAMPLE, 4.49261), (DEC, 4.387), (IC, 2.203), (EM, 3.962), ([0j] * 11, 4.061)],
     ids=["example", "DEC", "IC", "EM", "no motion"],
 )
-def test_systems_have_the_scores_that_the_single_responses_give(
+def test_scores_match_those_from_individual_responses(
     response: tuple[complex, ...], score: float
 ) -> None:
     assert published_likeness().score(np.array(response)) == pytest.approx(score, abs=1e-3)
 
 
-def test_humans_have_the_spread_that_is_known_of_them() -> None:
-    """1.785 +- 0.913: the mean of D^2 is the trace of S C^-1 S C, without any single response."""
-    of_all = np.trace(published_likeness().inverse @ human_covariance()) * 112 / 113
-    assert np.sqrt(of_all) == pytest.approx(np.sqrt(1.785**2 + 0.913**2 * 112 / 113), abs=1e-3)
+def test_covariance_matches_the_known_human_scores() -> None:
+    """Humans score 1.785 +- 0.913, and the mean of D^2 is the trace of S C^-1 S C."""
+    mean_square = np.trace(published_likeness().inverse @ human_covariance()) * 112 / 113
+    assert np.sqrt(mean_square) == pytest.approx(np.sqrt(1.785**2 + 0.913**2 * 112 / 113), abs=1e-3)
 
 
-def test_the_spread_fits_the_printed_deviations_of_gains() -> None:
-    """Both give the mean of |H|^2: mean and variance of the gain, and those of both parts of H."""
+def test_covariance_matches_the_published_gain_deviations() -> None:
+    """The statistics of the gain and those of the parts of H give the same mean of |H|^2."""
     group = human_groups()[SCORED_GROUP]
     variances = np.diag(human_covariance()) * 112 / 113
     parts = np.abs(group.mean) ** 2 + variances[:11] + variances[11:]

@@ -1,4 +1,4 @@
-"""A support that moves once: which runs are made, how they are judged, and the command."""
+"""The raised-cosine measurement: its cases, their analysis, and the command."""
 
 import csv
 import dataclasses
@@ -27,20 +27,20 @@ COARSE = ("run.tick_ms=2", "run.substeps=2", "event.0.at_s=0.1")
 
 @pytest.fixture(scope="module")
 def runs() -> dict[str, Trajectory]:
-    """The first body on both kinds of support."""
+    """Runs of the original controller on a tilt and on a translation."""
     cases = grid(["tilt", "translation"], out_s=OUT_S, amplitude=1.0, settings=COARSE)
-    found = {}
+    by_scenario = {}
     for case in cases[:: len(BODIES)]:
         scenario = load(case.scenario, list(case.settings))
-        found[case.scenario] = trajectory(scenario, *run_twin(scenario))
-    return found
+        by_scenario[case.scenario] = trajectory(scenario, *run_twin(scenario))
+    return by_scenario
 
 
-def stiff(run: Trajectory, share: float) -> Trajectory:
-    """A body that leans stiffly by a share of what its support tilts."""
+def stiff(run: Trajectory, fraction: float) -> Trajectory:
+    """Return a run in which the body leans rigidly by a fraction of the support's tilt."""
     assert run.support is not None
     angles_rad = np.zeros_like(run.angles_rad)
-    angles_rad[:, 0] = (share - 1.0) * run.support[:, 0]
+    angles_rad[:, 0] = (fraction - 1.0) * run.support[:, 0]
     return dataclasses.replace(run, angles_rad=angles_rad)
 
 
@@ -51,31 +51,31 @@ def judge(scenario: str, run: Trajectory) -> StepResult:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("scenario", "share", "end"), [("tilt", 0.25, 0.75), ("translation", 0.0, 1.0)]
+    ("scenario", "fraction", "end"), [("tilt", 0.25, 0.75), ("translation", 0.0, 1.0)]
 )
-def test_a_stiff_body_answers_as_its_support_moves(
-    runs: dict[str, Trajectory], scenario: str, share: float, end: float
+def test_rigid_body_has_the_indices_of_the_stimulus(
+    runs: dict[str, Trajectory], scenario: str, fraction: float, end: float
 ) -> None:
-    """Its indicators are those of the raised cosine, whose place is (a - sin a) / 2 pi."""
-    found = judge(scenario, stiff(runs[scenario], share)).response
-    assert found is not None
-    assert found.end == pytest.approx(end, abs=1e-6)
-    assert found.overshoot_percent == pytest.approx(0.0, abs=1e-4)
-    for level, value in ((0.5, found.delay_s), (0.9, found.rise_s)):
-        turned = brentq(
+    """The indices are those of the raised cosine, whose position is (a - sin a) / 2 pi."""
+    response = judge(scenario, stiff(runs[scenario], fraction)).response
+    assert response is not None
+    assert response.end == pytest.approx(end, abs=1e-6)
+    assert response.overshoot_percent == pytest.approx(0.0, abs=1e-4)
+    for level, value in ((0.5, response.delay_s), (0.9, response.rise_s)):
+        phase_rad = brentq(
             lambda a, level=level: (a - np.sin(a)) / (2 * np.pi) - level, 0.0, 2 * np.pi
         )
-        assert value == pytest.approx(OUT_S * turned / (2 * np.pi), abs=1e-3)
+        assert value == pytest.approx(OUT_S * phase_rad / (2 * np.pi), abs=1e-3)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("share", [1.0, 1.2])
-def test_a_body_that_goes_with_its_support_has_no_answer(
-    runs: dict[str, Trajectory], share: float
+@pytest.mark.parametrize("fraction", [1.0, 1.2])
+def test_a_body_that_follows_its_support_has_no_response(
+    runs: dict[str, Trajectory], fraction: float
 ) -> None:
-    found = judge("tilt", stiff(runs["tilt"], share))
-    assert found.answer[-1] == pytest.approx(1.0 - share, abs=1e-9)
-    assert found.response is None
+    result = judge("tilt", stiff(runs["tilt"], fraction))
+    assert result.answer[-1] == pytest.approx(1.0 - fraction, abs=1e-9)
+    assert result.response is None
 
 
 @pytest.mark.slow
@@ -102,7 +102,7 @@ def test_table_file_and_figure_have_every_run(runs: dict[str, Trajectory], tmp_p
     ]  # fmt: skip
 
 
-def test_every_scenario_without_a_motion_is_named() -> None:
+def test_every_scenario_without_support_motion_is_reported() -> None:
     with pytest.raises(ScenarioError) as caught:
         grid(["paper", "tilt", "push"], out_s=1.0, amplitude=None, settings=())
     assert [line.split(":")[0] for line in str(caught.value).splitlines()] == ["paper", "push"]
@@ -113,16 +113,16 @@ def posture(*arguments: str) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.slow
-def test_the_command_tells_it_as_json(tmp_path: Path) -> None:
-    settings = [word for setting in COARSE for word in ("--set", setting)]
-    done = posture("tilt", "--raised-cosine", "0.5", "--out", str(tmp_path), "--json", *settings)
-    assert done.returncode == 0, done.stderr
-    told = json.loads(done.stdout)
-    assert [run["body"] for run in told["runs"]] == list(BODIES)
-    assert told["runs"][0]["end"] == pytest.approx(1.0, abs=0.2)
+def test_command_prints_the_indices_as_json(tmp_path: Path) -> None:
+    settings = [argument for setting in COARSE for argument in ("--set", setting)]
+    process = posture("tilt", "--raised-cosine", "0.5", "--out", str(tmp_path), "--json", *settings)
+    assert process.returncode == 0, process.stderr
+    output = json.loads(process.stdout)
+    assert [run["body"] for run in output["runs"]] == list(BODIES)
+    assert output["runs"][0]["end"] == pytest.approx(1.0, abs=0.2)
 
 
-def test_one_support_moves_in_one_way() -> None:
-    done = posture("--raised-cosine", "0.5", "--sines", "0.5")
-    assert done.returncode == 2
-    assert len(done.stderr.splitlines()) == 1
+def test_raised_cosine_and_sines_cannot_be_combined() -> None:
+    process = posture("--raised-cosine", "0.5", "--sines", "0.5")
+    assert process.returncode == 2
+    assert len(process.stderr.splitlines()) == 1

@@ -1,4 +1,4 @@
-"""Tables of human responses as common tools save them."""
+"""Tables of human responses, in the forms in which common tools save them."""
 
 import numpy as np
 import pytest

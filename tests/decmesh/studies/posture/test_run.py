@@ -1,4 +1,4 @@
-"""Posture: which runs are made, how they are judged, what is shown of them, and the command."""
+"""The posture measurement: its cases, their analysis, the outputs and the command."""
 
 import csv
 import dataclasses
@@ -42,7 +42,7 @@ pytestmark = pytest.mark.slow
 
 UPRIGHT = tuple(f"board.{i}.initial_deg=0.0" for i in range(3))
 FAST = (*UPRIGHT, "event.0.at_s=0.0", "event.0.stimulus.state_s=0.02")
-"""A cycle of 1.6 s instead of 20."""
+"""Settings for a cycle of 1.6 s instead of 20 s."""
 
 
 @pytest.fixture(scope="module")
@@ -63,29 +63,29 @@ def shown(results: list[PostureResult]) -> list[str]:
     return capture.get().splitlines()
 
 
-def test_the_grid_is_every_body_of_every_scenario_and_seed() -> None:
+def test_grid_crosses_bodies_scenarios_and_seeds() -> None:
     cases = grid(["tilt", "translation"], AskedMotion(4), seeds=2, settings=())
     distinct = {(case.scenario, case.body, case.seed) for case in cases}
     assert len(cases) == len(distinct) == 2 * 2 * len(BODIES)
     for case in cases:
         scenario = load(case.scenario, list(case.settings))
-        found = excitation(scenario)
-        assert found.cycle.repeats == 4
+        periodic = excitation(scenario)
+        assert periodic.cycle.repeats == 4
         assert scenario.run.seed == case.seed
-        whole_ticks = found.first_tick + 4 * found.ticks_per_cycle
+        whole_ticks = periodic.first_tick + 4 * periodic.ticks_per_cycle
         assert scenario.run.ticks == whole_ticks
         assert scenario.election.enabled == (case.body not in (ORIGINAL, PASSIVE))
 
 
 @pytest.mark.parametrize(("scenario", "unit"), [("tilt", "deg"), ("translation", "cm")])
-def test_an_amplitude_is_that_of_the_scenario_that_is_run(scenario: str, unit: str) -> None:
+def test_requested_amplitude_is_applied_to_the_scenario(scenario: str, unit: str) -> None:
     case = grid([scenario], AskedMotion(2, 0.5), seeds=1, settings=())[0]
-    found = excitation(load(case.scenario, list(case.settings)))
-    assert found.motion.size == pytest.approx(0.5)
-    assert found.motion.unit == unit
+    periodic = excitation(load(case.scenario, list(case.settings)))
+    assert periodic.motion.size == pytest.approx(0.5)
+    assert periodic.motion.unit == unit
 
 
-def test_a_support_that_rests_has_no_response_and_every_mistake_is_named() -> None:
+def test_missing_or_invalid_stimuli_are_all_reported() -> None:
     with pytest.raises(ScenarioError, match="paper: no event tilts or translates"):
         grid(["paper"], AskedMotion(3), seeds=1, settings=())
     uneven = ("event.0.stimulus.state_s=0.020003",)
@@ -99,17 +99,17 @@ def test_a_support_that_rests_has_no_response_and_every_mistake_is_named() -> No
 def test_peterkas_sequence_has_the_bands_that_humans_were_measured_in() -> None:
     settings = ("event.0.stimulus.states=242",)
     case = grid(["tilt"], AskedMotion(2), seeds=1, settings=settings)[0]
-    found = excitation(load(case.scenario, list(case.settings)))
-    assert found.ticks_per_cycle == 60_500
-    assert found.compares_with_humans
-    assert found.bands == bands_of_long_cycle(60.5)
+    periodic = excitation(load(case.scenario, list(case.settings)))
+    assert periodic.ticks_per_cycle == 60_500
+    assert periodic.compares_with_humans
+    assert periodic.bands == bands_of_long_cycle(60.5)
 
 
-def follower(run: Trajectory, share: float) -> Trajectory:
-    """A body that leans stiffly by a share of what its support tilts."""
+def follower(run: Trajectory, fraction: float) -> Trajectory:
+    """Return a run in which the body leans rigidly by a fraction of the support's tilt."""
     assert run.support is not None
     angles_rad = np.zeros_like(run.angles_rad)
-    angles_rad[:, 0] = (share - 1.0) * run.support[:, 0]
+    angles_rad[:, 0] = (fraction - 1.0) * run.support[:, 0]
     return dataclasses.replace(run, angles_rad=angles_rad)
 
 
@@ -117,20 +117,20 @@ def test_a_body_that_leans_by_half_of_the_tilt_has_a_gain_of_one_half() -> None:
     case = fast_grid()[0]
     scenario = load(case.scenario, list(case.settings))
     run = trajectory(scenario, *run_twin(scenario))
-    found = judged(case, follower(run, 0.5))
-    assert found.cycles == 1
-    for answer in found.angles.values():
-        assert np.allclose(answer.response.response, 0.5, atol=1e-6)
-        assert np.allclose(answer.response.coherence, 1.0)
-        assert answer.sway.peak_to_peak_gain == pytest.approx(0.5)
-        assert answer.sway.power == pytest.approx(0.25)
+    result = judged(case, follower(run, 0.5))
+    assert result.cycles == 1
+    for angle in result.angles.values():
+        assert np.allclose(angle.response.response, 0.5, atol=1e-6)
+        assert np.allclose(angle.response.coherence, 1.0)
+        assert angle.sway.peak_to_peak_gain == pytest.approx(0.5)
+        assert angle.sway.power == pytest.approx(0.25)
     centre_m = (
         load_stiffness_nm_rad(scenario.boards)[0]
         / 9.81
         / sum(b.link.mass_kg for b in scenario.boards)
     )
-    way_deg = np.abs(np.diff(0.5 * np.degrees(run.support[1600:3200:10, 0]))).sum()  # type: ignore[index]
-    assert found.path_mm_s == pytest.approx(1e3 * centre_m * np.radians(way_deg) / 1.6, rel=1e-3)
+    path_deg = np.abs(np.diff(0.5 * np.degrees(run.support[1600:3200:10, 0]))).sum()  # type: ignore[index]
+    assert result.path_mm_s == pytest.approx(1e3 * centre_m * np.radians(path_deg) / 1.6, rel=1e-3)
 
 
 def test_a_fall_has_no_response(results: list[PostureResult]) -> None:
@@ -140,17 +140,18 @@ def test_a_fall_has_no_response(results: list[PostureResult]) -> None:
     assert len(shown(fell)) < len(lines)
 
 
-def test_a_row_is_a_run_that_can_be_had_again(results: list[PostureResult]) -> None:
+def test_a_result_is_reproducible_as_a_single_run(results: list[PostureResult]) -> None:
     scenario = load(results[0].case.scenario, list(results[0].case.settings))
     assert trajectory(scenario, *run_twin(scenario)).state_sha256 == results[0].state_sha256
     assert [result.case.body for result in results] == list(BODIES)
 
 
 def static_gains(boards: tuple[BoardSettings, ...]) -> tuple[float, float]:
-    """Of body sway and trunk of a passive body on a support that tilts slowly.
+    """Return the static gains of body sway and trunk for a passive body on a slow tilt.
 
-    Where the energy of gravity and springs is least, to second order in the joint angles q: the
-    links are at s + A q, with s the tilt, and gravity takes m g h of each from the stiffness.
+    The equilibrium minimises the energy of gravity and springs, to second order in the joint angles
+    q. The segment angles are s + A q, where s is the tilt. Gravity reduces the stiffness by m g h
+    of each segment.
     """
     count = len(boards)
     sums = np.tril(np.ones((count, count)))
@@ -167,27 +168,27 @@ def static_gains(boards: tuple[BoardSettings, ...]) -> tuple[float, float]:
     stiffness = np.diag([board.passive.stiffness_nm_rad for board in boards])
     gravity = sums.T @ np.diag(weights) @ sums
     joints = np.linalg.solve(stiffness - gravity, sums.T @ weights)
-    links = 1.0 + sums @ joints
-    return float(weights @ links / weights.sum()), float(links[-1])
+    segments = 1.0 + sums @ joints
+    return float(weights @ segments / weights.sum()), float(segments[-1])
 
 
-def test_a_passive_body_leans_as_statics_says() -> None:
-    """At 0.05 Hz, in a cycle of 20 s: 1 % above statics at most."""
+def test_passive_body_matches_the_static_equilibrium() -> None:
+    """At 0.05 Hz, in a cycle of 20 s, the gains are within 1 % of the static ones."""
     settings = (*UPRIGHT, "event.0.at_s=0.0", "run.tick_ms=5", "run.substeps=5")
     case = grid(["tilt"], AskedMotion(2, 1.0), seeds=1, settings=settings)[-1]
-    found = measure(case)
-    assert found.case.body == PASSIVE
+    result = measure(case)
+    assert result.case.body == PASSIVE
     body, trunk = static_gains(load(case.scenario, list(case.settings)).boards)
-    gains = [found.angles[angle].response.gain[0] for angle in (BODY_SWAY, TRUNK)]
+    gains = [result.angles[angle].response.gain[0] for angle in (BODY_SWAY, TRUNK)]
     assert gains == pytest.approx([body, trunk], rel=0.01)
     assert body > 1.1
-    assert found.excitation.compares_with_humans
-    group = humans_beside(TRUNK, found.excitation)
+    assert result.excitation.compares_with_humans
+    group = humans_beside(TRUNK, result.excitation)
     assert group is not None
     assert group.name == "upper closed 1"
 
 
-def test_only_tilts_at_humans_frequencies_are_scored(results: list[PostureResult]) -> None:
+def test_only_tilts_in_the_bands_of_the_human_data_are_scored(results: list[PostureResult]) -> None:
     likeness = human_likeness(responses())
     slow = excitation(load("tilt"))
     assert results[0].score(likeness) is None
@@ -211,10 +212,10 @@ def test_the_files_have_a_line_for_each_frequency_and_for_each_run(
     first = results[0].angles[BODY_SWAY].response
     assert float(lines[0]["gain"]) == first.gain[0]
     assert float(lines[0]["frequency_hz"]) == pytest.approx(1.0 / 1.6)
-    summed = rows(sway_csv)
-    assert [line["body"] for line in summed] == list(BODIES)
-    assert [line["state_sha256"] for line in summed] == [run.state_sha256 for run in results]
-    assert summed[0]["human_likeness"] == ""
+    sway_rows = rows(sway_csv)
+    assert [line["body"] for line in sway_rows] == list(BODIES)
+    assert [line["state_sha256"] for line in sway_rows] == [run.state_sha256 for run in results]
+    assert sway_rows[0]["human_likeness"] == ""
 
 
 def test_the_tables_fit_a_terminal(results: list[PostureResult]) -> None:
@@ -225,36 +226,34 @@ def test_the_tables_fit_a_terminal(results: list[PostureResult]) -> None:
     assert any(f"{gain[0]:.2f}" in line.split() for line in lines)
 
 
-def test_the_figure_is_the_same_for_the_same_results(
-    results: list[PostureResult], tmp_path: Path
-) -> None:
-    found = list(means(results, published_likeness()))
+def test_figure_is_deterministic(results: list[PostureResult], tmp_path: Path) -> None:
+    summaries = list(means(results, published_likeness()))
     for name in ("a", "b"):
         (tmp_path / name).mkdir()
-    one, other = (posture_figures(found, tmp_path / name) for name in ("a", "b"))
-    assert [path.name for path in one] == ["posture-tilt.svg", "posture-tilt.png"]
-    for path, again in zip(one, other, strict=True):
-        assert path.read_bytes() == again.read_bytes()
+    first, second = (posture_figures(summaries, tmp_path / name) for name in ("a", "b"))
+    assert [path.name for path in first] == ["posture-tilt.svg", "posture-tilt.png"]
+    for path, other_path in zip(first, second, strict=True):
+        assert path.read_bytes() == other_path.read_bytes()
 
 
 def posture(*arguments: str) -> subprocess.CompletedProcess[str]:
     return decmesh("measure", "posture", *arguments)
 
 
-def test_json_has_the_same_facts_and_is_all_there_is(
+def test_json_is_the_only_output_and_contains_the_results(
     results: list[PostureResult], tmp_path: Path
 ) -> None:
-    settings = [word for setting in FAST for word in ("--set", setting)]
+    settings = [argument for setting in FAST for argument in ("--set", setting)]
     amplitude = ("--amplitude", "0.2", "--cycles", "2")
-    done = posture("tilt", *amplitude, "--out", str(tmp_path), "--json", *settings)
-    assert done.returncode == 0, done.stderr
-    assert done.stderr == ""
-    told = json.loads(done.stdout)
-    assert told["complete"] is True
-    assert [run["body"] for run in told["runs"]] == list(BODIES)
-    assert [run["state_sha256"] for run in told["runs"]] == [run.state_sha256 for run in results]
-    assert len(told["runs"][0]["responses"]["trunk"]["gain"]) == 11
-    assert [Path(name).name for name in told["files"]] == [
+    process = posture("tilt", *amplitude, "--out", str(tmp_path), "--json", *settings)
+    assert process.returncode == 0, process.stderr
+    assert process.stderr == ""
+    output = json.loads(process.stdout)
+    assert output["complete"] is True
+    assert [run["body"] for run in output["runs"]] == list(BODIES)
+    assert [run["state_sha256"] for run in output["runs"]] == [run.state_sha256 for run in results]
+    assert len(output["runs"][0]["responses"]["trunk"]["gain"]) == 11
+    assert [Path(name).name for name in output["files"]] == [
         "responses.csv",
         "sway.csv",
         "posture-tilt.svg",
@@ -270,8 +269,8 @@ def test_json_has_the_same_facts_and_is_all_there_is(
         (("tilt", "--amplitude", "1000"), "peak_to_peak_deg"),
     ],
 )
-def test_a_slip_is_one_line(arguments: tuple[str, ...], line: str) -> None:
-    done = posture(*arguments)
-    assert done.returncode == 2
-    assert line in done.stderr
-    assert len(done.stderr.splitlines()) == 1
+def test_invalid_option_gives_a_one_line_error(arguments: tuple[str, ...], line: str) -> None:
+    process = posture(*arguments)
+    assert process.returncode == 2
+    assert line in process.stderr
+    assert len(process.stderr.splitlines()) == 1

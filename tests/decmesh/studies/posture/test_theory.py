@@ -1,9 +1,9 @@
-"""The published equations of one pendulum, and what they are known to give.
+"""The published DEC equations of a single pendulum reproduce their published response.
 
-The table is that of a public DEC model, had with the benchmark's own stimulus and estimator: the
-sequence begins at its 913th sample, there are three cycles, the stimulus is scaled by its
-largest value and not by its extent (1.0045 instead of 1 degree peak to peak), and is taken four
-samples later than the answer, since that platform follows its commands so late.
+The expected values come from a public DEC model, with the benchmark's own stimulus and estimator.
+The sequence starts at its 913th sample and runs for three cycles. The stimulus is scaled by its
+maximum instead of its range, which gives 1.0045 instead of 1 degree peak to peak. It is also
+delayed by four samples, the time by which that platform lags its commands.
 """
 
 from itertools import pairwise
@@ -26,52 +26,52 @@ GAINS = {
     4.0: [1.354, 1.589, 1.912, 2.092, 1.742, 1.230, 0.667, 0.404, 0.257, 0.139, 0.081],
 }
 PHASES_DEG = [13.2, -6.0, -29.3, -55.3, -90.3, -116.7, -142.3, -153.7, -160.7, -169.8, -172.6]
-"""For 1 degree."""
+"""Phases for a tilt of 1 degree peak to peak."""
 STEP_S, PER_CYCLE, CYCLES = 0.01, 2000, 3
 FIRST = 912
 LATE = 4
 SCALE = 1.0045
 HALF_A_SAMPLE_S = 0.5 * STEP_S
-"""The model holds each sample of its support's angle, so that the body is moved so much later."""
+"""The published model holds each sample of the support's angle, which adds this delay."""
 ROUNDING = 0.0005
 
 
 def tilt_deg(peak_to_peak_deg: float) -> Floats:
-    """The benchmark's stimulus, and one sample more."""
+    """Return the benchmark's stimulus, with one extra sample."""
     states = np.array(prts_places(80), dtype=float)
-    places = np.interp(np.arange(PER_CYCLE) / 25.0, np.arange(81), states)
-    begun = np.roll(places, -FIRST) - places[FIRST]
-    share: Floats = np.append(np.tile(begun, CYCLES), 0.0) / np.ptp(places)
-    return peak_to_peak_deg * share
+    positions = np.interp(np.arange(PER_CYCLE) / 25.0, np.arange(81), states)
+    shifted = np.roll(positions, -FIRST) - positions[FIRST]
+    normalised: Floats = np.append(np.tile(shifted, CYCLES), 0.0) / np.ptp(positions)
+    return peak_to_peak_deg * normalised
 
 
 def response(peak_to_peak_deg: float) -> FrequencyResponse:
     tilt = tilt_deg(peak_to_peak_deg)
     sway = pendulum_sway_deg(tilt, STEP_S)[:-1]
-    late = np.roll(tilt[:-1], LATE)
-    return frequency_response(SCALE * late, sway, cycle_s=20.0, cycles=CYCLES)
+    delayed = np.roll(tilt[:-1], LATE)
+    return frequency_response(SCALE * delayed, sway, cycle_s=20.0, cycles=CYCLES)
 
 
 @pytest.mark.parametrize("peak_to_peak_deg", GAINS)
 def test_gains_are_the_published_ones_within_1_percent(peak_to_peak_deg: float) -> None:
-    apart = np.abs(response(peak_to_peak_deg).gain - GAINS[peak_to_peak_deg])
-    assert np.all(apart < 0.01 * np.array(GAINS[peak_to_peak_deg]) + ROUNDING)
+    error = np.abs(response(peak_to_peak_deg).gain - GAINS[peak_to_peak_deg])
+    assert np.all(error < 0.01 * np.array(GAINS[peak_to_peak_deg]) + ROUNDING)
 
 
 def test_phases_are_the_published_ones() -> None:
-    found = response(1.0)
-    held_deg = 360.0 * found.frequencies_hz * HALF_A_SAMPLE_S
-    assert np.allclose(found.phase_deg - held_deg, PHASES_DEG, atol=1.0)
+    estimate = response(1.0)
+    held_deg = 360.0 * estimate.frequencies_hz * HALF_A_SAMPLE_S
+    assert np.allclose(estimate.phase_deg - held_deg, PHASES_DEG, atol=1.0)
 
 
 def test_the_gain_falls_as_the_tilt_grows() -> None:
-    """The dead band hides slow tilts, so that small ones are compensated least."""
+    """The dead band hides slow tilts, so small tilts are compensated least."""
     gains = [response(size).gain for size in (0.5, 1.0, 2.0, 4.0)]
     for smaller, larger in pairwise(gains):
         assert np.all(larger < smaller)
 
 
-def test_the_dead_band_takes_its_threshold_away() -> None:
+def test_dead_band_subtracts_its_threshold() -> None:
     assert felt_rate_deg_s(np.array([0.0]))[0] == 0.0
     fast = np.array([-50.0, 50.0])
     assert np.allclose(
@@ -81,36 +81,36 @@ def test_the_dead_band_takes_its_threshold_away() -> None:
     assert 0.0 < slow < 0.02
 
 
-def test_it_is_the_printed_equations_integrated() -> None:
-    """Against a general solver that is given the equations as they are printed."""
+def test_exact_integration_matches_an_ode_solver() -> None:
+    """The reference is a general ODE solver applied to the equations as published."""
     tilt = tilt_deg(1.0)[:401]
     mgh = 69.0 * 9.81 * 0.93 * np.pi / 180.0
 
     def slopes(_time_s: float, state: Floats, rate: float) -> list[float]:
-        sway, sway_rate, once, y, torque_felt, felt, support = state
-        u = -(0.55 + 1.0) * sway - 0.25 * felt + 1.0 * support + torque_felt
-        y_rate = (once - y) / 0.08
+        sway, sway_rate, first_lag, y, sensed_torque, sensed_tilt, support = state
+        u = -(0.55 + 1.0) * sway - 0.25 * sensed_tilt + 1.0 * support + sensed_torque
+        y_rate = (first_lag - y) / 0.08
         torque = mgh * y + 0.3 * mgh * y_rate
-        felt_rate = (
+        sensed_rate = (
             rate
             + 0.5 * np.sqrt((rate - 0.3) ** 2 + 0.05 * 0.3**2)
             - 0.5 * np.sqrt((rate + 0.3) ** 2 + 0.05 * 0.3**2)
         )
         acceleration = (mgh * sway + torque) / (72.8 * np.pi / 180.0)
-        torque_felt_rate = (0.1 * torque - torque_felt) / 20.0
+        sensed_torque_rate = (0.1 * torque - sensed_torque) / 20.0
         return [
             sway_rate,
             acceleration,
-            (u - once) / 0.08,
+            (u - first_lag) / 0.08,
             y_rate,
-            torque_felt_rate,
-            felt_rate,
+            sensed_torque_rate,
+            sensed_rate,
             rate,
         ]
 
-    state, found = np.zeros(7), [0.0]
+    state, expected = np.zeros(7), [0.0]
     for rate in np.diff(tilt) / STEP_S:
         solution = solve_ivp(slopes, (0.0, STEP_S), state, args=(rate,), rtol=1e-9, atol=1e-12)
         state = solution.y[:, -1]
-        found.append(state[0])
-    assert np.allclose(pendulum_sway_deg(tilt, STEP_S), found, atol=1e-8)
+        expected.append(state[0])
+    assert np.allclose(pendulum_sway_deg(tilt, STEP_S), expected, atol=1e-8)

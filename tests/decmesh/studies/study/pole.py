@@ -1,4 +1,4 @@
-"""A body whose runs take milliseconds, for studies of thousands, and a crew of this process."""
+"""A scenario whose runs take milliseconds, for large studies, and an in-process worker pool."""
 
 from pathlib import Path
 from typing import Self
@@ -23,14 +23,14 @@ link = {name = "pole", mass_kg = 60, length_m = 1.6, com_m = 0.9}
 
 
 def pole(folder: Path) -> str:
-    """A scenario file."""
+    """Write the scenario file and return its path."""
     path = folder / "pole.toml"
     path.write_text(POLE, encoding="utf-8")
     return str(path)
 
 
 class Alone:
-    """Does all work in this process, one piece after the other."""
+    """A worker pool that runs all tasks sequentially in this process."""
 
     def __enter__(self) -> Self:
         return self
@@ -38,15 +38,15 @@ class Alone:
     def __exit__(self, *_error: object) -> None:
         pass
 
-    def do(self, pieces, on_result, _given_up):
+    def do(self, tasks, on_result, _on_lost):
         """See `decmesh.launch.workers.WorkerPool.do`."""
-        results = [SCENARIO_RUNS.work(piece) for piece in pieces]
+        results = [SCENARIO_RUNS.work(task) for task in tasks]
         for result in results:
             on_result(result)
         return results, True
 
 
-def rows_of(folder: Path, crew, points: list[dict[str, str]]) -> list[Row]:
-    """Run the pole with these values, into a folder."""
+def rows_of(folder: Path, pool, points: list[dict[str, str]]) -> list[Row]:
+    """Run a study of the pole scenario at these points, with its journal in `folder`."""
     with Journal(study_folder(folder, "pole")) as journal:
-        return Study(pole(folder.parent), [], Sweep(SCENARIO_RUNS, journal, crew)).run(points)
+        return Study(pole(folder.parent), [], Sweep(SCENARIO_RUNS, journal, pool)).run(points)

@@ -1,4 +1,4 @@
-"""What is typed after --vary: lists, steps, factors, keys in step, and points that are drawn."""
+"""The syntax of `--vary`: lists, steps, factors, keys that change together, and sampling."""
 
 import pytest
 
@@ -6,8 +6,8 @@ from decmesh.studies.study.design import DesignError, axes, cell_of, points, rea
 
 
 def values(text: str) -> list[str]:
-    """What one key is set to, one run after the other."""
-    (key,) = (one.key for one in read(text))
+    """Return the values of one key, in the order of the runs."""
+    (key,) = (varied.key for varied in read(text))
     return [point[key] for point in points([read(text)])]
 
 
@@ -27,11 +27,11 @@ def values(text: str) -> list[str]:
         ("description='a, b'", ["'a, b'"]),
     ],
 )
-def test_values_are_as_typed(text: str, expected: list[str]) -> None:
+def test_lists_and_ranges_expand_to_their_values(text: str, expected: list[str]) -> None:
     assert values(text) == expected
 
 
-def test_what_is_given_separately_is_crossed_and_together_goes_in_step() -> None:
+def test_separate_options_are_crossed_and_keys_of_one_option_are_zipped() -> None:
     crossed = points([read("a=1,2"), read("b=3,4")])
     assert [tuple(point.values()) for point in crossed] == [
         ("1", "3"),
@@ -45,23 +45,23 @@ def test_what_is_given_separately_is_crossed_and_together_goes_in_step() -> None
 @pytest.mark.parametrize("sampling", ["latin", "random"])
 def test_samples_lie_in_their_ranges_and_steps_and_cross_the_lists(sampling: str) -> None:
     given = [read("a=-1:1 b=2:8:2"), read("c=x,y")]
-    found = points(given, 8, sampling, seed=3)  # type: ignore[arg-type]
-    assert found == points(given, 8, sampling, seed=3)  # type: ignore[arg-type]
-    assert len(found) == 16
-    assert all(-1.0 <= float(point["a"]) <= 1.0 for point in found)
-    assert {point["b"] for point in found} <= {"2", "4", "6", "8"}
-    assert [point["c"] for point in found] == ["x", "y"] * 8
+    sampled = points(given, 8, sampling, seed=3)  # type: ignore[arg-type]
+    assert sampled == points(given, 8, sampling, seed=3)  # type: ignore[arg-type]
+    assert len(sampled) == 16
+    assert all(-1.0 <= float(point["a"]) <= 1.0 for point in sampled)
+    assert {point["b"] for point in sampled} <= {"2", "4", "6", "8"}
+    assert [point["c"] for point in sampled] == ["x", "y"] * 8
     assert axes(given, in_samples=True) == ["a", "b", "c"]
 
 
 def test_a_latin_hypercube_has_one_point_in_each_part_of_each_range() -> None:
-    found = points([read("a=0:1"), read("b=0:10")], 10)
-    assert sorted(int(10 * float(point["a"])) for point in found) == list(range(10))
-    assert sorted(int(float(point["b"])) for point in found) == list(range(10))
+    sampled = points([read("a=0:1"), read("b=0:10")], 10)
+    assert sorted(int(10 * float(point["a"])) for point in sampled) == list(range(10))
+    assert sorted(int(float(point["b"])) for point in sampled) == list(range(10))
 
 
 @pytest.mark.parametrize(
-    ("given", "complaint"),
+    ("given", "error"),
     [
         (["a"], "expected KEY=VALUES"),
         (["a="], "expected KEY=VALUES"),
@@ -80,12 +80,12 @@ def test_a_latin_hypercube_has_one_point_in_each_part_of_each_range() -> None:
         (["a=0:1999:1", "b=0:1999:1"], "4,000,000 runs"),
     ],
 )
-def test_what_cannot_be_is_said(given: list[str], complaint: str) -> None:
-    with pytest.raises(DesignError, match=complaint):
+def test_invalid_design_is_rejected(given: list[str], error: str) -> None:
+    with pytest.raises(DesignError, match=error):
         points([read(text) for text in given])
 
 
-def test_without_a_range_there_is_nothing_to_draw_from() -> None:
+def test_sampling_without_a_range_is_rejected() -> None:
     with pytest.raises(DesignError, match="KEY=LOW:HIGH"):
         points([read("a=1,2")], 5)
 
@@ -103,6 +103,6 @@ def test_samples_and_seeds_count_against_the_run_limit():
         points([read("a=0:1"), read("b=1,2")], 10**9, runs_per_point=3)
 
 
-def test_a_row_holds_other_values_than_numbers_and_strings_as_typed():
+def test_values_other_than_numbers_and_strings_are_stored_as_text():
     texts = ["[1, true]", "{a=1}", "nan", "2025-01-01", "9" * 30]
     assert [cell_of(text) for text in [".5", "'a'", *texts]] == [0.5, "a", *texts]

@@ -63,7 +63,7 @@ def test_the_interval_is_that_of_the_exact_binomial_test(count: int, trials: int
     assert clopper_pearson(count, trials) == pytest.approx(tuple(expected), abs=1e-9)
 
 
-def test_a_rate_is_never_rounded_to_none_or_all() -> None:
+def test_a_rate_is_never_rounded_to_0_or_100_percent() -> None:
     assert rate_text(fall_rate(2, 5)) == "40 (5.3-85)"
     assert rate_text(fall_rate(1, 1000)).startswith("0.1 ")
     assert rate_text(fall_rate(999, 1000)).startswith("99.9 ")
@@ -103,17 +103,19 @@ def test_a_fall_beyond_the_last_line_is_reported() -> None:
     assert "1 of 61 runs fell" in text
 
 
-@pytest.mark.parametrize("drawn", [False, True])
-def test_the_figure_has_the_fall_rate_and_marks(drawn: bool, tmp_path: Path) -> None:
+@pytest.mark.parametrize("sampled", [False, True])
+def test_the_figure_has_the_fall_rate_and_marks(sampled: bool, tmp_path: Path) -> None:
     rows = [row("complete", 1.0), row("fell", 5.0), row("fell", None)]
-    values, falls = study_drawing(rows, ["x"], ["m"], drawn=drawn).axes
+    values, falls = study_drawing(rows, ["x"], ["m"], drawn=sampled).axes
     assert TITLE in (falls.get_title("left"), falls.get_ylabel())
     bar: Any = falls.lines[0].get_ydata()
     assert tuple(bar) == clopper_pearson(2, 3)
-    assert [text.get_text() for text in values.texts] == ["†" if drawn else "*†"]
-    assert len(study_drawing(rows[:1], ["x"], ["m"], drawn=drawn).axes) == 1
-    one, other = (study_figure(rows, ["x"], ["m"], tmp_path / name, drawn=drawn) for name in "ab")
-    assert [path.read_bytes() for path in one] == [path.read_bytes() for path in other]
+    assert [text.get_text() for text in values.texts] == ["†" if sampled else "*†"]
+    assert len(study_drawing(rows[:1], ["x"], ["m"], drawn=sampled).axes) == 1
+    first, second = (
+        study_figure(rows, ["x"], ["m"], tmp_path / name, drawn=sampled) for name in "ab"
+    )
+    assert [path.read_bytes() for path in first] == [path.read_bytes() for path in second]
 
 
 def test_the_best_candidates_keep_their_seeds_that_fell() -> None:
@@ -127,19 +129,21 @@ def test_the_best_candidates_keep_their_seeds_that_fell() -> None:
 
 
 def test_the_loss_study_marks_its_cells_and_shows_the_fall_rate() -> None:
-    stood = {**played(further=True), loss.LOSS: 0.5, loss.ROUNDS: 2}
-    groups = loss.summed_up([stood, stood | {"ending": "fell", "astray_deg": None}])
+    completed = {**played(further=True), loss.LOSS: 0.5, loss.ROUNDS: 2}
+    groups = loss.summed_up([completed, completed | {"ending": "fell", "astray_deg": None}])
     text = text_of(loss_table(groups))
     assert "100.0%†" in text
     assert "0.000*" in text
     (rates,) = fall_tables(groups)
     assert "50 (1.3-99)" in text_of(rates)
-    assert not list(fall_tables(loss.summed_up([stood])))
+    assert not list(fall_tables(loss.summed_up([completed])))
 
 
 def test_the_posture_study_marks_the_means_of_survivors() -> None:
     spread = Spread(1.0, 1.0, 1.0)
-    rows = [ElectionSway(0.1, 0.3, one, 5, 2, spread, spread, spread) for one in (BODY_SWAY, TRUNK)]
+    rows = [
+        ElectionSway(0.1, 0.3, angle, 5, 2, spread, spread, spread) for angle in (BODY_SWAY, TRUNK)
+    ]
     text = text_of(elections_table(rows))
     assert text.count("1.00*") == 6
     assert "40 (5.3-85)" in text
@@ -157,7 +161,7 @@ def test_failed_elections_raise_the_time_to_leader_and_reduce_the_coverage() -> 
 
 
 @pytest.mark.parametrize("fault", FAULTS)
-def test_astray_is_measured_against_the_run_without_fault_events(fault: str) -> None:
+def test_astray_deg_is_measured_against_the_run_without_fault_events(fault: str) -> None:
     events = f"event=[{PUSH}, {REFERENCE}, {fault}]"
     scenario = load("paper", [SHORT, events, "link.loss=0.1"])
     assert without_faults(scenario) == load("paper", [SHORT, f"event=[{PUSH}, {REFERENCE}]"])
@@ -169,7 +173,7 @@ def test_pushes_and_sensor_noise_are_not_faults() -> None:
     assert played(*noise, f"event=[{PUSH}]", further=True)["astray_deg"] == 0.0
 
 
-def test_a_stored_astray_is_reused_unless_its_baseline_was_wrong() -> None:
+def test_stored_astray_deg_is_reused_unless_its_baseline_was_wrong() -> None:
     old = {"ending": "complete", "verdicts": "", "astray_deg": 0.0}
     lossy = StudyTask(0, load("paper", ["link.loss=0.1", "run.seed=2"]), further=True)
     assert SCENARIO_RUNS.decode(lossy, old) == old | {"fell": 0}
@@ -181,6 +185,6 @@ def test_a_stored_astray_is_reused_unless_its_baseline_was_wrong() -> None:
 
 
 def test_an_optimisation_repeats_runs_with_outdated_verdicts() -> None:
-    piece = StudyTask(0, load("paper"), further=False, optimising=True)
+    task = StudyTask(0, load("paper"), further=False, optimising=True)
     with pytest.raises(KeyError):
-        SCENARIO_RUNS.decode(piece, {"ending": "complete", "verdicts": ""})
+        SCENARIO_RUNS.decode(task, {"ending": "complete", "verdicts": ""})

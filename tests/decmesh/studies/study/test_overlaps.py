@@ -30,14 +30,14 @@ sys.stdin.read()
 """
 
 
-def orders(one: str, other: str) -> list[Scenario]:
+def orders(setting: str, other: str) -> list[Scenario]:
     """Resolve two settings in both orders, both varied and with one of them as `--set`."""
-    found = []
-    for first, second in ((one, other), (other, one)):
+    scenarios = []
+    for first, second in ((setting, other), (other, setting)):
         for settings, varied in (([], [first, second]), ([first], [second])):
             point = dict(text.split("=", 1) for text in varied)
-            found.append(load("paper", SettingOrder("paper", settings).of(point)))
-    return found
+            scenarios.append(load("paper", SettingOrder("paper", settings).of(point)))
+    return scenarios
 
 
 def warnings(settings: list[str], *vary: str) -> list[str]:
@@ -87,7 +87,7 @@ def test_set_options_keep_their_order() -> None:
 def test_a_varied_key_that_another_overrides_is_rejected(vary: tuple[str, ...]) -> None:
     with pytest.raises(DesignError, match="has no effect, because") as error:
         warnings([], *vary)
-    assert all(one.key in str(error.value) for text in vary for one in read(text))
+    assert all(varied.key in str(error.value) for text in vary for varied in read(text))
 
 
 @pytest.mark.parametrize(
@@ -109,8 +109,8 @@ def test_a_varied_key_that_another_overrides_is_rejected(vary: tuple[str, ...]) 
 def test_a_key_without_effect_gets_a_warning(
     settings: list[str], vary: str, expected: str | None
 ) -> None:
-    found = warnings(settings, vary)
-    assert [expected in line for line in found] == [True] if expected else not found
+    lines = warnings(settings, vary)
+    assert [expected in line for line in lines] == [True] if expected else not lines
 
 
 def test_a_key_that_matters_only_at_some_points_is_accepted() -> None:
@@ -149,8 +149,8 @@ def test_the_posture_study_keeps_the_seed_and_other_link_faults() -> None:
 @pytest.mark.slow
 def test_overlapping_keys_give_different_runs(tmp_path: Path) -> None:
     vary = ("--vary", f"{HIP}=0.5,1.5", "--vary", f"{ALL}=1,1.1")
-    done = decmesh("study", "paper", "--set", "run.duration_s=0.1", *vary, "--out", tmp_path)
-    assert (done.returncode, done.stderr) == (0, "")
+    process = decmesh("study", "paper", "--set", "run.duration_s=0.1", *vary, "--out", tmp_path)
+    assert (process.returncode, process.stderr) == (0, "")
     rows = csv.DictReader((tmp_path / "runs.csv").read_text().splitlines())
     assert len({row["state_sha256"] for row in rows}) == 4
 
@@ -164,9 +164,9 @@ def test_a_folder_in_use_is_rejected_until_its_study_is_killed(tmp_path: Path) -
         assert first.stdout is not None
         first.stdout.readline()
         for second in (study, ("measure", "consensus", "--boards", "3")):
-            done = decmesh(*second, "--out", folder)
-            assert done.returncode == ExitCode.NO_OUTPUT
-            (line,) = done.stderr.splitlines()
+            process = decmesh(*second, "--out", folder)
+            assert process.returncode == ExitCode.NO_OUTPUT
+            (line,) = process.stderr.splitlines()
             assert "in use by another study" in line
         first.kill()
     assert [path.name for path in folder.iterdir()] == [JOURNAL]

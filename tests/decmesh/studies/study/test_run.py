@@ -1,4 +1,4 @@
-"""A study: a row for each run, whoever does it, whatever becomes of them, and none twice."""
+"""A study has exactly one row per run, on any worker pool and despite failures or restarts."""
 
 import csv
 import json
@@ -31,7 +31,7 @@ def seeds(count: int) -> list[dict[str, str]]:
     return points([read(f"run.seed=1:{count}:1")])
 
 
-def test_a_row_is_a_run_that_can_be_had_again(tmp_path: Path) -> None:
+def test_a_row_is_reproducible_as_a_single_run(tmp_path: Path) -> None:
     with Journal(study_folder(tmp_path / "study", "")) as journal:
         study = Study(
             "paper", ["run.duration_s=0.2"], Sweep(SCENARIO_RUNS, journal, Alone()), seeds=2
@@ -39,38 +39,38 @@ def test_a_row_is_a_run_that_can_be_had_again(tmp_path: Path) -> None:
         rows = study.run([{"link.loss": "0.5"}])
     assert [row["run.seed"] for row in rows] == [1, 2]
     settings = ["run.duration_s=0.2", "link.loss=0.5", "run.seed=2"]
-    again = recordings.run("paper", *settings)
-    assert rows[1]["state_sha256"] == again.state_sha256 != rows[0]["state_sha256"]
+    repeated = recordings.run("paper", *settings)
+    assert rows[1]["state_sha256"] == repeated.state_sha256 != rows[0]["state_sha256"]
     assert rows[1]["digest"] == load("paper", settings).digest.hex()
     assert rows[1]["TS_rise_s"] is None
     assert rows[1]["epochs"] == 2
 
 
-def test_what_cannot_be_run_is_a_row_with_its_reason(tmp_path: Path) -> None:
-    found = rows_of(tmp_path / "study", Alone(), points([read("run.duration_s=0.01,-1")]))
-    assert [row["ending"] for row in found] == ["complete", "failed"]
-    assert "run.duration_s: input should be greater than 0" in found[1]["failure"]
+def test_invalid_scenario_gives_a_failed_row_with_its_error(tmp_path: Path) -> None:
+    rows = rows_of(tmp_path / "study", Alone(), points([read("run.duration_s=0.01,-1")]))
+    assert [row["ending"] for row in rows] == ["complete", "failed"]
+    assert "run.duration_s: input should be greater than 0" in rows[1]["failure"]
 
 
-def test_what_is_done_is_not_done_again_unless_the_scenario_has_changed(tmp_path: Path) -> None:
+def test_only_runs_missing_from_the_journal_are_executed(tmp_path: Path) -> None:
     folder = tmp_path / "study"
 
-    def done_of(count: int) -> int:
-        """How many runs it takes to have so many."""
+    def new_runs(count: int) -> int:
+        """Run a study with `count` seeds and return the number of runs that were executed."""
         before = len((folder / JOURNAL).read_text("utf-8").splitlines()) if folder.exists() else 0
         assert len(rows_of(folder, Alone(), seeds(count))) == count
         return len((folder / JOURNAL).read_text("utf-8").splitlines()) - before
 
-    assert done_of(4) == 4
-    assert done_of(4) == 0
-    assert done_of(6) == 2
+    assert new_runs(4) == 4
+    assert new_runs(4) == 0
+    assert new_runs(6) == 2
     with (folder / JOURNAL).open("a", encoding="utf-8") as journal:
         journal.write('{"digest": "half a li')
-    assert done_of(6) == 0
-    assert done_of(7) == 1
+    assert new_runs(6) == 0
+    assert new_runs(7) == 1
 
 
-def test_what_takes_another_run_is_measured_when_it_is_asked_for(tmp_path: Path) -> None:
+def test_measures_that_need_a_second_run_are_computed_on_request(tmp_path: Path) -> None:
     folder = study_folder(tmp_path / "study", "")
     for further in (False, True, False):
         with Journal(folder) as journal:
@@ -86,10 +86,10 @@ def test_what_takes_another_run_is_measured_when_it_is_asked_for(tmp_path: Path)
 
 
 @pytest.mark.slow
-def test_of_2000_runs_none_is_lost_when_a_worker_is_killed(
+def test_no_run_is_lost_when_a_worker_is_killed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """And the rows are those of one process."""
+    """The rows also equal those of a single process."""
     monkeypatch.setattr(machine, "cores", lambda: 4)
     killed = []
 
@@ -104,10 +104,10 @@ def test_of_2000_runs_none_is_lost_when_a_worker_is_killed(
     done: list[int] = []
     source = pole(tmp_path)
     with (
-        LocalPool(SCENARIO_RUNS.work) as crew,
+        LocalPool(SCENARIO_RUNS.work) as pool,
         Journal(study_folder(tmp_path / "together", "")) as journal,
     ):
-        study = Study(source, [], Sweep(SCENARIO_RUNS, journal, crew), on_row=kill_half_way)
+        study = Study(source, [], Sweep(SCENARIO_RUNS, journal, pool), on_row=kill_half_way)
         rows = study.run(seeds(MANY))
     assert killed
     assert [row["run.seed"] for row in rows] == list(range(1, MANY + 1))
@@ -115,9 +115,9 @@ def test_of_2000_runs_none_is_lost_when_a_worker_is_killed(
 
 
 @pytest.mark.slow
-@pytest.mark.filterwarnings("ignore")  # Of a library that is not ours, in its own processes.
-def test_on_a_cluster_it_is_the_same(tmp_path: Path) -> None:
-    """Also when a worker of the cluster is killed."""
+@pytest.mark.filterwarnings("ignore")  # Dask warns from its own processes.
+def test_cluster_gives_the_same_rows_as_one_process(tmp_path: Path) -> None:
+    """This holds even if a worker of the cluster is killed."""
     distributed: Any = pytest.importorskip("distributed")
     done: list[int] = []
 
@@ -132,18 +132,18 @@ def test_on_a_cluster_it_is_the_same(tmp_path: Path) -> None:
         with distributed.Client(cluster) as client:
             pids = client.run(os.getpid)
         with (
-            ClusterPool(SCENARIO_RUNS.work, cluster.scheduler_address) as crew,
+            ClusterPool(SCENARIO_RUNS.work, cluster.scheduler_address) as pool,
             Journal(study_folder(tmp_path / "cluster", "")) as journal,
         ):
             study = Study(
-                pole(tmp_path), [], Sweep(SCENARIO_RUNS, journal, crew), on_row=kill_half_way
+                pole(tmp_path), [], Sweep(SCENARIO_RUNS, journal, pool), on_row=kill_half_way
             )
             rows = study.run(seeds(100))
     assert rows == rows_of(tmp_path / "alone", Alone(), seeds(100))
 
 
 @pytest.mark.slow
-def test_a_study_that_is_killed_goes_on_where_it_was(tmp_path: Path) -> None:
+def test_killed_study_resumes_from_its_journal(tmp_path: Path) -> None:
     folder = tmp_path / "study"
     vary = "run.seed=1:400:1"
     command = [sys.executable, "-m", "decmesh", "study", pole(tmp_path), "--vary", vary]
@@ -153,10 +153,10 @@ def test_a_study_that_is_killed_goes_on_where_it_was(tmp_path: Path) -> None:
     eventually(lambda: (folder / JOURNAL).read_bytes().count(b"\n") > 50)
     first.kill()
     first.communicate()
-    known = (folder / JOURNAL).read_bytes().count(b"\n")
-    assert known < 400
+    stored = (folder / JOURNAL).read_bytes().count(b"\n")
+    assert stored < 400
     second = subprocess.run(command, capture_output=True, text=True, check=True)
-    assert second.stderr.startswith(f"{folder} has {known} runs")
+    assert second.stderr.startswith(f"{folder} has {stored} runs")
     written = (folder / JOURNAL).read_text("utf-8").splitlines()
     assert len({json.loads(line)["digest"] for line in written}) == len(written) == 400
     with (folder / "runs.csv").open(encoding="utf-8", newline="") as file:
@@ -164,9 +164,9 @@ def test_a_study_that_is_killed_goes_on_where_it_was(tmp_path: Path) -> None:
 
 
 def test_an_entry_without_a_requested_latency_is_not_reused() -> None:
-    piece = StudyTask(0, load("paper"), further=False, measured=("latency_p99_ms",))
+    task = StudyTask(0, load("paper"), further=False, measured=("latency_p99_ms",))
     with pytest.raises(KeyError, match="latency_p99_ms"):
-        SCENARIO_RUNS.decode(piece, {"ending": "complete"})
+        SCENARIO_RUNS.decode(task, {"ending": "complete"})
 
 
 def test_an_entry_without_verdicts_is_reused_unless_it_may_hide_a_fault() -> None:
