@@ -1,7 +1,8 @@
-"""`make bench`: what decmesh costs, and what others cost that do the same.
+"""`make bench`: benchmarks of decmesh and of other systems that do the same work.
 
-Nothing here passes or fails: machines differ, and so do their moods. Whatever is compared is run in
-turn, A B A B, and quoted as median and range. `tests/bench/README.md` says what each number means.
+Nothing here passes or fails, because timings vary with the machine and its load. Contenders run
+interleaved (A B A B) and are reported as median and range. `tests/bench/README.md` explains each
+figure.
 """
 
 import argparse
@@ -66,19 +67,19 @@ ON_REQUEST = {"peaks", "loss", "knobs", "knobs-bare"}
 
 
 def main() -> int:
-    """Measure, show, and write down."""
+    """Run the selected benchmarks, then print and save the results."""
     arguments = _arguments()
     console = Console(width=None if sys.stdout.isatty() else 140)
     try:
-        then = None if arguments.compare is None else Results.read(arguments.compare)
+        previous = None if arguments.compare is None else Results.read(arguments.compare)
         folder = arguments.out or Path("runs") / f"bench-{time.strftime('%Y%m%d-%H%M%S')}"
         folder.mkdir(parents=True, exist_ok=True)
     except (OSError, ValueError) as error:
         print(f"bench: {error}", file=sys.stderr)
         return 2
-    # Brokers and daemons that came with a package lie beside Python.
+    # Brokers and daemons from Python packages are installed next to the interpreter.
     os.environ["PATH"] = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
-    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # Nobody starts without compiled files.
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # Measure start-up with cached bytecode.
     if arguments.cores is not None:
         os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[: arguments.cores])
     settings = QUICK if arguments.quick else FULL
@@ -96,8 +97,8 @@ def main() -> int:
     console.print(result_table(results))
     for line in footnotes(results):
         console.print(line, highlight=False)
-    if then is not None:
-        changes = compare(then, results)
+    if previous is not None:
+        changes = compare(previous, results)
         same = sum(change.verdict == "same" for change in changes)
         console.print(comparison_table(changes))
         console.print(f"{same} of {len(changes)} figures are the same as in {arguments.compare}")
@@ -106,19 +107,19 @@ def main() -> int:
 
 
 def _measure(groups: list[Group], settings: Settings, results: Results) -> bool:
-    """Measure group by group; tell whether it was stopped, in which case it keeps what there is."""
+    """Measure each group into `results`; return whether the user interrupted the run."""
     started = time.monotonic()
 
-    def tell(line: str) -> None:
+    def log(line: str) -> None:
         elapsed_s = int(time.monotonic() - started)
-        told = f"[{elapsed_s // 60}:{elapsed_s % 60:02d}, load {os.getloadavg()[0]:.1f}] {line}"
-        print(told, file=sys.stderr, flush=True)
+        stamped = f"[{elapsed_s // 60}:{elapsed_s % 60:02d}, load {os.getloadavg()[0]:.1f}] {line}"
+        print(stamped, file=sys.stderr, flush=True)
 
     for group in groups:
         try:
-            results.groups[group.name] = measure(group, settings.repeats, tell)
+            results.groups[group.name] = measure(group, settings.repeats, log)
         except KeyboardInterrupt:
-            tell(f"stopped; {group.name} is left out")
+            log(f"stopped; {group.name} is left out")
             return True
     return False
 
@@ -126,32 +127,28 @@ def _measure(groups: list[Group], settings: Settings, results: Results) -> bool:
 def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="python -m tests.bench",
-        description="Measure decmesh beside other systems. Let nothing else run meanwhile.",
+        description="Benchmark decmesh against other systems. Use an idle machine.",
         epilog="Example: python -m tests.bench --only plant twin --compare runs/bench-1/bench.json",
     )
     parser.add_argument(
-        "--only", nargs="+", choices=GROUPS, metavar="GROUP", help=f"of {', '.join(GROUPS)}"
+        "--only", nargs="+", choices=GROUPS, metavar="GROUP", help=f"any of {', '.join(GROUPS)}"
     )
-    parser.add_argument(
-        "--quick", action="store_true", help="fewer ticks and repeats: a first look"
-    )
-    parser.add_argument(
-        "--repeats", type=int, metavar="N", help="how often all is measured in turn"
-    )
+    parser.add_argument("--quick", action="store_true", help="use fewer ticks and repeats")
+    parser.add_argument("--repeats", type=int, metavar="N", help="number of interleaved repeats")
     parser.add_argument(
         "--cores",
         type=int,
         choices=range(1, 1 + len(os.sched_getaffinity(0))),
         metavar="N",
-        help="use so many cores of this machine, as if it had no more",
+        help="use only N cores of this machine",
     )
     parser.add_argument(
         "--fifo",
         action="store_true",
-        help="run plants, boards and brokers under SCHED_FIFO, as a busy machine needs; as root",
+        help="run plants, boards and brokers under SCHED_FIFO, for a busy machine; needs root",
     )
     parser.add_argument(
-        "--compare", type=Path, metavar="FILE", help="tell what has changed since that bench.json"
+        "--compare", type=Path, metavar="FILE", help="report changes since this bench.json"
     )
     parser.add_argument(
         "--baseline",
@@ -166,7 +163,9 @@ def _arguments() -> argparse.Namespace:
         metavar="S",
         help="simulated seconds for the group peaks; default: %(default)s",
     )
-    parser.add_argument("--out", type=Path, metavar="FOLDER", help="where to write; else in runs/")
+    parser.add_argument(
+        "--out", type=Path, metavar="FOLDER", help="output folder; default: in runs/"
+    )
     return parser.parse_args()
 
 

@@ -1,4 +1,4 @@
-"""Processes that a measurement starts: what they say goes to files, and none is left behind."""
+"""Child processes of a benchmark, with their output in log files and guaranteed cleanup."""
 
 import os
 import signal
@@ -12,20 +12,20 @@ from typing import Self
 
 LOOK_EVERY_S = 0.01
 FIFO = "DECMESH_BENCH_FIFO"
-"""Set in the environment: every process is started under SCHED_FIFO, before anybody else's."""
+"""Environment variable that makes every child run under SCHED_FIFO."""
 LEAVE_WITHIN_S = 2.0
 
 
 class UnavailableError(Exception):
-    """What is to be measured is not here; the message is the line that says so."""
+    """A system to be measured is not available; the message gives the reason."""
 
 
 class ChildFailedError(Exception):
-    """A process ended in another way than it should, or not at all."""
+    """A child process failed or did not exit in time."""
 
 
 class Children:
-    """A context: on leaving it, every process that was started is gone, and what those started."""
+    """A context manager that terminates all started processes and their descendants on exit."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -58,12 +58,12 @@ class Children:
         command: Sequence[str],
         environment: dict[str, str] | None = None,
     ) -> subprocess.Popen[bytes]:
-        """Start a process in a group of its own; its output goes to `NAME.log`."""
-        first = ["chrt", "--fifo", "10"] if os.environ.get(FIFO) else []
+        """Start a process in its own process group, with its output in `NAME.log`."""
+        prefix = ["chrt", "--fifo", "10"] if os.environ.get(FIFO) else []
         with (self.folder / f"{name}.log").open("wb") as log:
             child = subprocess.Popen(
-                [*first, *command],
-                stdin=subprocess.PIPE,  # Closed with this process: a lifeline for who reads it.
+                [*prefix, *command],
+                stdin=subprocess.PIPE,  # Closes when this process exits, for `--lifeline`.
                 stdout=log,
                 stderr=subprocess.STDOUT,
                 env={**os.environ, **(environment or {})},
@@ -72,23 +72,23 @@ class Children:
         self.processes[name] = child
         return child
 
-    def wait(self, names: Sequence[str], within_s: float) -> None:
-        """Wait until these have ended well. Raises `ChildFailedError` as soon as one has not."""
-        deadline = time.monotonic() + within_s
-        left = list(names)
-        while left:
-            for name in list(left):
+    def wait(self, names: Sequence[str], timeout_s: float) -> None:
+        """Wait for these processes to succeed. Raises `ChildFailedError` at the first failure."""
+        deadline = time.monotonic() + timeout_s
+        running = list(names)
+        while running:
+            for name in list(running):
                 code = self.processes[name].poll()
                 if code == 0:
-                    left.remove(name)
+                    running.remove(name)
                 elif code is not None:
                     raise ChildFailedError(f"{name} ended with code {code}: {self.last_line(name)}")
             if time.monotonic() > deadline:
-                told = "; ".join(f"{name}: {self.last_line(name)}" for name in left)
-                raise ChildFailedError(f"not done within {within_s:g} s: {told}")
+                last_lines = "; ".join(f"{name}: {self.last_line(name)}" for name in running)
+                raise ChildFailedError(f"not done within {timeout_s:g} s: {last_lines}")
             time.sleep(LOOK_EVERY_S)
 
     def last_line(self, name: str) -> str:
-        """The last thing that a process has said."""
+        """Return the last line of a process's log."""
         text = (self.folder / f"{name}.log").read_text(errors="replace").strip()
-        return text.splitlines()[-1] if text else "(nothing said)"
+        return text.splitlines()[-1] if text else "(no output)"

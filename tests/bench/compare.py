@@ -1,8 +1,7 @@
-"""What has become better or worse since an earlier run of the bench.
+"""Compares benchmark results with those of an earlier run.
 
-A figure has changed when its median moved by more than `CHANGE` and no repeat of one run lies
-within the range of the other, given enough repeats to speak of a range. Between different machines
-only ratios are compared.
+A figure has changed if its median moved by more than `CHANGE`, the two ranges do not overlap, and
+both runs have at least `REPEATS_MIN` repeats. Between different machines, only ratios are compared.
 """
 
 from collections.abc import Iterator
@@ -18,7 +17,7 @@ SAME_MACHINE = ("processor", "cores", "system")
 
 
 class Change(NamedTuple):
-    """One figure then and now."""
+    """One figure in the earlier and in the current run."""
 
     group: str
     name: str
@@ -30,19 +29,19 @@ class Change(NamedTuple):
 
     @property
     def factor(self) -> float:
-        """The median now over the median then."""
+        """The current median divided by the earlier one."""
         return self.now.median / self.then.median if self.then.median else 1.0
 
 
-def compare(then: Results, now: Results) -> list[Change]:
-    """Compare every figure that both have, in the order of the new ones."""
-    absolute = all(then.machine.get(key) == now.machine.get(key) for key in SAME_MACHINE)
-    return list(_changes(then, now, absolute=absolute))
+def compare(previous: Results, current: Results) -> list[Change]:
+    """Compare every figure that both runs have, in the order of the current run."""
+    absolute = all(previous.machine.get(key) == current.machine.get(key) for key in SAME_MACHINE)
+    return list(_changes(previous, current, absolute=absolute))
 
 
-def _changes(then: Results, now: Results, *, absolute: bool) -> Iterator[Change]:
-    for group_name, group in now.groups.items():
-        before = then.groups.get(group_name)
+def _changes(previous: Results, current: Results, *, absolute: bool) -> Iterator[Change]:
+    for group_name, group in current.groups.items():
+        before = previous.groups.get(group_name)
         if before is None:
             continue
         for name, entry in group.entries.items() if absolute else ():
@@ -63,11 +62,11 @@ def _changes(then: Results, now: Results, *, absolute: bool) -> Iterator[Change]
                 )
 
 
-def _change(group: str, name: str, figure: str, then: Spread, now: Spread) -> Change:
+def _change(group: str, name: str, figure: str, previous: Spread, current: Spread) -> Change:
     verdict = "same"
-    moved = abs(now.median - then.median) > CHANGE * abs(then.median)
-    enough = min(then.of, now.of) >= REPEATS_MIN
-    if moved and enough and then.apart(now):
-        better = (now.median > then.median) == kind_of(figure).more_is_better
+    moved = abs(current.median - previous.median) > CHANGE * abs(previous.median)
+    enough = min(previous.of, current.of) >= REPEATS_MIN
+    if moved and enough and previous.apart(current):
+        better = (current.median > previous.median) == kind_of(figure).more_is_better
         verdict = "better" if better else "worse"
-    return Change(group, name, figure, then, now, verdict)
+    return Change(group, name, figure, previous, current, verdict)

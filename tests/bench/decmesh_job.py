@@ -1,4 +1,4 @@
-"""decmesh in processes, beside bare Zenoh with the same messages and nothing computed."""
+"""Multi-process decmesh against bare Zenoh with the same messages and no computation."""
 
 import sys
 from collections.abc import Callable, Iterator
@@ -22,34 +22,34 @@ IN_PYTHON = "decmesh in processes, recording off, boards in Python"
 
 
 class Rig(NamedTuple):
-    """Where plant and boards are started."""
+    """The folder, scenario and child processes of a benchmarked robot."""
 
     place: Place
     scenario: Scenario
     children: Children
     instrumented: bool
-    """Whether they measure their ticks; what starting costs is measured without."""
+    """Whether the processes time their ticks. Start-up is measured without instrumentation."""
 
     def start_board(self, joint: str, name: str | None = None) -> None:
         """Start the process of a board."""
-        words = ["--scenario", str(self.place.folder / "scenario.json"), "--lifeline"]
+        argv = ["--scenario", str(self.place.folder / "scenario.json"), "--lifeline"]
         role = 1 + self.scenario.joints.index(joint)
-        self._start(name or joint, role, "module_agent", joint, *words)
+        self._start(name or joint, role, "module_agent", joint, *argv)
 
     def start_plant(self, *options: str) -> None:
         """Start the plant."""
-        words = ["--scenario", str(self.place.folder / "scenario.json"), "--lifeline", *options]
-        self._start("plant", 0, "plant_server", *words)
+        argv = ["--scenario", str(self.place.folder / "scenario.json"), "--lifeline", *options]
+        self._start("plant", 0, "plant_server", *argv)
 
-    def _start(self, name: str, role: int, module: str, *words: str) -> None:
-        about = ["tests.bench.instrumented", str(self.place.folder), str(role)]
-        command = [sys.executable, "-m", *(about if self.instrumented else []), module, *words]
+    def _start(self, name: str, role: int, module: str, *argv: str) -> None:
+        wrapper = ["tests.bench.instrumented", str(self.place.folder), str(role)]
+        command = [sys.executable, "-m", *(wrapper if self.instrumented else []), module, *argv]
         environment = {BOARDS: str(self.place.options.get("boards", "c"))}
         self.children.start(name, command, environment)
 
 
 def as_run(options: dict[str, Any] | None) -> dict[str, Any]:
-    """What `decmesh run` does with processes, unless something else is to be measured."""
+    """Return `options`, with the core pinning of `decmesh run` as the default."""
     return {"cores": "as-run", **(options or {})}
 
 
@@ -61,17 +61,17 @@ def rig(
     ticks: int = 0,
     options: dict[str, Any] | None = None,
 ) -> Iterator[Rig]:
-    """Ports and a folder for a robot, instrumented if it has ticks to count; nothing runs yet."""
+    """Reserve ports and a folder for a robot without starting it; instrument it if `ticks` > 0."""
     with (
         TemporaryDirectory(prefix="decmesh-bench-") as name,
         claim(scenario, Path(name)) as placed,
         Children(Path(name)) as children,
     ):
         port = placed.rig.base_port
-        place = Place(Path(name), port, len(placed.joints), warm_up, ticks, as_run(options))
-        place.write()
-        (place.folder / "scenario.json").write_bytes(canonical(placed))
-        yield Rig(place, placed, children, instrumented=ticks > 0)
+        setup = Place(Path(name), port, len(placed.joints), warm_up, ticks, as_run(options))
+        setup.write()
+        (setup.folder / "scenario.json").write_bytes(canonical(placed))
+        yield Rig(setup, placed, children, instrumented=ticks > 0)
 
 
 def lockstep(
@@ -80,10 +80,10 @@ def lockstep(
     recorded: bool,
     options: dict[str, Any] | None = None,
     scenario: Scenario | None = None,
-    within_s: float = 100.0,
+    timeout_s: float = 100.0,
     read: Callable[[Place], Figures] = job_figures,
 ) -> Figures:
-    """Play a run with every board a process; tell what `read` finds in its folder."""
+    """Run a scenario with one process per board; return the figures that `read` extracts."""
     ticks = settings.warm_up + settings.ticks
     scenario = scenario or load("paper", [f"run.duration_s={ticks / 1000}"])
     with rig(scenario, warm_up=settings.warm_up, ticks=settings.ticks, options=options) as started:
@@ -91,12 +91,12 @@ def lockstep(
         started.start_plant(*spool)
         for joint in scenario.joints:
             started.start_board(joint)
-        started.children.wait(["plant", *scenario.joints], within_s)
+        started.children.wait(["plant", *scenario.joints], timeout_s)
         return read(started.place)
 
 
 def group(settings: Settings) -> Group:
-    """What the control of a robot costs beyond its messages."""
+    """Return the group that measures the cost of decmesh beyond that of its messages."""
 
     def bare(system: System) -> Callable[[], Figures]:
         return partial(do_job, system, warm_up=settings.warm_up, ticks=settings.ticks)

@@ -25,13 +25,17 @@ def group(settings: Settings) -> Group:
     """Measure the knee of the paper's robot on each core."""
     contenders, ratios = [], []
     for core in CORE_FLAGS:
-        bare, counting, board = (f"{core}, {how}" for how in ("bare", "counting", "whole board"))
+        bare, counting, board = (
+            f"{core}, {variant}" for variant in ("bare", "counting", "whole board")
+        )
         contenders += [
             Contender(bare, partial(_chip, settings, core, counting=False)),
             Contender(counting, partial(_chip, settings, core, counting=True)),
             Contender(board, partial(_board, settings, core)),
         ]
-        ratios += [Ratio(f"{one}, of bare", one, bare, "ticks_per_s") for one in (counting, board)]
+        ratios += [
+            Ratio(f"{name}, of bare", name, bare, "ticks_per_s") for name in (counting, board)
+        ]
     return Group("emulator", "emulated knee, ticks per CPU-second", contenders, ratios)
 
 
@@ -41,7 +45,7 @@ def _script(settings: Settings) -> Script:
 
 @cache
 def _recorded(settings: Settings, core: CoreName) -> tuple[FirmwareImage, list[Request]]:
-    """The ELF, and the requests for admission and for each tick."""
+    """Return the ELF image and the recorded requests for admission and for each tick."""
     script = _script(settings)
     with patch.object(Chip, "exchange", autospec=True, side_effect=Chip.exchange) as exchange:
         try:

@@ -1,4 +1,4 @@
-"""The body of three links in other engines, for `tests.bench.plant`."""
+"""The three-segment body in other physics engines, for `tests.bench.plant`."""
 
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -16,7 +16,7 @@ Floats = NDArray[np.float64]
 
 
 class Mujoco:
-    """Hinges about y, z up; nothing touches and nothing rubs, so no constraint is solved."""
+    """A MuJoCo model with hinges about y and z up, without contacts, friction or constraints."""
 
     def __init__(self, config: PlantConfig, integrator: str) -> None:
         import mujoco  # noqa: PLC0415 - may be missing
@@ -41,38 +41,38 @@ class Mujoco:
         self._angles, self._rates = self._data.qpos, self._data.qvel
 
     def state(self) -> tuple[Sequence[float], Sequence[float]]:
-        """Joint angles and rates."""
+        """Return the joint angles and rates."""
         return self._angles.tolist(), self._rates.tolist()
 
     def step(self, torques_nm: Sequence[float]) -> None:
-        """One step of MuJoCo."""
+        """Advance by one tick."""
         self._torques[:] = torques_nm
         self._step(self._model, self._data)
 
 
 def mujoco_rk4(config: PlantConfig) -> Mujoco:
-    """The same method as ours."""
+    """Return MuJoCo with RK4, the integrator that decmesh uses."""
     return Mujoco(config, "RK4")
 
 
 def mujoco_euler(config: PlantConfig) -> Mujoco:
-    """What MuJoCo does unless told otherwise: semi-implicit Euler."""
+    """Return MuJoCo with its default integrator, semi-implicit Euler."""
     return Mujoco(config, "Euler")
 
 
 class Arrays:
-    """State in numpy arrays, carried on by RK4 with accelerations that a subclass gives."""
+    """Base class that integrates a NumPy state with RK4; subclasses compute the accelerations."""
 
     def __init__(self, config: PlantConfig) -> None:
         self._q: Floats = np.array(config.initial_angles_rad)
         self._v: Floats = np.zeros(len(config.links))
 
     def state(self) -> tuple[Sequence[float], Sequence[float]]:
-        """Joint angles and rates."""
+        """Return the joint angles and rates."""
         return self._q.tolist(), self._v.tolist()
 
     def step(self, torques_nm: Sequence[float]) -> None:
-        """The classical Runge-Kutta step."""
+        """Advance by one classical Runge-Kutta step."""
         q, v, h, tau = self._q, self._v, TICK_S, np.array(torques_nm)
         a1 = self.acceleration(q, v, tau)
         v2 = v + 0.5 * h * a1
@@ -85,12 +85,12 @@ class Arrays:
         self._v = v + h / 6.0 * (a1 + 2.0 * (a2 + a3) + a4)
 
     def acceleration(self, q: Floats, v: Floats, tau: Floats) -> Floats:
-        """Joint accelerations."""
+        """Return the joint accelerations."""
         raise NotImplementedError
 
 
 class Pinocchio(Arrays):
-    """Its articulated-body algorithm."""
+    """Accelerations from Pinocchio's articulated-body algorithm."""
 
     def __init__(self, config: PlantConfig) -> None:
         import pinocchio as pin  # noqa: PLC0415 - may be missing
@@ -99,8 +99,8 @@ class Pinocchio(Arrays):
         model, height_m, joint = pin.Model(), 0.0, 0
         model.gravity.linear = np.array([0.0, 0.0, -GRAVITY_M_S2])
         for i, link in enumerate(config.links):
-            place = pin.SE3(np.eye(3), np.array([0.0, 0.0, height_m]))
-            joint = model.addJoint(joint, pin.JointModelRY(), place, f"joint_{i}")
+            placement = pin.SE3(np.eye(3), np.array([0.0, 0.0, height_m]))
+            joint = model.addJoint(joint, pin.JointModelRY(), placement, f"joint_{i}")
             com = np.array([0.0, 0.0, link.com_m])
             inertia = pin.Inertia(link.mass_kg, com, link.inertia_kg_m2 * np.eye(3))
             model.appendBodyToJoint(joint, inertia, pin.SE3.Identity())
@@ -108,13 +108,13 @@ class Pinocchio(Arrays):
         self._model, self._data, self._aba = model, model.createData(), pin.aba
 
     def acceleration(self, q: Floats, v: Floats, tau: Floats) -> Floats:
-        """Joint accelerations."""
-        # A copy: the algorithm answers with an array of its own, and overwrites it the next time.
+        """Return the joint accelerations."""
+        # Copy the result, because Pinocchio overwrites it in the next call.
         return np.array(self._aba(self._model, self._data, q, v, tau))
 
 
 class Numpy(Arrays):
-    """The equations of `plant_server.body.chain` as arrays."""
+    """The equations of `plant_server.body.chain` in NumPy."""
 
     def __init__(self, config: PlantConfig) -> None:
         super().__init__(config)
@@ -128,17 +128,17 @@ class Numpy(Arrays):
         self._differ = np.linalg.inv(self._sum)
 
     def acceleration(self, q: Floats, v: Floats, tau: Floats) -> Floats:
-        """Joint accelerations."""
+        """Return the joint accelerations."""
         theta, omega = self._sum @ q, self._sum @ v
-        turn = theta[:, None] - theta
+        differences = theta[:, None] - theta
         forces = self._differ.T @ tau + self._weights * np.sin(theta)
-        forces -= (self._inertias * np.sin(turn)) @ (omega * omega)
-        matrix: Floats = self._inertias * np.cos(turn)
+        forces -= (self._inertias * np.sin(differences)) @ (omega * omega)
+        matrix: Floats = self._inertias * np.cos(differences)
         return np.asarray(self._differ @ np.linalg.solve(matrix, forces), dtype=np.float64)
 
 
 class SolveIvp:
-    """Our equations under scipy's adaptive method, with its default tolerances, tick by tick."""
+    """The built-in equations, integrated per tick by SciPy's `solve_ivp` with its defaults."""
 
     def __init__(self, config: PlantConfig) -> None:
         self._acceleration: Callable[..., list[float]] = Chain(config.links).accelerations_rad_s2
@@ -146,11 +146,11 @@ class SolveIvp:
         self._state: list[float] = [*config.initial_angles_rad, *[0.0] * self._size]
 
     def state(self) -> tuple[Sequence[float], Sequence[float]]:
-        """Joint angles and rates."""
+        """Return the joint angles and rates."""
         return self._state[: self._size], self._state[self._size :]
 
     def step(self, torques_nm: Sequence[float]) -> None:
-        """Solve for one tick."""
+        """Advance by one tick."""
 
         def slope(_time_s: float, state: Any) -> list[float]:
             q, v = state[: self._size].tolist(), state[self._size :].tolist()

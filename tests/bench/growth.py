@@ -1,4 +1,4 @@
-"""How cost grows with the number of boards: each a process, and all in one."""
+"""Cost as a function of the number of boards, as separate processes and in-process."""
 
 import statistics
 import time
@@ -12,15 +12,15 @@ from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 PROCESSES = (3, 5, 10, 20)
 IN_TWIN = (3, 10, 30, 100, 300, 1000)
 BLOCK_BOARD_TICKS = 3000
-"""How much is played at a time, so that all sizes are measured for about as long."""
+"""Board ticks per timed block, so that all sizes take about equally long."""
 BLOCKS = 3
 
 
 def processes(settings: Settings) -> Group:
-    """Every board a process, however few cores there are."""
+    """Return the group that runs one process per board, regardless of the number of cores."""
     ticks = settings._replace(warm_up=settings.warm_up // 5, ticks=settings.ticks // 5)
 
-    def play(boards: int) -> Figures:
+    def measure(boards: int) -> Figures:
         scenario = hanging(boards, ticks=ticks.warm_up + ticks.ticks)
         figures = lockstep(ticks, recorded=False, scenario=scenario)
         return {"us_per_board": 1e6 / figures["ticks_per_s"] / boards, **figures}
@@ -28,26 +28,26 @@ def processes(settings: Settings) -> Group:
     return Group(
         "processes",
         "a hanging chain, every board a process, µs per board and tick",
-        [Contender(f"{boards} boards", partial(play, boards)) for boards in PROCESSES],
+        [Contender(f"{boards} boards", partial(measure, boards)) for boards in PROCESSES],
         [Ratio("20 boards, of 3, per board", "20 boards", "3 boards", "us_per_board")],
     )
 
 
 def in_twin(settings: Settings) -> Group:
-    """All boards in one process, on one core."""
+    """Return the group that runs all boards in one process on one core."""
     sizes = [boards for boards in IN_TWIN if boards <= settings.boards_max]
 
     @cache
-    def swinging(boards: int) -> Twin:
-        """A robot whose delay lines are full; kept, because they take long to fill."""
+    def warmed_up(boards: int) -> Twin:
+        """Return a robot after warm-up. It is cached, because filling the delay lines is slow."""
         twin = Twin(hanging(boards))
         for record in twin.run():
             if record.tick == 0:
                 return twin
         raise AssertionError("it hangs for ever")
 
-    def play(boards: int) -> Figures:
-        twin, costs = swinging(boards), []
+    def measure(boards: int) -> Figures:
+        twin, costs = warmed_up(boards), []
         ticks = max(1, BLOCK_BOARD_TICKS // boards)
         for _ in range(BLOCKS):
             end = twin.lockstep.plant.tick + ticks
@@ -62,6 +62,6 @@ def in_twin(settings: Settings) -> Group:
     return Group(
         "growth",
         "a hanging chain in the twin, CPU µs per board and tick",
-        [Contender(f"{boards} boards", partial(play, boards)) for boards in sizes],
+        [Contender(f"{boards} boards", partial(measure, boards)) for boards in sizes],
         [Ratio(f"{largest}, of 10, per board", largest, "10 boards", "us_per_board")],
     )

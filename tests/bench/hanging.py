@@ -1,9 +1,9 @@
-"""A hanging chain of any length, with local joint servos: the body on which growth is measured.
+"""A hanging chain of any length with local joint servos, for scaling benchmarks.
 
-A standing chain of hundreds of links would fall, whoever controls it. A hanging one swings, and its
-boards have the same to do: every board hears its neighbours, passes the body on, elects, and drives
-its own joint. An election takes as many rounds as there are hops, and the next follows at once, so
-that every board is electing in every tick, however many there are.
+A standing chain of hundreds of segments would fall under any controller. A hanging chain swings,
+and its boards do the same work: they receive their neighbours' frames, forward body data, elect,
+and drive their joints. An election takes one round per hop and the next starts immediately, so
+every board is electing in every tick at any chain length.
 """
 
 import math
@@ -30,13 +30,13 @@ LUMPED_DELAY_TICKS = 10
 LENGTH_M = 0.1
 MASS_KG = 1.0
 BEND_RAD = 0.2
-"""How far links lean to one side and the other at the start, so that everything moves."""
+"""Amplitude of the initial bend, which sets every segment in motion."""
 NEVER_FALLEN = -2.0
-"""A hanging body is below any share of its upright height."""
+"""A fall threshold below any height that a hanging body reaches."""
 
 
 def hanging(boards: int, *, ticks: int = 1_000_000, seed: int = 1) -> Scenario:
-    """Resolve the scenario. A file could not say it: to a user, a body that hangs has fallen."""
+    """Build the resolved scenario directly, since in a scenario file a hanging body has fallen."""
     hops = boards - 1
     return Scenario(
         name="hanging",

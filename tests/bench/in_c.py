@@ -1,7 +1,8 @@
-"""Boards in C in the place of ours: the rate of the robot, and what a board of each kind takes.
+"""Standalone C boards in place of built-in ones: tick rate, and CPU time and memory per board.
 
-Whatever a board is written in, its CPU time and memory are read from outside, where the system has
-them, by the plant's process (`instrumented`) before the first tick that counts and after the last.
+The plant's process (`instrumented`) reads each board's CPU time and memory from the operating
+system, before the first timed tick and after the last. Boards in both languages are thus measured
+in the same way.
 """
 
 import json
@@ -23,7 +24,7 @@ IN_C = {"no board in C": (), "the hip in C": (2,), "3 boards in C": (0, 1, 2)}
 
 
 def group(settings: Settings) -> Group:
-    """Measure the same robot three times."""
+    """Return the group with zero, one and three C boards."""
     none, *some = IN_C
     return Group(
         "c",
@@ -34,7 +35,7 @@ def group(settings: Settings) -> Group:
 
 
 def play(settings: Settings, in_c: Sequence[int]) -> Figures:
-    """Play a run, without a recording. Raises `UnavailableError` if there is no board in C."""
+    """Measure one unrecorded run. Raises `UnavailableError` if the C board is not built."""
     if in_c and not PROGRAM.exists():
         raise UnavailableError("there is no build/board: make board ZENOH_PICO=…")
     ticks = settings.warm_up + settings.ticks
@@ -46,8 +47,8 @@ def play(settings: Settings, in_c: Sequence[int]) -> Figures:
         started.start_plant()
         for board, joint in enumerate(scenario.joints):
             if board in in_c:
-                words = board_command(started.scenario, joint, file=folder / "scenario.json")
-                process = children.start(joint, words)
+                argv = board_command(started.scenario, joint, file=folder / "scenario.json")
+                process = children.start(joint, argv)
                 place(process.pid, 1 + board, 1 + len(scenario.joints))
             else:
                 started.start_board(joint)
@@ -57,14 +58,18 @@ def play(settings: Settings, in_c: Sequence[int]) -> Figures:
         return figures(started.place, in_c)
 
 
-def figures(run: Place, in_c: Sequence[int]) -> Figures:
-    """Give what the plant's process has written down, and the mean of the boards of each kind."""
-    found: Figures = json.loads((run.folder / "figures-0.json").read_bytes())
-    taken = [Taken(*one) for one in json.loads((run.folder / TAKEN).read_bytes())]
-    found["cpu_us"] = 1e6 * (found.pop("cpu_s") + sum(one.cpu_s for one in taken)) / run.ticks
+def figures(setup: Place, in_c: Sequence[int]) -> Figures:
+    """Return the plant's figures, and the mean CPU time and memory of each kind of board."""
+    result: Figures = json.loads((setup.folder / "figures-0.json").read_bytes())
+    usages = [Taken(*usage) for usage in json.loads((setup.folder / TAKEN).read_bytes())]
+    result["cpu_us"] = (
+        1e6 * (result.pop("cpu_s") + sum(usage.cpu_s for usage in usages)) / setup.ticks
+    )
     for kind in ("c", "python"):
-        own = [one for board, one in enumerate(taken) if (board in in_c) == (kind == "c")]
-        if own:
-            found[f"{kind}_cpu_us"] = 1e6 * sum(one.cpu_s for one in own) / len(own) / run.ticks
-            found[f"{kind}_mb"] = sum(one.resident_mb for one in own) / len(own)
-    return found
+        selected = [usage for board, usage in enumerate(usages) if (board in in_c) == (kind == "c")]
+        if selected:
+            result[f"{kind}_cpu_us"] = (
+                1e6 * sum(usage.cpu_s for usage in selected) / len(selected) / setup.ticks
+            )
+            result[f"{kind}_mb"] = sum(usage.resident_mb for usage in selected) / len(selected)
+    return result

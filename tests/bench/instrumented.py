@@ -1,15 +1,14 @@
-"""One process of decmesh that also measures itself: its CPU time, and at the plant every tick.
+"""A wrapper that runs a decmesh process and measures its CPU time and, in the plant, every tick.
 
     python -m tests.bench.instrumented FOLDER ROLE MODULE ARGUMENT ...
 
-The program is the one that a user runs. Only the ends of its ticks are watched from here, through
-`Console.show` and `BoardTiming.ticked`, and some settings of the
-transport can be others (`Place`):
+The program itself is unchanged. The wrapper hooks the end of each tick through `Console.show` and
+`BoardTiming.ticked`. Options in `Place` can override transport settings:
 
     lowlatency      false: with priorities and fragmentation
     link            "unixsock-stream" instead of tcp
 
-With the option `marks`, it also notes when it is where (`tests.bench.marks`).
+With the option `marks`, it also timestamps the steps of each tick (`tests.bench.marks`).
 """
 
 import json
@@ -33,15 +32,15 @@ MODULES = ("plant_server", "module_agent")
 
 
 class Watch:
-    """CPU time from the first tick that counts to the last, and when each ended."""
+    """The CPU time from the first timed tick to the last, and the time at which each ended."""
 
-    def __init__(self, place: Place) -> None:
-        self.first, self.last = place.warm_up, place.warm_up + place.ticks - 1
+    def __init__(self, setup: Place) -> None:
+        self.first, self.last = setup.warm_up, setup.warm_up + setup.ticks - 1
         self.cpu_s = 0.0
         self.stamps_ns: list[int] = []
 
     def end_of_tick(self, tick: int) -> None:
-        """Note that a tick is over."""
+        """Record the end of a tick."""
         if tick >= self.first - 1:
             self.stamps_ns.append(time.perf_counter_ns())
         if tick == self.first - 1:
@@ -51,79 +50,84 @@ class Watch:
 
 
 class WatchOfBoards(Watch):
-    """The plant's, which also looks at the processes that its place names, from outside."""
+    """The plant's timer, which also samples the board processes listed in the file `BOARDS`."""
 
-    def __init__(self, place: Place) -> None:
-        super().__init__(place)
-        self.folder = place.folder
+    def __init__(self, setup: Place) -> None:
+        super().__init__(setup)
+        self.folder = setup.folder
         self.before: list[Taken] = []
 
     def end_of_tick(self, tick: int) -> None:
-        """Note what the boards have taken so far."""
+        """Record the end of a tick; sample the boards before the first and after the last."""
         super().end_of_tick(tick)
         if tick in (self.first - 1, self.last) and (self.folder / BOARDS).exists():
             now = [taken_by(pid) for pid in json.loads((self.folder / BOARDS).read_bytes())]
             pairs = zip(now, self.before or now, strict=True)
-            taken = [Taken(one.cpu_s - before.cpu_s, one.resident_mb) for one, before in pairs]
-            (self.folder / TAKEN).write_text(json.dumps(taken))
+            usages = [
+                Taken(usage.cpu_s - before.cpu_s, usage.resident_mb) for usage, before in pairs
+            ]
+            (self.folder / TAKEN).write_text(json.dumps(usages))
             self.before = now
 
 
 def main() -> None:
-    """Run a program of decmesh, and write down what it took."""
+    """Run a decmesh module and write its figures."""
     folder, role, module = Path(sys.argv[1]), int(sys.argv[2]), sys.argv[3]
-    place = Place.read(folder)
-    knobs.turn(place.options, role, 1 + place.boards)
-    _set_transport(place)
-    marks = Marks(role) if place.options.get("marks") else None
-    watch = WatchOfBoards(place) if role == PLANT else Watch(place)
-    _watch_plant(watch) if role == PLANT else _watch_board(watch)
+    setup = Place.read(folder)
+    knobs.turn(setup.options, role, 1 + setup.boards)
+    _set_transport(setup)
+    marks = Marks(role) if setup.options.get("marks") else None
+    timer = WatchOfBoards(setup) if role == PLANT else Watch(setup)
+    _watch_plant(timer) if role == PLANT else _watch_board(timer)
     assert module in MODULES
     sys.argv = [module, *sys.argv[4:]]
-    patch.object(os, "_exit", sys.exit).start()  # A board ends at once, but has figures to write.
+    # A board exits with os._exit, which would skip writing the figures.
+    patch.object(os, "_exit", sys.exit).start()
     try:
         runpy.run_module(module, run_name="__main__", alter_sys=True)
     finally:
         if marks is not None:
-            marks.write(place, role)
-        about_ticks = tick_figures(watch.stamps_ns) if role == PLANT else {}
-        write_figures(place, role, {"cpu_s": watch.cpu_s, **about_ticks})
+            marks.write(setup, role)
+        tick_statistics = tick_figures(timer.stamps_ns) if role == PLANT else {}
+        write_figures(setup, role, {"cpu_s": timer.cpu_s, **tick_statistics})
 
 
-def _watch_plant(watch: Watch) -> None:
+def _watch_plant(timer: Watch) -> None:
     show = Console.show
 
-    def shown(console: Console, tick: int, released_s: float | None) -> None:
+    def timed_show(console: Console, tick: int, released_s: float | None) -> None:
         show(console, tick, released_s)
-        watch.end_of_tick(tick)
+        timer.end_of_tick(tick)
 
-    patch.object(Console, "show", shown).start()
+    patch.object(Console, "show", timed_show).start()
 
 
-def _watch_board(watch: Watch) -> None:
-    ticked, edges = BoardTiming.ticked, (watch.first - 1, watch.last)
+def _watch_board(timer: Watch) -> None:
+    ticked, edges = BoardTiming.ticked, (timer.first - 1, timer.last)
 
-    def noted(timing: BoardTiming, tick: int, taken_ns: int, decided_ns: int, said_ns: int) -> bool:
+    def timed_ticked(
+        timing: BoardTiming, tick: int, taken_ns: int, decided_ns: int, sent_ns: int
+    ) -> bool:
         if tick in edges:
-            watch.end_of_tick(tick)
-        return ticked(timing, tick, taken_ns, decided_ns, said_ns)
+            timer.end_of_tick(tick)
+        return ticked(timing, tick, taken_ns, decided_ns, sent_ns)
 
-    patch.object(BoardTiming, "ticked", noted).start()
+    patch.object(BoardTiming, "ticked", timed_ticked).start()
 
 
-def _set_transport(place: Place) -> None:
-    """Change what `protocol.wire.wiring` says of the transport."""
-    options, config_of = place.options, protocol.wire.wiring._config
+def _set_transport(setup: Place) -> None:
+    """Override the transport settings of `protocol.wire.wiring`."""
+    options, original_config = setup.options, protocol.wire.wiring._config
 
-    def config(**about: Any) -> dict[str, Any]:
-        found = config_of(**about)
+    def config(**kwargs: Any) -> dict[str, Any]:
+        result = original_config(**kwargs)
         if options.get("lowlatency") is False:
-            unicast = found["transport"]["unicast"]
+            unicast = result["transport"]["unicast"]
             del unicast["lowlatency"], unicast["qos"]
-        return found
+        return result
 
     def endpoint(_transport: str, _host: str, port: int) -> str:
-        return f"unixsock-stream/{place.folder}/zenoh-{port}"
+        return f"unixsock-stream/{setup.folder}/zenoh-{port}"
 
     patch.object(protocol.wire.wiring, "_config", config).start()
     if options.get("link") == "unixsock-stream":

@@ -1,11 +1,12 @@
-"""The job that every system has to do: one plant and its boards, frames out and back, tick by tick.
+"""The reference workload: one plant and its boards exchange frames, tick by tick.
 
-In a tick the plant puts one frame to each board. A board that has it, and what its neighbours said
-in the tick before, puts one frame to each neighbour and one to the plant; when the plant has them
-all, the tick is over. That is the pattern of decmesh, with nothing computed.
+In each tick, the plant sends one frame to each board. When a board has that frame and its
+neighbours' frames from the previous tick, it sends one frame to each neighbour and one to the
+plant. The tick ends when the plant has all replies. This is the traffic of decmesh without any
+computation.
 
-Role 0 is the plant, 1 ... N are the boards. Every frame is 64 bytes and begins with its tick, and
-a frame of another tick ends the run: a system that loses or mixes frames has not done the job.
+Role 0 is the plant, and roles 1 to N are the boards. Every frame has 64 bytes and begins with its
+tick. A frame from the wrong tick aborts the run, so a system that loses or reorders frames fails.
 """
 
 import json
@@ -21,129 +22,131 @@ FRAME_BYTES = 64
 PLANT = 0
 LOOK_EVERY_S = 0.002
 PATIENCE_S = 60.0
-"""How long the roles of a job wait for each other before the first tick."""
+"""Time that the roles wait for each other before the first tick."""
 
 
 class Place(NamedTuple):
-    """Where and how long a job is done; the same for all of its roles."""
+    """The folder, ports, size and length of a job, shared by all its roles."""
 
     folder: Path
     port: int
-    """The first of `PORTS` that are free."""
+    """First of the reserved ports."""
     boards: int
     warm_up: int
     ticks: int
     options: dict[str, Any]
-    """What is to be done differently, by name; each system knows its own."""
+    """System-specific options by name."""
 
     @classmethod
     def read(cls, folder: Path) -> Self:
-        """Read what `write` has written."""
+        """Read the settings that `write` saved in `folder`."""
         port, boards, warm_up, ticks, options = json.loads((folder / "place.json").read_bytes())
         return cls(folder, port, boards, warm_up, ticks, options)
 
     def write(self) -> None:
-        """Write it down in its folder."""
+        """Save the settings in their folder."""
         (self.folder / "place.json").write_text(json.dumps(self[1:]))
 
 
 class Endpoint(Protocol):
-    """What a system gives a role: frames to and from the roles that it works with, in order."""
+    """A role's ordered connections to its partners, as provided by one system."""
 
     def put(self, receiver: int, frame: bytes) -> None:
         """Send a frame."""
 
     def get(self, sender: int) -> bytes:
-        """Wait for the next frame of a role."""
+        """Wait for the next frame from a role and return it."""
 
     def close(self) -> None:
-        """Let go, when every frame of the job has come."""
+        """Release the connections after the last frame of the job."""
 
 
 def near(role: int, boards: int) -> list[int]:
-    """The boards that a board shares a joint or a link with."""
+    """Return the roles of a board's neighbours."""
     return [other for other in (role - 1, role + 1) if 1 <= other <= boards]
 
 
 def partners(role: int, boards: int) -> list[int]:
-    """Everybody a role exchanges frames with."""
+    """Return all roles with which a role exchanges frames."""
     return list(range(1, boards + 1)) if role == PLANT else [PLANT, *near(role, boards)]
 
 
 def frame_of(tick: int) -> bytes:
-    """The frame of a tick."""
+    """Return the frame for a tick."""
     return tick.to_bytes(4, "little") + bytes(FRAME_BYTES - 4)
 
 
-def meet(place: Place, role: int) -> None:
-    """Wait until every role can hear the others."""
-    (place.folder / f"ready-{role}").touch()
+def meet(setup: Place, role: int) -> None:
+    """Wait until every role has opened its endpoint."""
+    (setup.folder / f"ready-{role}").touch()
     deadline = time.monotonic() + PATIENCE_S
-    for other in range(place.boards + 1):
-        while not (place.folder / f"ready-{other}").exists():
+    for other in range(setup.boards + 1):
+        while not (setup.folder / f"ready-{other}").exists():
             if time.monotonic() > deadline:
                 raise TimeoutError(f"role {other} did not come")
             time.sleep(LOOK_EVERY_S)
 
 
-def work(place: Place, role: int, endpoint: Endpoint) -> None:
-    """Play one role from the first tick to the last, and write down what it took."""
-    write_figures(place, role, (_plant if role == PLANT else _board)(place, role, endpoint))
+def work(setup: Place, role: int, endpoint: Endpoint) -> None:
+    """Run one role from the first tick to the last, and write its figures."""
+    write_figures(setup, role, (_plant if role == PLANT else _board)(setup, role, endpoint))
 
 
-def write_figures(place: Place, role: int, figures: dict[str, float]) -> None:
-    """Leave what a role has measured to `job_figures`."""
-    (place.folder / f"figures-{role}.json").write_text(json.dumps(figures))
+def write_figures(setup: Place, role: int, figures: dict[str, float]) -> None:
+    """Write a role's figures for `job_figures` to read."""
+    (setup.folder / f"figures-{role}.json").write_text(json.dumps(figures))
 
 
-def _plant(place: Place, role: int, endpoint: Endpoint) -> dict[str, float]:
-    boards = partners(role, place.boards)
+def _plant(setup: Place, role: int, endpoint: Endpoint) -> dict[str, float]:
+    boards = partners(role, setup.boards)
     put, get, clock = endpoint.put, endpoint.get, time.perf_counter_ns
-    stamps, cpu_s = [0] * (place.ticks + 1), 0.0
-    for tick in range(place.warm_up + place.ticks):
-        if tick == place.warm_up:
-            cpu_s = -time.process_time() - _cpu_of_helpers_s(place)
+    stamps, cpu_s = [0] * (setup.ticks + 1), 0.0
+    for tick in range(setup.warm_up + setup.ticks):
+        if tick == setup.warm_up:
+            cpu_s = -time.process_time() - _cpu_of_helpers_s(setup)
             stamps[0] = clock()
         frame = frame_of(tick)
         for board in boards:
             put(board, frame)
         for board in boards:
             _check(get(board), frame)
-        if tick >= place.warm_up:
-            stamps[tick - place.warm_up + 1] = clock()
-    cpu_s += time.process_time() + _cpu_of_helpers_s(place)
+        if tick >= setup.warm_up:
+            stamps[tick - setup.warm_up + 1] = clock()
+    cpu_s += time.process_time() + _cpu_of_helpers_s(setup)
     return {"cpu_s": cpu_s, **tick_figures(stamps)}
 
 
-def _board(place: Place, role: int, endpoint: Endpoint) -> dict[str, float]:
-    neighbours = near(role, place.boards)
+def _board(setup: Place, role: int, endpoint: Endpoint) -> dict[str, float]:
+    neighbours = near(role, setup.boards)
     put, get, cpu_s = endpoint.put, endpoint.get, 0.0
-    said = b""
-    for tick in range(place.warm_up + place.ticks):
+    previous_frame = b""
+    for tick in range(setup.warm_up + setup.ticks):
         frame = frame_of(tick)
         _check(get(PLANT), frame)
-        if tick == place.warm_up:
+        if tick == setup.warm_up:
             cpu_s = -time.process_time()
         if tick > 0:
             for other in neighbours:
-                _check(get(other), said)
+                _check(get(other), previous_frame)
         for other in neighbours:
             put(other, frame)
         put(PLANT, frame)
-        said = frame
+        previous_frame = frame
     for other in neighbours:
-        _check(get(other), said)  # So that nobody goes before everybody has heard everything.
+        _check(
+            get(other), previous_frame
+        )  # Do not exit before the neighbours' last frames have arrived.
     return {"cpu_s": cpu_s + time.process_time()}
 
 
 def _check(frame: bytes, expected: bytes) -> None:
     if frame != expected:
-        ticks = [int.from_bytes(found[:4], "little") for found in (frame, expected)]
+        ticks = [int.from_bytes(payload[:4], "little") for payload in (frame, expected)]
         raise RuntimeError(f"a frame of tick {ticks[0]} instead of {ticks[1]}, {len(frame)} bytes")
 
 
 def tick_figures(stamps_ns: list[int]) -> dict[str, float]:
-    """Rate and distribution of ticks, from the times between which they lie."""
+    """Return the tick rate and the percentiles of tick duration, from the tick boundaries."""
     durations = [(b - a) / 1e3 for a, b in pairwise(stamps_ns)]
     percentiles = statistics.quantiles(durations, n=100, method="inclusive")
     return {
@@ -153,19 +156,19 @@ def tick_figures(stamps_ns: list[int]) -> dict[str, float]:
     }
 
 
-def job_figures(place: Place) -> dict[str, float]:
-    """Put together what the roles wrote down; CPU time is that of all roles and helpers."""
+def job_figures(setup: Place) -> dict[str, float]:
+    """Combine the figures of all roles. CPU time includes all roles and helper processes."""
     plant, *boards = (
-        json.loads((place.folder / f"figures-{role}.json").read_bytes())
-        for role in range(place.boards + 1)
+        json.loads((setup.folder / f"figures-{role}.json").read_bytes())
+        for role in range(setup.boards + 1)
     )
     cpu_s = plant.pop("cpu_s") + sum(board["cpu_s"] for board in boards)
-    return {**plant, "cpu_us": 1e6 * cpu_s / place.ticks}
+    return {**plant, "cpu_us": 1e6 * cpu_s / setup.ticks}
 
 
-def _cpu_of_helpers_s(place: Place) -> float:
-    """CPU time so far of processes that the system needs besides the roles, a broker for one."""
-    path = place.folder / "helpers.json"
+def _cpu_of_helpers_s(setup: Place) -> float:
+    """Return the CPU time so far of the system's helper processes, such as a broker."""
+    path = setup.folder / "helpers.json"
     if not path.exists():
         return 0.0
     return sum(taken_by(pid).cpu_s for pid in json.loads(path.read_bytes()))

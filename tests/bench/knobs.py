@@ -1,11 +1,11 @@
-"""Knobs of a process: what can be turned without changing what it says.
+"""Process settings that affect performance without changing the frames that are sent.
 
-switch_interval_s   how long a Python thread may keep the interpreter when another wants it
-runtime             threads of Zenoh, as ZENOH_RUNTIME says it
-cores               which core each role may use: "one", "plant-apart", "as-run" (as `decmesh run`
-                    has it where there are fewer cores than roles), "in-turn" or "any"
-batch               true: SCHED_BATCH, under which who is woken does not push others aside
-realtime            true: SCHED_FIFO (needs the right to)
+switch_interval_s   how long a Python thread may hold the GIL while another waits
+runtime             Zenoh's threads, in the format of ZENOH_RUNTIME
+cores               core layout: "one", "plant-apart", "in-turn", "any", or "as-run" (the
+                    pinning of `decmesh run` when there are fewer cores than roles)
+batch               true: SCHED_BATCH, under which a woken process does not preempt others
+realtime            true: SCHED_FIFO (needs privileges)
 """
 
 import os
@@ -16,7 +16,7 @@ from decmesh.launch.machine import place
 
 
 def turn(options: dict[str, Any], role: int, roles: int) -> None:
-    """Set up this process; what it starts later takes over cores and policy."""
+    """Apply the options to this process. Its children inherit the affinity and policy."""
     if "runtime" in options:
         os.environ["ZENOH_RUNTIME"] = options["runtime"]
     if "switch_interval_s" in options:
@@ -32,12 +32,12 @@ def turn(options: dict[str, Any], role: int, roles: int) -> None:
         os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(10))
 
 
-def cores(layout: str, role: int, there: list[int]) -> set[int]:
-    """The cores of a role, 0 being the plant, out of those that there are."""
-    first, rest = there[:1], there[1:] or there
+def cores(layout: str, role: int, available: list[int]) -> set[int]:
+    """Return the cores of a role, chosen from the available ones. Role 0 is the plant."""
+    first, rest = available[:1], available[1:] or available
     if layout == "one":
         return set(first)
     if layout == "in-turn":
-        return {there[role % len(there)]}
+        return {available[role % len(available)]}
     assert layout == "plant-apart", layout
     return set(first if role == 0 else rest)

@@ -32,7 +32,7 @@ AGE = "frame_age_ms_p99"
 
 
 def group(_settings: Settings | None = None, duration_s: float = DURATION_S) -> Group:
-    """Each kind of loss at each rate."""
+    """Return the group with each kind of loss at each rate."""
     return Group(
         "loss",
         "real against modelled loss, frame age",
@@ -66,20 +66,20 @@ def run(kind: str, percent: int, duration_s: float) -> Figures:
         "realtime.rate_hz": 100,
         "link.0.loss": percent / 100 if kind == MODELLED else 0,
     }
-    words = [f"--set={key}={value}" for key, value in settings.items()]
-    words += [] if kind == MODELLED else [f"--cable-loss=boards={percent}%"]
+    argv = [f"--set={key}={value}" for key, value in settings.items()]
+    argv += [] if kind == MODELLED else [f"--cable-loss=boards={percent}%"]
     with TemporaryDirectory(prefix="decmesh-bench-") as folder:
         command = ["run", "lossy", "--realtime", "--namespaces", "--json", "--out", f"{folder}/run"]
-        done = subprocess.run(
-            [sys.executable, "-m", "decmesh", *command, *words],
+        process = subprocess.run(
+            [sys.executable, "-m", "decmesh", *command, *argv],
             capture_output=True,
             text=True,
             check=False,
             timeout=duration_s + 120.0,
         )
-    if not done.stdout:
-        raise ChildFailedError(done.stderr.strip().splitlines()[-1])
-    return figures(json.loads(done.stdout))
+    if not process.stdout:
+        raise ChildFailedError(process.stderr.strip().splitlines()[-1])
+    return figures(json.loads(process.stdout))
 
 
 def figures(summary: dict[str, Any]) -> Figures:
@@ -94,22 +94,22 @@ def figures(summary: dict[str, Any]) -> Figures:
     }
 
 
-def picture(found: dict[str, Figures], path: Path) -> None:
+def picture(results: dict[str, Figures], path: Path) -> None:
     """Draw frame age and failed elections, the latter with 95 % Wilson intervals."""
     figure = Figure(figsize=(9.0, 3.6), layout="constrained")
     ages, failures = figure.subplots(1, 2)
     for order, (kind, colour) in enumerate(COLOURS.items()):
-        runs = [found[name(kind, percent)] for percent in PERCENTS]
-        places = [i + 0.27 * (order - 1) for i in range(len(runs))]
-        bars = ages.bar(places, [one[AGE] for one in runs], 0.25, color=colour, label=kind)
+        runs = [results[name(kind, percent)] for percent in PERCENTS]
+        positions = [i + 0.27 * (order - 1) for i in range(len(runs))]
+        bars = ages.bar(positions, [result[AGE] for result in runs], 0.25, color=colour, label=kind)
         ages.bar_label(bars, fmt="%.0f")
-        for place, one in zip(places, runs, strict=True):
-            test = binomtest(int(one["failed_elections"]), int(one["elections"]))
+        for position, result in zip(positions, runs, strict=True):
+            test = binomtest(int(result["failed_elections"]), int(result["elections"]))
             low, high = test.proportion_ci(method="wilson")
-            failures.plot([place] * 2, [100 * low, 100 * high], color=colour)
-            failures.plot(place, 100 * test.statistic, "o", color=colour)
+            failures.plot([position] * 2, [100 * low, 100 * high], color=colour)
+            failures.plot(position, 100 * test.statistic, "o", color=colour)
     ages.set(yscale="log", ylabel="Neighbour frame age, p99 (ms)")
-    ages.set_ylim(1.0, 3.0 * max(one[AGE] for one in found.values()))
+    ages.set_ylim(1.0, 3.0 * max(result[AGE] for result in results.values()))
     failures.set_ylabel("Failed elections (%), 95 % interval")
     for axes in (ages, failures):
         axes.set_xticks(range(len(PERCENTS)), [f"{percent} %" for percent in PERCENTS])
@@ -119,15 +119,15 @@ def picture(found: dict[str, Figures], path: Path) -> None:
     figure.savefig(path, dpi=110)
 
 
-def comparison(found: dict[str, Figures], percent: int, kind: str) -> str:
+def comparison(results: dict[str, Figures], percent: int, kind: str) -> str:
     """Compare one run with modelled loss: age ratio, and Fisher's exact test of the elections."""
-    pair = found[name(kind, percent)], found[name(MODELLED, percent)]
-    counts = [(one["failed_elections"], one["elections"] - one["failed_elections"]) for one in pair]
-    one = pair[0]
+    pair = results[name(kind, percent)], results[name(MODELLED, percent)]
+    counts = [(row["failed_elections"], row["elections"] - row["failed_elections"]) for row in pair]
+    row = pair[0]
     return (
-        f"{name(kind, percent):24} p99 {one[AGE]:7.1f} ms ({one[AGE] / pair[1][AGE]:5.2f} times),"
-        f" {one['failed_elections']:.0f} of {one['elections']:.0f} elections failed"
-        f" (p = {fisher_exact(counts).pvalue:.2f}), {one['missed_share']:.1%} of deadlines missed"
+        f"{name(kind, percent):24} p99 {row[AGE]:7.1f} ms ({row[AGE] / pair[1][AGE]:5.2f} times),"
+        f" {row['failed_elections']:.0f} of {row['elections']:.0f} elections failed"
+        f" (p = {fisher_exact(counts).pvalue:.2f}), {row['missed_share']:.1%} of deadlines missed"
     )
 
 
@@ -142,12 +142,12 @@ def main() -> int:
     if len(result.entries) < len(measured.contenders):
         print("not every run succeeded; no figure was drawn", file=sys.stderr)
         return 1
-    found = {key: entry.repeats[0] for key, entry in result.entries.items()}
+    results = {key: entry.repeats[0] for key, entry in result.entries.items()}
     for percent in PERCENTS:
         for kind in COLOURS:
-            print(comparison(found, percent, kind))
+            print(comparison(results, percent, kind))
     print(f"load {result.load[0]:.1f} to {result.load[1]:.1f} on {os.cpu_count()} cores")
-    picture(found, arguments.figure)
+    picture(results, arguments.figure)
     return 0
 
 

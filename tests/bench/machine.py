@@ -1,4 +1,4 @@
-"""On what and with what was measured: without it a number means nothing."""
+"""The machine and software versions that are recorded with every benchmark result."""
 
 import os
 import platform
@@ -17,7 +17,7 @@ LIBRARIES = (
 
 
 def machine() -> dict[str, Any]:
-    """Processor, system, versions and time."""
+    """Return the processor, operating system, versions and current time."""
     return {
         "when": time.strftime("%Y-%m-%dT%H:%M:%S%z"),
         "commit": _commit(),
@@ -26,12 +26,12 @@ def machine() -> dict[str, Any]:
         "system": f"{platform.system()} {platform.release()}",
         "python": platform.python_version(),
         "boards": "in C" if THERE else "in Python",
-        "versions": {name: found for name in LIBRARIES if (found := _version(name))},
+        "versions": {name: installed for name in LIBRARIES if (installed := _version(name))},
     }
 
 
 def processor() -> str:
-    """Name of the processor (Linux), or what Python knows of it."""
+    """Return the processor's name from /proc/cpuinfo, or else from `platform`."""
     info = Path("/proc/cpuinfo")
     if info.exists():
         for line in info.read_text().splitlines():
@@ -48,9 +48,9 @@ def _version(name: str) -> str | None:
 
 
 def _commit() -> str:
-    """The commit that was measured, with a `+` when files have been changed since."""
+    """Return the current commit, with a `+` if there are uncommitted changes."""
     command = ["git", "describe", "--always", "--dirty=+"]
-    found = subprocess.run(
+    result = subprocess.run(
         command, cwd=Path(__file__).parent, capture_output=True, text=True, check=False
     )
-    return found.stdout.strip()
+    return result.stdout.strip()

@@ -1,9 +1,9 @@
-"""Where the time of a tick goes: along the board that answers last, from one tick to the next.
+"""The critical path of a tick, which runs through the board that replies last.
 
-Plant and boards note when they are where; the clock is one for all processes of a machine. A tick
-is over when the last answer is in, so what counts is the path of that one board: the plant puts its
-observation, which is on its way, waits for the neighbours' frames, is thought about, is answered,
-and the answer is on its way back.
+Plant and boards timestamp their steps with a clock that all processes of a machine share. A tick
+ends when the last reply arrives, so only that board's path matters: the plant sends its
+observation, the board receives it, waits for its neighbours' frames, computes and replies, and the
+plant receives the reply.
 """
 
 import json
@@ -24,72 +24,87 @@ from tests.bench.registry import Figures
 
 STEPS = ("open_us", "there_us", "neighbours_us", "think_us", "say_us", "back_us", "close_us")
 Mark = tuple[int, int]
-"""When, in ns, and about which board."""
+"""A timestamp in ns, and the board that it refers to."""
 
 
 class Marks:
-    """Moments of one process, by name, in the order in which they came."""
+    """The timestamps of one process, by step name and in chronological order."""
 
     def __init__(self, role: int) -> None:
         self.found: dict[str, list[Mark]] = {}
         if role == PLANT:
             self._watch(Plant, "begin", before="opens")
             self._watch(
-                plant_server.process.network.PlantNetwork, "observe", after="put", which=True
+                plant_server.process.network.PlantNetwork, "observe", after="put", per_board=True
             )
-            self._watch(Lockstep, "answer", before="came", which=True)
+            self._watch(Lockstep, "answer", before="came", per_board=True)
             self._watch(Lockstep, "close", after="closed")
         else:
-            for kind in (Board, BoardInC):  # A process has one of them.
+            for kind in (Board, BoardInC):  # A process uses only one of these classes.
                 self._watch(kind, "observe", before="seen")
                 self._watch(kind, "play", before="begun", after="thought")
             self._watch(module_agent.process.network.BoardNetwork, "say", after="said")
 
-    def write(self, place: Place, role: int) -> None:
-        """Leave them to `path_of_a_tick`."""
-        (place.folder / f"marks-{role}.json").write_text(json.dumps(self.found))
+    def write(self, setup: Place, role: int) -> None:
+        """Write the timestamps for `path_of_a_tick` to read."""
+        (setup.folder / f"marks-{role}.json").write_text(json.dumps(self.found))
 
     def _watch(
-        self, owner: Any, name: str, *, before: str = "", after: str = "", which: bool = False
+        self, owner: Any, name: str, *, before: str = "", after: str = "", per_board: bool = False
     ) -> None:
-        """Note when a method is called, and when it is done."""
+        """Patch a method so that it records a timestamp on entry and on return."""
         function, clock = getattr(owner, name), time.perf_counter_ns
         begun, done = self.found.setdefault(before, []), self.found.setdefault(after, [])
 
-        def watched(itself: Any, *arguments: Any) -> Any:
-            board = arguments[0] if which else 0
+        def timed(instance: Any, *arguments: Any) -> Any:
+            board = arguments[0] if per_board else 0
             begun.append((clock(), board))
             try:
-                return function(itself, *arguments)
+                return function(instance, *arguments)
             finally:
                 done.append((clock(), board))
 
-        patch.object(owner, name, watched).start()
+        patch.object(owner, name, timed).start()
 
 
-def path_of_a_tick(place: Place) -> Figures:
-    """Mean time of each step of the path, over the ticks that count."""
+def path_of_a_tick(setup: Place) -> Figures:
+    """Return the mean duration of each step of the critical path over the timed ticks."""
     plant, *boards = (
-        json.loads((place.folder / f"marks-{role}.json").read_bytes())
-        for role in range(place.boards + 1)
+        json.loads((setup.folder / f"marks-{role}.json").read_bytes())
+        for role in range(setup.boards + 1)
     )
-    return path(plant, boards, place.ticks)
+    return path(plant, boards, setup.ticks)
 
 
 def path(plant: dict[str, list[Mark]], boards: list[dict[str, list[Mark]]], ticks: int) -> Figures:
-    """The same, from the marks: the last `ticks` of them, one a tick, at the plant one a board."""
+    """Compute the mean step durations from the marks of the last `ticks` ticks.
+
+    Each step has one mark per tick, except that the plant sends and receives once per board.
+    """
     steps: dict[str, list[float]] = {name: [] for name in STEPS}
     count = len(boards)
-    for back in range(1, ticks + 1):  # From the end, where every run ends alike.
+    # Count from the end, where the marks of all processes are aligned.
+    for back in range(1, ticks + 1):
         opens, closed = plant["opens"][-back][0], plant["closed"][-back][0]
-        came, last = max(_of_tick(plant["came"], back, count))
+        arrived_ns, last = max(_of_tick(plant["came"], back, count))
         put = next(at for at, board in _of_tick(plant["put"], back, count) if board == last)
-        own = {name: marks[-back][0] for name, marks in boards[last].items() if name}
-        said = min(own["said"], came)  # What was put may be there before putting it is done.
-        at = [opens, put, own["seen"], own["begun"], own["thought"], said, came, closed]
-        for name, (start, end) in zip(STEPS, pairwise(at), strict=True):
+        board_ns = {name: marks[-back][0] for name, marks in boards[last].items() if name}
+        sent_ns = min(
+            board_ns["said"], arrived_ns
+        )  # The frame may arrive before the send call returns.
+        times_ns = [
+            opens,
+            put,
+            board_ns["seen"],
+            board_ns["begun"],
+            board_ns["thought"],
+            sent_ns,
+            arrived_ns,
+            closed,
+        ]
+        for name, (start, end) in zip(STEPS, pairwise(times_ns), strict=True):
             steps[name].append((end - start) / 1e3)
-    means = {name: statistics.fmean(taken) for name, taken in steps.items()}
+    means = {name: statistics.fmean(durations) for name, durations in steps.items()}
     return {"tick_us": sum(means.values()), **means}
 
 

@@ -1,4 +1,4 @@
-"""The path of a tick as a group of the bench (`tests.bench.marks`)."""
+"""The benchmark group for the critical path of a tick (`tests.bench.marks`)."""
 
 from functools import partial
 
@@ -8,7 +8,9 @@ from tests.bench.registry import Contender, Group, Settings
 
 
 def group(settings: Settings) -> Group:
-    """Scenario `paper` in processes, recording off."""
-    play = partial(lockstep, settings, recorded=False, options={"marks": True}, read=path_of_a_tick)
+    """Return the group that runs `paper` as separate processes without recording."""
+    measure = partial(
+        lockstep, settings, recorded=False, options={"marks": True}, read=path_of_a_tick
+    )
     title = "the path of a tick along the board that answers last, mean µs"
-    return Group("path", title, [Contender("decmesh in processes", play)])
+    return Group("path", title, [Contender("decmesh in processes", measure)])

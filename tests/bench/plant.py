@@ -1,8 +1,8 @@
-"""The plant alone beside other engines: the same body of three links, 1 ms a tick, and feedback.
+"""The plant's dynamics against other engines, on one three-segment body with feedback every 1 ms.
 
-The torques of each tick are computed in Python from the joint angles and rates at its start, as
-boards would, so an engine has to show its state and take torques a thousand times a second. How far
-its state is off after 1 s, from the same steps cut in fifty, says what the speed has cost.
+As with boards, the torques of each tick are computed in Python from the joint angles and rates at
+its start. An engine must therefore export its state and accept torques 1,000 times per simulated
+second. Accuracy is the error after 1 s against an integration with 50 substeps per tick.
 """
 
 import time
@@ -28,17 +28,17 @@ KD_NM_S_RAD = (120.0, 40.0, 20.0)
 
 
 class Engine(Protocol):
-    """A body of three links in the hands of some engine."""
+    """A three-segment body simulated by some engine."""
 
     def state(self) -> tuple[Sequence[float], Sequence[float]]:
-        """Joint angles and rates."""
+        """Return the joint angles and rates."""
 
     def step(self, torques_nm: Sequence[float]) -> None:
-        """One tick under constant torques."""
+        """Advance by one tick with constant torques."""
 
 
 class Ours:
-    """`plant_server.body.body`."""
+    """The built-in engine, `plant_server.body.body`."""
 
     def __init__(self, config: PlantConfig, substeps: int = 1) -> None:
         self._body = Body(
@@ -50,12 +50,12 @@ class Ours:
         self.step = self._body.step
 
     def state(self) -> tuple[Sequence[float], Sequence[float]]:
-        """Joint angles and rates."""
+        """Return the joint angles and rates."""
         return self._body.angles_rad, self._body.rates_rad_s
 
 
 def feedback(engine: Engine, ticks: int) -> None:
-    """Hold the body upright by a spring and a damper in each joint."""
+    """Hold the body upright with a PD controller in each joint."""
     state, step = engine.state, engine.step
     for _ in range(ticks):
         angles, rates = state()
@@ -68,20 +68,20 @@ def feedback(engine: Engine, ticks: int) -> None:
 
 
 def config() -> PlantConfig:
-    """The paper's body."""
+    """Return the configuration of the paper's body."""
     return plant_config(load("paper"))
 
 
 @cache
 def truth() -> tuple[float, ...]:
-    """The joint angles after 1 s."""
+    """Return the reference joint angles after 1 s."""
     engine = Ours(config(), SUBSTEPS_OF_TRUTH)
     feedback(engine, TICKS_COMPARED)
     return tuple(engine.state()[0])
 
 
 def drive(make: Callable[[PlantConfig], Engine], ticks: int) -> Figures:
-    """How long a tick takes, and how far the state is off after 1 s."""
+    """Measure an engine's CPU time per tick and its angle error after 1 s."""
     engine = make(config())
     feedback(engine, TICKS_COMPARED)
     error = max(abs(a - b) for a, b in zip(engine.state()[0], truth(), strict=True))
@@ -93,7 +93,10 @@ def drive(make: Callable[[PlantConfig], Engine], ticks: int) -> Figures:
 def engine_of(
     name: str, needs: str | None = None, distribution: str = ""
 ) -> Callable[[PlantConfig], Engine]:
-    """Find an engine in `tests.bench.engines`, if its library is here."""
+    """Return a factory for an engine in `tests.bench.engines`.
+
+    The factory raises `UnavailableError` if the library `needs` is not installed.
+    """
 
     def make(config: PlantConfig) -> Engine:
         if needs is not None and find_spec(needs) is None:
@@ -107,8 +110,8 @@ def engine_of(
 
 
 def group(settings: Settings) -> Group:
-    """One tick of the body, feedback included."""
-    makes: dict[str, Callable[[PlantConfig], Engine]] = {
+    """Return the group that measures one tick of the body, including feedback."""
+    factories: dict[str, Callable[[PlantConfig], Engine]] = {
         OURS: Ours,
         MUJOCO_RK4: engine_of("mujoco_rk4", "mujoco"),
         MUJOCO_EULER: engine_of("mujoco_euler", "mujoco"),
@@ -119,6 +122,10 @@ def group(settings: Settings) -> Group:
     return Group(
         "plant",
         "the body alone, feedback from Python in every tick, CPU µs per tick",
-        [Contender(name, partial(drive, make, settings.ticks)) for name, make in makes.items()],
-        [Ratio(f"decmesh, of {name}", OURS, name, "us_per_tick") for name in makes if name != OURS],
+        [Contender(name, partial(drive, make, settings.ticks)) for name, make in factories.items()],
+        [
+            Ratio(f"decmesh, of {name}", OURS, name, "us_per_tick")
+            for name in factories
+            if name != OURS
+        ],
     )

@@ -1,4 +1,4 @@
-"""The picture of a run of the bench: what was measured of systems, growth and engines."""
+"""The figure of a benchmark run, with panels for systems, scaling and engines."""
 
 from pathlib import Path
 
@@ -34,15 +34,15 @@ def picture(results: Results, path: Path) -> None:
 
 
 def _numbered(panel: Axes) -> None:
-    """Make the scale logarithmic, with plain numbers that have room."""
+    """Give a panel a logarithmic x axis with plain, well-spaced labels."""
     panel.set_xscale("log")
     panel.xaxis.set_major_locator(LogLocator(subs=(1.0, 2.0, 5.0)))
     panel.xaxis.set_minor_locator(NullLocator())
-    panel.xaxis.set_major_formatter(FuncFormatter(lambda value, _place: f"{value:g}"))
+    panel.xaxis.set_major_formatter(FuncFormatter(lambda value, _position: f"{value:g}"))
 
 
 def _systems(panel: Axes, groups: list[GroupResult]) -> None:
-    """A dot at the median tick and a line to the one in a hundred."""
+    """Plot each system's tick duration as a dot at p50 and a line to p99."""
     (group,) = groups
     entries = sorted(group.entries.items(), key=lambda item: -item[1].spread("p50_us").median)
     for row, (name, entry) in enumerate(entries):
@@ -56,15 +56,15 @@ def _systems(panel: Axes, groups: list[GroupResult]) -> None:
 
 
 def _growth(panel: Axes, groups: list[GroupResult]) -> None:
-    """Cost of one board over how many there are."""
+    """Plot the cost per board against the number of boards."""
     for group, style in zip(groups, ("o-", "s--"), strict=False):
         boards = [int(name.split()[0]) for name in group.entries]
         costs = [entry.spread("us_per_board") for entry in group.entries.values()]
-        middle = [cost.median for cost in costs]
-        bars = [[m - c.low for m, c in zip(middle, costs, strict=True)]]
-        bars.append([c.high - m for m, c in zip(middle, costs, strict=True)])
-        where = "in one process" if "twin" in group.title else "a process each"
-        panel.errorbar(boards, middle, yerr=bars, fmt=style, label=where, capsize=3)
+        medians = [cost.median for cost in costs]
+        bars = [[m - c.low for m, c in zip(medians, costs, strict=True)]]
+        bars.append([c.high - m for m, c in zip(medians, costs, strict=True)])
+        label = "in one process" if "twin" in group.title else "a process each"
+        panel.errorbar(boards, medians, yerr=bars, fmt=style, label=label, capsize=3)
     panel.set_xscale("log")
     panel.set_ylim(bottom=0.0)
     panel.set_xlabel("boards")
@@ -73,7 +73,7 @@ def _growth(panel: Axes, groups: list[GroupResult]) -> None:
 
 
 def _engines(panel: Axes, groups: list[GroupResult]) -> None:
-    """The cost of a tick of the body."""
+    """Plot each engine's cost per tick."""
     (group,) = groups
     entries = sorted(group.entries.items(), key=lambda item: -item[1].spread("us_per_tick").median)
     costs = [entry.spread("us_per_tick").median for _, entry in entries]

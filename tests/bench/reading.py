@@ -1,6 +1,6 @@
-"""What comes after a run: the time from its last tick to the end of the command, and of a report.
+"""Post-processing time: from a run's last tick to the command's exit, and for a report.
 
-Both are told per second of the body. Commands are started as a user does: what they import counts.
+Both are given per simulated second. Commands run as subprocesses, so import time is included.
 """
 
 import subprocess
@@ -23,29 +23,30 @@ TICKS_PER_S = 1000
 
 
 class FinishedRun(NamedTuple):
-    """A run that is over."""
+    """The folder and end times of a finished run."""
 
     folder: Path
     last_tick_ns: int
     """Monotonic time of the end of its last tick."""
     ended_ns: int
-    """When the command had ended."""
+    """Monotonic time at which the command exited."""
 
 
 def group(settings: Settings) -> Group:
-    """Recordings of processes and of the twin."""
-    seconds = 2 * settings.ticks / TICKS_PER_S  # Of all groups 10 s, as long as the scenario is.
+    """Return the group that measures multi-process and in-process recordings."""
+    # 10 s with the full settings, which is the scenario's own duration.
+    seconds = 2 * settings.ticks / TICKS_PER_S
 
-    def contender(what: str, measure: Callable[[FinishedRun], float], *, twin: bool) -> Contender:
-        where = "in the twin" if twin else "in processes"
-        return Contender(f"{what} {where}", partial(_measured, measure, seconds, twin=twin))
+    def contender(label: str, measure: Callable[[FinishedRun], float], *, twin: bool) -> Contender:
+        mode = "in the twin" if twin else "in processes"
+        return Contender(f"{label} {mode}", partial(_measured, measure, seconds, twin=twin))
 
     return Group(
         "reading",
         "after a run: seconds of the wall per second of the body",
         [
-            contender(what, measure, twin=twin)
-            for what, measure in (
+            contender(label, measure, twin=twin)
+            for label, measure in (
                 ("report of a run", _report_s),
                 ("run.mcap of a run", _mcap_s),
                 ("tail of a run", _tail_s),
@@ -62,11 +63,11 @@ def _measured(measure: Callable[[FinishedRun], float], seconds: float, *, twin: 
 
 def _run(folder: Path, seconds: float, *, twin: bool) -> FinishedRun:
     out, stamp = folder / "run", folder / "last_tick"
-    words = ["run", SCENARIO, "--set", f"run.duration_s={seconds}", "--out", str(out), "--json"]
-    command = [sys.executable, "-m", "tests.bench.reading", str(stamp), *words]
+    argv = ["run", SCENARIO, "--set", f"run.duration_s={seconds}", "--out", str(out), "--json"]
+    command = [sys.executable, "-m", "tests.bench.reading", str(stamp), *argv]
     subprocess.run([*command, *["--twin"] * twin], check=True, stdout=subprocess.DEVNULL)
     ended_ns = time.monotonic_ns()
-    # A plant tells when it closed each tick; the twin has no times, so its end counts.
+    # A plant records when it closed each tick. An in-process run does not, so use its exit.
     last_ns = int(stamp.read_text()) if twin else int(read_recording(out).closed_ns[-1])
     return FinishedRun(out, last_ns, ended_ns)
 
@@ -79,7 +80,7 @@ def _report_s(run: FinishedRun) -> float:
 
 
 def _mcap_s(run: FinishedRun) -> float:
-    """Until the file was whole, and was given its name."""
+    """Return the time from the last tick until the finished MCAP file was renamed."""
     age_ns = time.time_ns() - (run.folder / MCAP).stat().st_ctime_ns
     return (time.monotonic_ns() - age_ns - run.last_tick_ns) / 1e9
 
@@ -89,15 +90,15 @@ def _tail_s(run: FinishedRun) -> float:
 
 
 def _watched(stamp: Path) -> None:
-    """Run the command line, and leave when the process of its run had ended."""
+    """Run the command line, and write to `stamp` the time at which the run's process exited."""
     wait = Processes.wait
 
-    def waited(self: Processes) -> int:
+    def timed_wait(self: Processes) -> int:
         code = wait(self)
         stamp.write_text(str(time.monotonic_ns()))
         return code
 
-    setattr(Processes, "wait", waited)  # noqa: B010 - so it is for the types as well
+    setattr(Processes, "wait", timed_wait)  # noqa: B010 - mypy rejects assigning to a method
     main()
 
 

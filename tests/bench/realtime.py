@@ -1,6 +1,6 @@
-"""Real time: how often a deadline is missed, how old data is, and how long agreement takes.
+"""Realtime benchmarks: deadline misses, data age and time to a decision.
 
-Everything comes from the key `realtime` of a run's `summary.json`, which has much more.
+All figures come from the key `realtime` in a run's `summary.json`.
 """
 
 import json
@@ -24,7 +24,7 @@ HOG = [sys.executable, "-c", "while True: pass"]
 
 
 def group(_settings: Settings) -> Group:
-    """Three rates, with the cores for itself and with a process on each core that never rests."""
+    """Return the group with three rates, each idle and with a busy process on every core."""
     return Group(
         "realtime",
         "real time, share of deadlines missed",
@@ -40,36 +40,38 @@ def group(_settings: Settings) -> Group:
 
 
 def run(hertz: int, *, hogs: bool) -> Figures:
-    """One run in wall time; the numbers of its summary."""
+    """Measure one realtime run and return the figures from its summary."""
     with TemporaryDirectory(prefix="decmesh-bench-") as name, ExitStack() as stack:
         if hogs:
             children = stack.enter_context(Children(Path(name)))
             for core in os.sched_getaffinity(0):
                 children.start(f"hog-{core}", HOG)
-        about = played(hertz, Path(name) / "run", f"run.duration_s={DURATION_S:g}")["realtime"]
-        return figures(about)
+        realtime = played(hertz, Path(name) / "run", f"run.duration_s={DURATION_S:g}")["realtime"]
+        return figures(realtime)
 
 
 def played(hertz: int, out: Path, *settings: str) -> dict[str, Any]:
-    """Run the paper's movement by the wall clock; its summary. Raises `ChildFailedError`."""
-    words = ["run", "paper", "--realtime", "--out", str(out)]
+    """Run `paper` in realtime and return its summary. Raises `ChildFailedError`."""
+    argv = ["run", "paper", "--realtime", "--out", str(out)]
     for setting in (f"realtime.rate_hz={hertz}", *settings):
-        words += ["--set", setting]
-    done = subprocess.run(
-        [sys.executable, "-m", "decmesh", *words], capture_output=True, text=True, check=False
+        argv += ["--set", setting]
+    process = subprocess.run(
+        [sys.executable, "-m", "decmesh", *argv], capture_output=True, text=True, check=False
     )
     if not (out / "summary.json").exists():
-        raise ChildFailedError(done.stderr.strip().splitlines()[-1])
+        raise ChildFailedError(process.stderr.strip().splitlines()[-1])
     summary: dict[str, Any] = json.loads((out / "summary.json").read_bytes())
     return summary
 
 
-def worst(about: dict[str, Any], name: str, key: str) -> float:
-    """What the board says that is worst off; one that has nothing to say counts as 0."""
-    return max(float(board[name][key] or 0.0) for board in about["boards"].values())
+def worst(realtime: dict[str, Any], name: str, key: str) -> float:
+    """Return the largest value of a statistic among the boards. A missing value counts as 0."""
+    return max(float(board[name][key] or 0.0) for board in realtime["boards"].values())
 
 
-def figures(about: dict[str, Any]) -> Figures:
-    """What a summary says of a run in realtime; times are those of the board that is worst off."""
-    times = {f"{name}_{key}": worst(about, name, key) for name in TIMES for key in ("p50", "p99")}
-    return {MAIN: float(about[MAIN]), **times}
+def figures(realtime: dict[str, Any]) -> Figures:
+    """Return the figures of a realtime summary. Times are those of the worst board."""
+    times = {
+        f"{name}_{key}": worst(realtime, name, key) for name in TIMES for key in ("p50", "p99")
+    }
+    return {MAIN: float(realtime[MAIN]), **times}

@@ -1,8 +1,8 @@
-"""`python -m tests.bench.realtime_table`: the table of README's section on realtime.
+"""`python -m tests.bench.realtime_table`: a Markdown table of realtime statistics.
 
-The paper's movement at three rates, several runs each, all rates in turn. A cell is the median over
-the runs of what the board says that is worst off; the share of deadlines missed is that of all
-boards together, with its least and largest.
+It runs `paper` several times at each of three rates, interleaved. A time is the median, over the
+runs, of the worst board's value. The share of missed deadlines covers all boards, and is given with
+its range.
 """
 
 import argparse
@@ -25,45 +25,49 @@ Summary = dict[str, Any]
 
 
 def row(hertz: int, runs: list[Summary]) -> str:
-    """The table's row of a rate."""
+    """Return the table row for a rate."""
 
-    def usual(name: str, key: str) -> float:
+    def median_worst(name: str, key: str) -> float:
         return median(worst(run["realtime"], name, key) for run in runs)
 
-    def both(name: str) -> str:
-        return f"{usual(name, 'p50'):.1f} / {usual(name, 'p99'):.1f} ms"
+    def percentiles(name: str) -> str:
+        return f"{median_worst(name, 'p50'):.1f} / {median_worst(name, 'p99'):.1f} ms"
 
-    def over(of: Callable[[Summary], float]) -> list[float]:
-        return sorted(map(of, runs))
+    def sorted_values(value: Callable[[Summary], float]) -> list[float]:
+        return sorted(map(value, runs))
 
-    missed = over(lambda run: 100.0 * run["realtime"]["missed_share"])
-    one = over(lambda run: 100.0 * run["consensus"]["enabled_1"] / run["consensus"]["epochs"])
-    overshoot = over(lambda run: run["indices"]["TS"]["overshoot_deg"])
+    missed = sorted_values(lambda run: 100.0 * run["realtime"]["missed_share"])
+    one_winner = sorted_values(
+        lambda run: 100.0 * run["consensus"]["enabled_1"] / run["consensus"]["epochs"]
+    )
+    overshoot = sorted_values(lambda run: run["indices"]["TS"]["overshoot_deg"])
     cells = [
         f"{hertz} Hz",
         f"{median(missed):.2f} % ({missed[0]:.2f} to {missed[-1]:.2f})",
-        f"{usual('period_ms', 'p99'):.1f} ms",
-        both("observation_age_ms"),
-        both("torque_age_ms"),
-        both("decision_ms"),
-        f"{median(one):.0f} % of epochs",
+        f"{median_worst('period_ms', 'p99'):.1f} ms",
+        percentiles("observation_age_ms"),
+        percentiles("torque_age_ms"),
+        percentiles("decision_ms"),
+        f"{median(one_winner):.0f} % of epochs",
         f"{median(overshoot):.2f}°",
     ]
     return f"| {' | '.join(cells)} |"
 
 
 def table(repeats: int) -> Iterator[str]:
-    """Measure, and write it down."""
+    """Run the measurements and yield the lines of the table."""
     runs: dict[int, list[Summary]] = {hertz: [] for hertz in RATES_HZ}
     with TemporaryDirectory(prefix="decmesh-realtime-") as name:
         for repeat in range(repeats):
-            for hertz, found in runs.items():
+            for hertz, summaries in runs.items():
                 summary = played(hertz, Path(name) / f"{hertz}-{repeat}")
-                assert summary["ending"] == COMPLETE, "a body that has fallen tells of other things"
-                found.append(summary)
+                assert summary["ending"] == COMPLETE, (
+                    "the body fell; its figures are not comparable"
+                )
+                summaries.append(summary)
     yield HEADER
-    for hertz, found in runs.items():
-        yield row(hertz, found)
+    for hertz, summaries in runs.items():
+        yield row(hertz, summaries)
 
 
 def main() -> None:

@@ -1,8 +1,8 @@
-"""What is measured: groups of contenders, each run in turn, A B A B, in every repeat.
+"""Benchmark definitions: groups of contenders that run interleaved (A B A B) in every repeat.
 
-A contender is measured once per repeat and gives figures by name; the first is its main one. A
-figure's name ends in its unit. What two contenders of a group are to each other is a ratio of
-figures of the same repeat, so that both have seen the same machine.
+A contender is measured once per repeat and returns figures by name, the main one first. A figure's
+name ends in its unit. Two contenders are compared by the ratio of their figures from the same
+repeat, so that both ran under the same load.
 """
 
 from collections.abc import Callable, Sequence
@@ -12,14 +12,14 @@ Figures = dict[str, float]
 
 
 class Settings(NamedTuple):
-    """How thorough a measurement is."""
+    """The length and number of repeats of a measurement."""
 
     repeats: int
     warm_up: int
-    """Ticks before the first that counts."""
+    """Ticks before the first timed tick."""
     ticks: int
     boards_max: int
-    """How far growth is followed in the twin."""
+    """Largest number of boards in the in-process scaling benchmark."""
     baseline: str | None = None
     """Another checkout, whose commands run interleaved with this one's."""
     durations_s: Sequence[int] = (10, 100, 600)
@@ -31,14 +31,14 @@ QUICK = Settings(repeats=3, warm_up=200, ticks=1000, boards_max=100)
 
 
 class Contender(NamedTuple):
-    """Something that can be measured; `measure` may raise `children.UnavailableError`."""
+    """A named measurement. `measure` may raise `children.UnavailableError`."""
 
     name: str
     measure: Callable[[], Figures]
 
 
 class Ratio(NamedTuple):
-    """One contender's figure over another's; decmesh is above wherever it is one of them."""
+    """One contender's figure divided by another's. decmesh, if involved, is the numerator."""
 
     name: str
     above: str
@@ -47,7 +47,7 @@ class Ratio(NamedTuple):
 
 
 class Group(NamedTuple):
-    """What is measured in turn and shown together."""
+    """Contenders that are measured interleaved and shown together."""
 
     name: str
     title: str
@@ -56,7 +56,7 @@ class Group(NamedTuple):
 
 
 class Kind(NamedTuple):
-    """How a figure is shown and compared."""
+    """The label and precision of a figure, and which direction is better."""
 
     label: str
     decimals: int
@@ -72,12 +72,12 @@ KINDS = {
     "us_per_tick": Kind("per tick, µs", 1),
     "error_rad": Kind("off after 1 s, rad", 9),
     "seconds": Kind("s", 3),
-    "notice_s": Kind("killed until the plant says so, s", 4),
+    "notice_s": Kind("kill to detection by the plant, s", 4),
     "tick_us": Kind("whole tick, µs", 1),
     "open_us": Kind("plant opens the tick, puts observations up to this board's, µs", 1),
     "there_us": Kind("observation on its way, waking the board, µs", 1),
     "neighbours_us": Kind("board waits for its neighbours' frames, µs", 1),
-    "think_us": Kind("board thinks, µs", 1),
+    "think_us": Kind("board computes, µs", 1),
     "say_us": Kind("board puts its link frames and its torque, µs", 1),
     "back_us": Kind("torque on its way, waking the plant, other answers read before it, µs", 1),
     "close_us": Kind("plant reads the answer, integrates, closes, µs", 1),
@@ -104,5 +104,5 @@ KINDS = {
 
 
 def kind_of(figure: str) -> Kind:
-    """How a figure is shown; one that nobody has described is shown by its name."""
+    """Return a figure's `Kind`. An unlisted figure is labelled with its name."""
     return KINDS.get(figure, Kind(figure, 3))

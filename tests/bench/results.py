@@ -1,4 +1,4 @@
-"""What was measured, as one JSON file: every repeat of every figure, on what machine, with what."""
+"""The JSON result file: every repeat of every figure, with the machine and the settings."""
 
 import json
 from collections.abc import Sequence
@@ -14,7 +14,7 @@ FORMAT = 1
 
 @dataclass(slots=True)
 class Entry:
-    """What one contender has given, by the number of the repeat; one that failed is not there."""
+    """The figures of one contender by repeat number. Failed repeats are absent."""
 
     repeats: dict[int, Figures] = field(default_factory=dict)
 
@@ -24,64 +24,66 @@ class Entry:
         return list(next(iter(self.repeats.values())))
 
     def values(self, figure: str) -> dict[int, float]:
-        """A figure by repeat."""
-        return {n: found[figure] for n, found in self.repeats.items() if figure in found}
+        """Return a figure's values by repeat number."""
+        return {n: figures[figure] for n, figures in self.repeats.items() if figure in figures}
 
     def spread(self, figure: str) -> Spread:
-        """Median and range of a figure."""
+        """Return the median and range of a figure."""
         return spread(list(self.values(figure).values()))
 
 
 @dataclass(slots=True)
 class Related:
-    """A ratio of two contenders."""
+    """The measured ratios between two contenders."""
 
     figure: str
-    """Of which figure, which says whether more is better."""
+    """The figure that was divided, which determines whether more is better."""
     values: list[float]
 
     def spread(self) -> Spread:
-        """Median and range."""
+        """Return the median and range."""
         return spread(self.values)
 
 
 @dataclass(slots=True)
 class GroupResult:
-    """One group: its contenders, and why some of them have nothing to show."""
+    """The results of one group, and the reasons why contenders are missing."""
 
     title: str
     load: list[float] = field(default_factory=list)
-    """Load of the machine, mean of a minute, before and after."""
+    """One-minute load average before and after the group."""
     seconds: float = 0.0
     entries: dict[str, Entry] = field(default_factory=dict)
     missing: dict[str, str] = field(default_factory=dict)
     ratios: dict[str, Related] = field(default_factory=dict)
 
     def relate(self, ratios: Sequence[Ratio]) -> None:
-        """Divide what was measured in the same repeat."""
-        for name, above, below, figure in ratios:
-            if above in self.entries and below in self.entries:
-                under = self.entries[below].values(figure)
-                values = self.entries[above].values(figure)
-                if found := [value / under[n] for n, value in values.items() if n in under]:
-                    self.ratios[name] = Related(figure, found)
+        """Compute each ratio from values of the same repeat."""
+        for name, numerator, denominator, figure in ratios:
+            if numerator in self.entries and denominator in self.entries:
+                divisors = self.entries[denominator].values(figure)
+                values = self.entries[numerator].values(figure)
+                if quotients := [
+                    value / divisors[n] for n, value in values.items() if n in divisors
+                ]:
+                    self.ratios[name] = Related(figure, quotients)
 
 
 @dataclass(slots=True)
 class Results:
-    """A whole run of the bench."""
+    """The results of a whole benchmark run."""
 
     machine: dict[str, Any]
     settings: dict[str, Any]
     groups: dict[str, GroupResult] = field(default_factory=dict)
 
     def write(self, path: Path) -> None:
-        """Write everything down."""
+        """Write the results as JSON."""
         path.write_text(json.dumps({"format": FORMAT, **asdict(self)}, indent=1) + "\n")
 
     @classmethod
     def read(cls, path: Path) -> Self:
-        """Read what `write` has written. Raises OSError, or ValueError if it is something else."""
+        """Read a file made by `write`. Raises `OSError`, or `ValueError` for any other content."""
         try:
             tree = json.loads(path.read_bytes())
             assert tree.pop("format") == FORMAT

@@ -1,4 +1,4 @@
-"""The same job on other systems, and decmesh doing all of its work in between."""
+"""The reference workload on other systems, interleaved with full decmesh."""
 
 from functools import partial
 
@@ -7,11 +7,11 @@ from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 from tests.bench.systems import SYSTEMS, System, do_job
 
 BEATEN = ("HELICS", "dora-rs", "MQTT, mosquitto", "CycloneDDS")
-"""What decmesh, with everything on, means to be faster than with nothing computed."""
+"""Systems that full decmesh aims to outperform, although they compute nothing."""
 
 
 def group(settings: Settings) -> Group:
-    """One plant and three boards, 64 bytes out and back and to each neighbour, a barrier a tick."""
+    """Return the group that runs `tests.bench.job` with three boards on every system."""
 
     def job(system: System) -> Figures:
         return do_job(system, warm_up=settings.warm_up, ticks=settings.ticks)

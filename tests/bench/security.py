@@ -1,4 +1,4 @@
-"""What it costs that strangers are kept out: rate and cold start with each kind of security."""
+"""The cost of authentication: tick rate and cold start for each security level."""
 
 from datetime import UTC, datetime
 from functools import partial
@@ -16,28 +16,28 @@ JOINTS = ("ankle", "knee", "hip")
 
 
 def group(settings: Settings) -> Group:
-    """Measure the same robot three times."""
+    """Return the group that measures the same robot at each security level."""
     return Group(
         "security",
         "plant and 3 boards by who may take part, ticks/s",
         [Contender(level, partial(secured, settings, level)) for level in Security],
         [
-            Ratio(f"{what}, {level} of {Security.OPEN}", level, Security.OPEN, figure)
-            for what, figure in (("rate", "ticks_per_s"), ("cold start", "seconds"))
+            Ratio(f"{label}, {level} of {Security.OPEN}", level, Security.OPEN, figure)
+            for label, figure in (("rate", "ticks_per_s"), ("cold start", "seconds"))
             for level in (Security.SECRET, Security.MTLS)
         ],
     )
 
 
 def secured(settings: Settings, level: Security) -> Figures:
-    """Give the rate in lockstep, and the seconds from the start of all processes to tick 0."""
+    """Measure the lockstep tick rate, and the time from starting all processes to tick 0."""
     with TemporaryDirectory(prefix="decmesh-bench-") as keys:
         for name, content in certificates(
             holders(JOINTS), now=datetime.now(UTC), valid_days=1
         ).items():
             pem_file(keys, name).write_bytes(content)
         duration_s = (settings.warm_up + settings.ticks) / 1000
-        about = [f"run.duration_s={duration_s}", f"rig.security={level}", f"rig.keys={keys}"]
-        scenario = load("paper", about)
+        overrides = [f"run.duration_s={duration_s}", f"rig.security={level}", f"rig.keys={keys}"]
+        scenario = load("paper", overrides)
         figures = lockstep(settings, recorded=False, scenario=scenario)
         return {**figures, "seconds": released(scenario)["seconds"]}

@@ -1,4 +1,4 @@
-"""Median and range of a few repeats: what can honestly be said of five numbers."""
+"""Median and range, the only statistics that a handful of repeats supports."""
 
 import statistics
 from collections.abc import Sequence
@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 
 class Spread(NamedTuple):
-    """Middle, least and most, and of how many."""
+    """Median, minimum, maximum and number of values."""
 
     median: float
     low: float
@@ -14,7 +14,7 @@ class Spread(NamedTuple):
     of: int
 
     def apart(self, other: "Spread") -> bool:
-        """Whether no value of one lies within the range of the other."""
+        """Return whether the two ranges do not overlap."""
         return self.high < other.low or other.high < self.low
 
 

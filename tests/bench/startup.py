@@ -1,4 +1,4 @@
-"""How long things take that happen once: starting, plugging in, dying; and what memory is held."""
+"""Times for start-up, hot-plug and failure detection, and the memory of running processes."""
 
 import subprocess
 import sys
@@ -23,7 +23,7 @@ JOINT = "joint_1"
 
 
 def group(_settings: Settings) -> Group:
-    """Seconds from a start to what the start is for."""
+    """Return the group that measures the time from starting a process until it is ready."""
     return Group(
         "start",
         "start and end of processes, s",
@@ -40,7 +40,7 @@ def group(_settings: Settings) -> Group:
 
 
 def memory(_settings: Settings) -> Group:
-    """What the processes of a running robot hold."""
+    """Return the group that measures the memory of a running robot's processes."""
     return Group(
         "memory",
         "memory of a process, MB",
@@ -52,14 +52,14 @@ def memory(_settings: Settings) -> Group:
 
 
 def imported(module: str) -> Figures:
-    """A whole process that does nothing but import."""
+    """Time a process that only imports `module`."""
     started = time.perf_counter()
     subprocess.run([sys.executable, "-c", f"import {module}"], check=True)
     return {"seconds": time.perf_counter() - started}
 
 
 def enrolled() -> Figures:
-    """From the start of a board to the line of a waiting plant that it is there."""
+    """Time a board from its start until a waiting plant logs its enrolment."""
     with rig(load("paper")) as started:
         started.start_plant()
         _wait_for_line(started, "ankle, knee, hip")
@@ -70,7 +70,7 @@ def enrolled() -> Figures:
 
 
 def released(scenario: Scenario | None = None) -> Figures:
-    """From the start of all processes at once to the release of the body."""
+    """Time a robot from the simultaneous start of all processes to the release of the body."""
     with rig(scenario or hanging(3)) as started:
         began = time.perf_counter()
         since_release_s = _start(started)
@@ -78,7 +78,7 @@ def released(scenario: Scenario | None = None) -> Figures:
 
 
 def one_tick() -> Figures:
-    """What a user waits for at least."""
+    """Time `decmesh run` for a single tick, the shortest possible wait for a result."""
     with TemporaryDirectory(prefix="decmesh-bench-") as folder:
         command = [sys.executable, "-m", "decmesh", "run", "paper", "--out", f"{folder}/run"]
         began = time.perf_counter()
@@ -87,25 +87,25 @@ def one_tick() -> Figures:
 
 
 def plugged() -> Figures:
-    """A board is killed and another one started while the others go on."""
+    """Kill a board of a running robot; time the detection and the admission of its replacement."""
     with rig(hanging(3)) as started:
         _start(started)
         began = time.perf_counter()
         started.children.processes[JOINT].kill()
         _wait_for_line(started, f"{JOINT} died")
         notice_s = time.perf_counter() - began
-        with ControlClient(rig_of(started.scenario)) as terminal:
-            terminal.status()
+        with ControlClient(rig_of(started.scenario)) as client:
+            client.status()
             began = time.perf_counter()
             started.start_board(JOINT, "another")
-            while terminal.status()["boards"][1]["state"] in {"absent", "joining"}:
+            while client.status()["boards"][1]["state"] in {"absent", "joining"}:
                 if time.perf_counter() - began > PATIENCE_S:
                     raise ChildFailedError(started.children.last_line("another"))
         return {"seconds": time.perf_counter() - began, "notice_s": notice_s}
 
 
 def held(name: str) -> Figures:
-    """Memory of a process in the middle of a run (Linux)."""
+    """Measure the memory of a process during a run (Linux)."""
     with rig(hanging(3)) as started:
         _start(started)
         time.sleep(0.5)
@@ -114,12 +114,12 @@ def held(name: str) -> Figures:
         for line in Path(f"/proc/{pid}/smaps_rollup").read_text().splitlines()[1:]:
             key, value = line.split()[:2]
             kilobytes[key.rstrip(":")] = int(value)
-        own = kilobytes["Private_Clean"] + kilobytes["Private_Dirty"]
-        return {"resident_mb": kilobytes["Rss"] / 1024.0, "own_mb": own / 1024.0}
+        private_kb = kilobytes["Private_Clean"] + kilobytes["Private_Dirty"]
+        return {"resident_mb": kilobytes["Rss"] / 1024.0, "own_mb": private_kb / 1024.0}
 
 
 def _start(started: Rig) -> float:
-    """Start everybody, wait until the run is under way, and tell for how many seconds it is."""
+    """Start all processes and wait for progress; return the seconds since the body's release."""
     started.start_plant("--progress")
     for joint in started.scenario.joints:
         started.start_board(joint)
@@ -128,10 +128,10 @@ def _start(started: Rig) -> float:
 
 
 def _wait_for_line(started: Rig, text: str) -> str:
-    """Wait until the plant says something; return its last line."""
+    """Wait until the plant's log contains `text`, and return the log's last line."""
     log, deadline = started.place.folder / "plant.log", time.perf_counter() + PATIENCE_S
     while text not in log.read_text():
         if time.perf_counter() > deadline:
-            raise ChildFailedError(f"the plant did not say {text!r}: {log.read_text()!r}")
+            raise ChildFailedError(f"the plant did not log {text!r}: {log.read_text()!r}")
         time.sleep(LOOK_EVERY_S)
     return started.children.last_line("plant")

@@ -1,4 +1,4 @@
-"""Which systems do the job, what each needs, and how its processes are started."""
+"""The systems that run the reference workload, their requirements and how they are started."""
 
 import json
 import shutil
@@ -23,15 +23,15 @@ class System(NamedTuple):
 
     name: str
     module: str
-    """In `tests.bench.peers`."""
+    """Module name in `tests.bench.peers`."""
     distribution: str | None = None
-    """What has to be installed from the Python Package Index."""
+    """Required distribution from the Python Package Index."""
     program: str | None = None
-    """What has to be on the path."""
+    """Required program on `PATH`."""
     options: Mapping[str, Any] = MappingProxyType({})
 
     def missing(self) -> str | None:
-        """Why it cannot be run here, if it cannot."""
+        """Return the reason why the system cannot run here, or None if it can."""
         if self.distribution is not None and self.version() is None:
             return f"{self.distribution} is not installed; pip install {self.distribution}"
         if self.program is not None and shutil.which(self.program) is None:
@@ -39,7 +39,7 @@ class System(NamedTuple):
         return None
 
     def version(self) -> str | None:
-        """Which version is installed."""
+        """Return the installed version, or None."""
         try:
             return version(self.distribution or "decmesh")
         except PackageNotFoundError:
@@ -80,11 +80,11 @@ def do_job(
     ticks: int,
     boards: int = 3,
     options: dict[str, Any] | None = None,
-    within_s: float = 100.0,
+    timeout_s: float = 100.0,
 ) -> dict[str, float]:
-    """Have a system do the job once; return its figures.
+    """Run the reference workload once on a system and return its figures.
 
-    Raises `UnavailableError`, or `ChildFailedError` when it does not come to an end.
+    Raises `UnavailableError`, or `ChildFailedError` if a process fails or times out.
     """
     missing = system.missing()
     if missing is not None:
@@ -95,46 +95,46 @@ def do_job(
         Children(Path(name)) as children,
     ):
         port = placed.rig.base_port
-        place = Place(
+        setup = Place(
             Path(name), port, boards, warm_up, ticks, {**system.options, **(options or {})}
         )
-        place.write()
-        children.wait(_start(system, place, children), within_s)
-        return job_figures(place)
+        setup.write()
+        children.wait(_start(system, setup, children), timeout_s)
+        return job_figures(setup)
 
 
-def _start(system: System, place: Place, children: Children) -> list[str]:
-    """Start helpers and roles; return the names of those that end when the job is done."""
-    folder = str(place.folder)
+def _start(system: System, setup: Place, children: Children) -> list[str]:
+    """Start helpers and roles; return the names of the processes that exit when the job is done."""
+    folder = str(setup.folder)
     command = [*ROLES, system.module]
     helpers: list[int] = []
     if system.program == "mosquitto":
-        settings = f"listener {place.port} 127.0.0.1\nallow_anonymous true\nset_tcp_nodelay true\n"
-        (place.folder / "mosquitto.conf").write_text(settings)
-        broker = ["mosquitto", "-c", str(place.folder / "mosquitto.conf")]
+        settings = f"listener {setup.port} 127.0.0.1\nallow_anonymous true\nset_tcp_nodelay true\n"
+        (setup.folder / "mosquitto.conf").write_text(settings)
+        broker = ["mosquitto", "-c", str(setup.folder / "mosquitto.conf")]
         helpers.append(children.start("broker", broker).pid)
     elif system.program == "helics_broker":
-        broker = ["helics_broker", f"--federates={place.boards + 1}", "--coretype=zmq"]
-        broker += [f"--port={place.port}", "--local_interface=tcp://127.0.0.1"]
+        broker = ["helics_broker", f"--federates={setup.boards + 1}", "--coretype=zmq"]
+        broker += [f"--port={setup.port}", "--local_interface=tcp://127.0.0.1"]
         helpers.append(children.start("broker", broker).pid)
     elif system.program == "dora":
-        (place.folder / "dataflow.yml").write_text(_dataflow(place, command))
-        daemon = children.start("daemon", ["dora", "run", str(place.folder / "dataflow.yml")])
-        (place.folder / "helpers.json").write_text(json.dumps([daemon.pid]))
+        (setup.folder / "dataflow.yml").write_text(_dataflow(setup, command))
+        daemon = children.start("daemon", ["dora", "run", str(setup.folder / "dataflow.yml")])
+        (setup.folder / "helpers.json").write_text(json.dumps([daemon.pid]))
         return ["daemon"]
-    (place.folder / "helpers.json").write_text(json.dumps(helpers))
-    names = [f"role-{role}" for role in range(place.boards + 1)]
+    (setup.folder / "helpers.json").write_text(json.dumps(helpers))
+    names = [f"role-{role}" for role in range(setup.boards + 1)]
     for role, role_name in enumerate(names):
         children.start(role_name, [*command, str(role), folder])
     return names
 
 
-def _dataflow(place: Place, command: list[str]) -> str:
-    """Write the dataflow in YAML; `command` starts a role when its number and folder are added."""
+def _dataflow(setup: Place, command: list[str]) -> str:
+    """Return the dataflow as YAML. `command` plus role number and folder starts a role."""
     nodes = []
-    for role in range(place.boards + 1):
-        others = partners(role, place.boards)
-        arguments = " ".join([*command[1:], str(role), str(place.folder)])
+    for role in range(setup.boards + 1):
+        others = partners(role, setup.boards)
+        arguments = " ".join([*command[1:], str(role), str(setup.folder)])
         nodes.append(
             f"  - id: role_{role}\n    path: {command[0]}\n    args: {arguments}\n    inputs:\n"
             + "".join(

@@ -1,4 +1,4 @@
-"""Results as one table, and a comparison as another."""
+"""Tables of benchmark results and of their comparison with an earlier run."""
 
 from collections.abc import Iterator, Sequence
 
@@ -10,19 +10,21 @@ from tests.bench.results import GroupResult, Results
 from tests.bench.spread import Spread
 
 BESIDE = ("p50_us", "p99_us", "cpu_us")
-"""Figures that have a column of their own."""
+"""Figures that have their own column."""
 HEADINGS = ("", "median", "min", "max", "p50 µs", "p99 µs", "CPU µs")
 RATIO = "ratio"
-"""Stands for a figure where a ratio is shown."""
+"""The figure name with which ratios are formatted."""
 Row = tuple[str, ...]
 
 
 def rows(group: GroupResult) -> Iterator[Row]:
-    """One row for each contender, one below it for each figure more, then the ratios."""
+    """Yield a row for each contender and each of its additional figures, then the ratios."""
     for name, entry in group.entries.items():
         main, *others = entry.figures
-        beside = [_cell(entry.spread(key).median, key) if key in others else "" for key in BESIDE]
-        yield (name, *_cells(entry.spread(main), main), *beside)
+        extra_cells = [
+            _cell(entry.spread(key).median, key) if key in others else "" for key in BESIDE
+        ]
+        yield (name, *_cells(entry.spread(main), main), *extra_cells)
         for key in others:
             if key not in BESIDE:
                 yield (f"  {kind_of(key).label}", *_cells(entry.spread(key), key), *[""] * 3)
@@ -31,7 +33,7 @@ def rows(group: GroupResult) -> Iterator[Row]:
 
 
 def result_table(results: Results) -> Table:
-    """Everything that was measured."""
+    """Return the table of all results."""
     table = Table(*HEADINGS, title="decmesh bench")
     for column in table.columns[1:]:
         column.justify = "right"
@@ -44,7 +46,7 @@ def result_table(results: Results) -> Table:
 
 
 def markdown(results: Results) -> str:
-    """The same as a Markdown table."""
+    """Return the table of all results as Markdown."""
     lines = [HEADINGS, ("---", *["--:"] * (len(HEADINGS) - 1))]
     for group in results.groups.values():
         lines.append((f"**{group.title}**", *[""] * (len(HEADINGS) - 1)))
@@ -53,15 +55,15 @@ def markdown(results: Results) -> str:
 
 
 def footnotes(results: Results) -> Iterator[str]:
-    """What has to be said with the table: machine, versions, load, and what is missing."""
-    about = results.machine
-    versions = ", ".join(f"{name} {found}" for name, found in about["versions"].items())
+    """Yield the notes below the table: machine, versions, load and missing contenders."""
+    machine = results.machine
+    versions = ", ".join(f"{name} {version}" for name, version in machine["versions"].items())
     fifo = " under SCHED_FIFO" if results.settings.get("fifo") else ""
     yield (
-        f"{results.settings['repeats']} repeats, taken in turn{fifo}; {about['cores']} cores of"
-        f" {about['processor']}, {about['system']}, Python {about['python']}, {versions},"
-        f" boards {about['boards']} unless said otherwise;"
-        f" commit {about['commit']}, {about['when']}"
+        f"{results.settings['repeats']} repeats, taken in turn{fifo}; {machine['cores']} cores of"
+        f" {machine['processor']}, {machine['system']}, Python {machine['python']}, {versions},"
+        f" boards {machine['boards']} unless noted;"
+        f" commit {machine['commit']}, {machine['when']}"
     )
     loads = [load for group in results.groups.values() for load in group.load]
     if loads:
@@ -72,14 +74,14 @@ def footnotes(results: Results) -> Iterator[str]:
 
 
 def comparison_table(changes: Sequence[Change]) -> Table:
-    """What has changed, and by how much; what has not is left out."""
+    """Return the table of the figures that have changed."""
     table = Table("", "figure", "then", "now", "now/then", "", title="since then")
     for change in changes:
         if change.verdict != "same":
             style = "red" if change.verdict == "worse" else "green"
             ratio = change.name.startswith("ratio: ")
             figure = RATIO if ratio else change.figure
-            cells = [_cell(one.median, figure) for one in (change.then, change.now)]
+            cells = [_cell(spread.median, figure) for spread in (change.then, change.now)]
             table.add_row(
                 f"{change.group}: {change.name}",
                 kind_of(change.figure).label,

@@ -1,4 +1,4 @@
-"""The path of a tick, from what plant and boards have noted."""
+"""Tests of the critical path computed from the timestamps of plant and boards."""
 
 from unittest.mock import patch
 
@@ -8,7 +8,7 @@ from tests.bench.marks import Mark, Marks, path
 
 
 def noted(start_us: int, *, opens: int = 0) -> tuple[dict[str, list[Mark]], dict[str, list[Mark]]]:
-    """One tick of a plant with one board, each step one microsecond longer than the one before."""
+    """Return plant and board marks of one tick; each step takes 1 µs longer than the last."""
     at, names = start_us, ("put", "seen", "begun", "thought", "said", "came", "closed")
     marks: dict[str, list[Mark]] = {"opens": [(1000 * (at + opens), 0)]}
     for number, name in enumerate(names, start=1):
@@ -18,8 +18,8 @@ def noted(start_us: int, *, opens: int = 0) -> tuple[dict[str, list[Mark]], dict
     return plant, {name: marks[name] for name in ("seen", "begun", "thought", "said")}
 
 
-def test_all_that_is_watched_is_there() -> None:
-    """By name: a method that is called otherwise now would be missed."""
+def test_all_patched_methods_exist() -> None:
+    """The methods are patched by name, so renaming one must fail this test."""
     try:
         for role in (0, 1):
             assert Marks(role).found
@@ -33,8 +33,8 @@ def test_the_steps_add_up_to_the_tick() -> None:
     assert list(steps.values()) == pytest.approx([28.0, 1.0, 2.0, 3.0, 4.0, 5.0, 6.0, 7.0])
 
 
-def test_the_path_leads_along_the_board_that_answers_last() -> None:
-    """The upper board is told first and answers last: its marks count, not the other's."""
+def test_path_follows_the_board_that_replies_last() -> None:
+    """The upper board gets its observation first and replies last, so its marks are used."""
     plant, board = noted(0)
     early: dict[str, list[Mark]] = {name: [(7_000, 0)] for name in board}
     plant["put"] = [(marks[0], 1) for marks in plant["put"]] + [(8_000, 0)]

@@ -1,4 +1,4 @@
-"""The bench turns its contenders, keeps their repeats together, and leaves out what fails."""
+"""Tests that contenders are interleaved, ratios pair the same repeat, and failures are dropped."""
 
 import pytest
 
@@ -10,27 +10,27 @@ from tests.bench.spread import Spread, spread
 
 
 def contender(name: str, values: list[float | Exception], log: list[str]) -> Contender:
-    """One that gives, or raises, one value after the other."""
-    left = iter(values)
+    """Return a contender that returns or raises each of `values` in turn."""
+    remaining = iter(values)
 
-    def play() -> Figures:
+    def next_figures() -> Figures:
         log.append(name)
-        value = next(left)
+        value = next(remaining)
         if isinstance(value, Exception):
             raise value
         return {"ticks_per_s": value}
 
-    return Contender(name, play)
+    return Contender(name, next_figures)
 
 
 def measured(*contenders: Contender, repeats: int) -> tuple[GroupResult, list[str]]:
-    told: list[str] = []
+    lines: list[str] = []
     ratios = [Ratio("B of A", "B", "A", "ticks_per_s")]
     group = Group("group", "title", list(contenders), ratios)
-    return measure(group, repeats, told.append), told
+    return measure(group, repeats, lines.append), lines
 
 
-def test_contenders_take_turns() -> None:
+def test_contenders_are_interleaved() -> None:
     log: list[str] = []
     result, _ = measured(
         contender("A", [1.0, 2.0, 4.0], log), contender("B", [3.0, 8.0, 8.0], log), repeats=3
@@ -40,19 +40,19 @@ def test_contenders_take_turns() -> None:
     assert result.ratios == {"B of A": Related("ticks_per_s", [3.0, 4.0, 2.0])}
 
 
-def test_what_is_not_here_is_skipped_with_a_line() -> None:
+def test_unavailable_contender_is_skipped_and_logged() -> None:
     log: list[str] = []
     missing = UnavailableError("xyz is not installed")
-    result, told = measured(
+    result, lines = measured(
         contender("A", [missing], log), contender("B", [1.0, 1.0], log), repeats=2
     )
     assert log == ["A", "B", "B"]
     assert result.missing == {"A": "xyz is not installed"}
-    assert any("skipped, xyz is not installed" in line for line in told)
+    assert any("skipped, xyz is not installed" in line for line in lines)
     assert result.ratios == {}
 
 
-def test_one_failure_costs_one_repeat_and_ratios_stay_together() -> None:
+def test_one_failure_drops_one_repeat_and_ratios_stay_paired() -> None:
     log: list[str] = []
     result, _ = measured(
         contender("A", [1.0, ChildFailedError("it fell"), 4.0], log),
@@ -63,11 +63,11 @@ def test_one_failure_costs_one_repeat_and_ratios_stay_together() -> None:
     assert result.ratios == {"B of A": Related("ticks_per_s", [3.0, 2.0])}
 
 
-def test_what_keeps_failing_is_left_out() -> None:
+def test_repeatedly_failing_contender_is_dropped() -> None:
     log: list[str] = []
-    trouble = ChildFailedError("it fell")
+    error = ChildFailedError("it fell")
     result, _ = measured(
-        contender("A", [1.0, *[trouble] * FAILURES_MAX], log),
+        contender("A", [1.0, *[error] * FAILURES_MAX], log),
         contender("B", [1.0] * 5, log),
         repeats=5,
     )
@@ -82,13 +82,13 @@ def test_a_spread_is_median_and_range() -> None:
         spread([])
 
 
-def test_spreads_are_apart_when_no_value_is_within_the_other() -> None:
+def test_spreads_are_disjoint_when_ranges_do_not_overlap() -> None:
     assert Spread(2.0, 1.0, 3.0, 3).apart(Spread(5.0, 4.0, 6.0, 3))
     assert Spread(5.0, 4.0, 6.0, 3).apart(Spread(2.0, 1.0, 3.0, 3))
     assert not Spread(2.0, 1.0, 4.5, 3).apart(Spread(5.0, 4.0, 6.0, 3))
 
 
-def test_a_figure_of_some_repeats_is_summarised_from_those() -> None:
+def test_figure_missing_from_some_repeats_is_summarised_from_the_rest() -> None:
     entry = Entry({0: {"seconds": 1.0, "notice_s": 0.5}, 1: {"seconds": 3.0}})
     assert entry.figures == ["seconds", "notice_s"]
     assert entry.spread("notice_s") == Spread(0.5, 0.5, 0.5, 1)

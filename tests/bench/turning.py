@@ -1,6 +1,6 @@
-"""Which knob helps: a run with one thing turned, each right after a run without.
+"""The effect of single settings: each run with a changed setting follows a run without it.
 
-So a ratio is of two runs that have seen the machine in the same mood. What the knobs are is said in
+Both runs of a ratio therefore see the same machine load. The settings are described in
 `tests.bench.knobs` and `tests.bench.peers.bare_zenoh`.
 """
 
@@ -50,37 +50,37 @@ BARE: dict[str, dict[str, Any]] = {
 
 
 def bare(settings: Settings) -> Group:
-    """Bare Zenoh with the settings of decmesh, but for one."""
+    """Return the group that changes one setting at a time in tuned bare Zenoh."""
 
-    def play(options: dict[str, Any]) -> Figures:
+    def measure(options: dict[str, Any]) -> Figures:
         return do_job(OUR_SETTINGS, warm_up=settings.warm_up, ticks=settings.ticks, options=options)
 
     return _group(
         "knobs-bare",
         "bare Zenoh, one knob turned, ticks/s of those without",
-        play,
+        measure,
         PROCESS | TRANSPORT | BARE,
     )
 
 
 def ours(settings: Settings) -> Group:
-    """decmesh, recording off."""
+    """Return the group that changes one setting at a time in decmesh, without recording."""
 
-    def play(options: dict[str, Any]) -> Figures:
+    def measure(options: dict[str, Any]) -> Figures:
         return lockstep(settings, recorded=False, options=options)
 
     return _group(
-        "knobs", "decmesh, one knob turned, ticks/s of those without", play, PROCESS | TRANSPORT
+        "knobs", "decmesh, one knob turned, ticks/s of those without", measure, PROCESS | TRANSPORT
     )
 
 
-def _group(name: str, title: str, play: Play, knobs: dict[str, dict[str, Any]]) -> Group:
-    def beside_plain(options: dict[str, Any]) -> Figures:
-        plain, turned = play({}), play(options)
-        return {"ratio": turned["ticks_per_s"] / plain["ticks_per_s"], **turned}
+def _group(name: str, title: str, measure: Play, knobs: dict[str, dict[str, Any]]) -> Group:
+    def against_baseline(options: dict[str, Any]) -> Figures:
+        baseline, changed = measure({}), measure(options)
+        return {"ratio": changed["ticks_per_s"] / baseline["ticks_per_s"], **changed}
 
     return Group(
         name,
         title,
-        [Contender(knob, partial(beside_plain, options)) for knob, options in knobs.items()],
+        [Contender(knob, partial(against_baseline, options)) for knob, options in knobs.items()],
     )

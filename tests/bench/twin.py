@@ -1,4 +1,4 @@
-"""The twin: plant and boards in one process, with frames encoded and decoded."""
+"""Benchmarks of the in-process run, including the encoding and decoding of frames."""
 
 import time
 from functools import partial
@@ -21,7 +21,7 @@ FRAMES = "its frames alone, each encoded and decoded once"
 
 
 def group(settings: Settings) -> Group:
-    """Three boards on one core."""
+    """Return the group that runs three boards on one core."""
     return Group(
         "twin",
         "plant and 3 boards in one process, ticks per second of CPU time",
@@ -44,7 +44,7 @@ def group(settings: Settings) -> Group:
 
 
 def frames_alone(settings: Settings) -> Figures:
-    """What a tick costs that does nothing but write and read its ten frames."""
+    """Measure the rate of ticks that only encode and decode their ten frames."""
     twin = Twin(load("paper"))
     while twin.lockstep.plant.tick < settings.warm_up:
         twin.tick()
@@ -65,19 +65,19 @@ def frames_alone(settings: Settings) -> Figures:
 
 
 def in_twin(settings: Settings, factory: BoardFactory, *overrides: str) -> Figures:
-    """Play a run; its rate after the ticks that do not count."""
+    """Measure the tick rate of an in-process run after the untimed ticks."""
     duration_s = (settings.warm_up + settings.ticks) / 1000
     scenario = load("paper", [f"run.duration_s={duration_s}", *overrides])
     started_s = 0.0
     for record in Twin(scenario, factory).run():
         if record.tick == settings.warm_up:
             started_s = time.process_time()
-    ticks = settings.ticks - 1  # The first is over when the clock starts.
+    ticks = settings.ticks - 1  # The first tick has finished when the clock starts.
     return {"ticks_per_s": ticks / (time.process_time() - started_s)}
 
 
 def recorded(settings: Settings) -> Figures:
-    """The same, with every tick written to a spool, as `decmesh run --twin` does."""
+    """Measure the tick rate with every tick written to a spool, as in `decmesh run --twin`."""
     scenario = load("paper", [f"run.duration_s={(settings.warm_up + settings.ticks) / 1000}"])
     started_s = 0.0
     with (

@@ -1,7 +1,7 @@
-"""What it costs a robot that somebody watches it: its rate with a page open, and without.
+"""The cost of the live page: a robot's tick rate with and without an open page.
 
-The page is served as `decmesh live` serves it. It is read as a browser reads it, by a process that
-draws nothing and yields to all: what a browser itself takes is no matter of ours.
+The page is served as by `decmesh live`. A low-priority process requests data like a browser but
+draws nothing, because the browser's own cost is not being measured.
 """
 
 import json
@@ -22,13 +22,13 @@ from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 
 UNWATCHED, WATCHED = "nobody watches", "a page is open"
 FRAME_S = 1 / 60
-"""A browser draws no sooner."""
+"""Shortest interval between a browser's frames."""
 EPOCHS_EVERY_S = 0.3
 """As in `timeline_data.js`."""
 
 
 def group(settings: Settings) -> Group:
-    """Measure the same robot twice."""
+    """Return the group that measures the same robot with and without a page."""
     return Group(
         "live",
         "plant and 3 boards, with and without a page, ticks/s",
@@ -41,7 +41,7 @@ def group(settings: Settings) -> Group:
 
 
 def play(settings: Settings, *, watched: bool) -> Figures:
-    """Play a recorded run, from when the page shows it. The page reads the spool."""
+    """Measure a recorded run. If `watched`, it starts when the page is ready to read the spool."""
     ticks = settings.warm_up + settings.ticks
     scenario = load("paper", [f"run.duration_s={ticks / 1000}"])
     with rig(scenario, warm_up=settings.warm_up, ticks=settings.ticks) as started:
@@ -59,7 +59,7 @@ def play(settings: Settings, *, watched: bool) -> Figures:
 
 
 def read(log: Path) -> None:
-    """Ask for all that is new, again and again, as the page does; `log` has its address."""
+    """Poll for new data like the page does. `log` contains the page's address."""
     os.nice(19)
     address = ""
     while not address.endswith("/"):
@@ -71,8 +71,8 @@ def read(log: Path) -> None:
     epochs_due_s = 0.0
     while True:
         connection.request("GET", f"{page.path}now?points={points}&events={events}")
-        news = json.load(connection.getresponse())
-        points, events = news.get("number", 0), events + len(news.get("events", ()))
+        update = json.load(connection.getresponse())
+        points, events = update.get("number", 0), events + len(update.get("events", ()))
         if points and time.monotonic() >= epochs_due_s:
             connection.request("GET", f"{page.path}epochs?from={tick}")
             reply = connection.getresponse()
@@ -87,4 +87,4 @@ if __name__ == "__main__":
     try:
         read(Path(sys.argv[1]))
     except (OSError, HTTPException):
-        sys.exit()  # The page is gone with the run.
+        sys.exit()  # The server exits with the run.

@@ -8,15 +8,15 @@ from tests.bench import job, knobs
 
 
 def main() -> None:
-    """Play one role."""
+    """Run one role."""
     system, role, folder = sys.argv[1], int(sys.argv[2]), Path(sys.argv[3])
-    place = job.Place.read(folder)
-    knobs.turn(place.options, role, 1 + place.boards)
+    setup = job.Place.read(folder)
+    knobs.turn(setup.options, role, 1 + setup.boards)
     module = importlib.import_module(f"tests.bench.peers.{system}")
-    endpoint: job.Endpoint = module.open_endpoint(place, role)
+    endpoint: job.Endpoint = module.open_endpoint(setup, role)
     try:
-        job.meet(place, role)
-        job.work(place, role, endpoint)
+        job.meet(setup, role)
+        job.work(setup, role, endpoint)
     finally:
         endpoint.close()
 

@@ -1,13 +1,13 @@
-"""Bare Zenoh: the wiring of decmesh, 64 bytes in every frame, nothing computed.
+"""Bare Zenoh with the topology of decmesh, 64-byte frames and no computation.
 
-As it comes, or (option `tuned`) with the settings of decmesh, and then perhaps with others:
+It uses Zenoh's defaults or, with the option `tuned`, the settings of decmesh. Further options:
 
     lowlatency      false: with priorities and fragmentation
     link            "unixsock-stream" instead of tcp
-    hear            "queue": a callback into a queue, as decmesh does, instead of a channel
-    express         false: frames may wait for others
-    observations    "one": the plant puts one frame that every board hears
-    boards          "one": a board puts one frame that plant and neighbours hear
+    `hear`          "queue": a callback into a queue, as in decmesh, instead of a channel
+    express         false: frames may be batched
+    observations    "one": the plant sends one frame that every board receives
+    boards          "one": a board sends one frame that plant and neighbours receive
 """
 
 import json
@@ -26,10 +26,10 @@ from tests.bench.job import LOOK_EVERY_S, PLANT, Place, partners
 class BareZenoh:
     """A session with a publisher and a subscriber for each partner."""
 
-    def __init__(self, place: Place, role: int) -> None:
-        options = place.options
-        self._session = zenoh.open(zenoh.Config.from_json5(json.dumps(_config(place, role))))
-        others = partners(role, place.boards)
+    def __init__(self, setup: Place, role: int) -> None:
+        options = setup.options
+        self._session = zenoh.open(zenoh.Config.from_json5(json.dumps(_config(setup, role))))
+        others = partners(role, setup.boards)
         self._declared: list[Any] = []
         self._get = {other: self._heard(_key(options, other, role), options) for other in others}
         keys = {other: _key(options, role, other) for other in others}
@@ -38,10 +38,10 @@ class BareZenoh:
         self._put: dict[int, Callable[[bytes], Any]] = {
             other: publishers[keys[other]].put for other in others
         }
-        if len(publishers) < len(others):  # One frame for all, with the last one that is put.
+        if len(publishers) < len(others):  # With a shared key, only the last put of a tick sends.
             last = others[-1] if role == PLANT else PLANT
             self._put = {other: self._put[other] if other == last else _silent for other in others}
-        # Declared last and on the same link: who sees this one has seen the others.
+        # Declared last and on the same link, so a peer that matches it has matched the others.
         hello: Any = zenoh.handlers.RingChannel(1)
         for other in others:
             key = f"dec/hello/{other}/{role}"
@@ -50,7 +50,7 @@ class BareZenoh:
             _wait_for(self._publisher(f"dec/hello/{role}/{other}", express=True))
 
     def put(self, receiver: int, frame: bytes) -> None:
-        """Put a frame."""
+        """Send a frame."""
         self._put[receiver](frame)
 
     def get(self, sender: int) -> bytes:
@@ -58,8 +58,8 @@ class BareZenoh:
         return self._get[sender]().payload.to_bytes()
 
     def close(self) -> None:
-        """Close the session; without it the process would not end."""
-        time.sleep(0.1)  # Frames that are on their way arrive.
+        """Close the session; otherwise the process would not exit."""
+        time.sleep(0.1)  # Let frames in flight arrive.
         self._session.close()  # type: ignore[no-untyped-call]
 
     def _heard(self, key: str, options: dict[str, Any]) -> Callable[[], zenoh.Sample]:
@@ -82,16 +82,16 @@ class BareZenoh:
 
 
 def _key(options: dict[str, Any], sender: int, receiver: int) -> str:
-    one = options.get("observations" if sender == PLANT else "boards") == "one"
-    return f"dec/{sender}" if one else f"dec/{sender}/{receiver}"
+    shared = options.get("observations" if sender == PLANT else "boards") == "one"
+    return f"dec/{sender}" if shared else f"dec/{sender}/{receiver}"
 
 
-def _config(place: Place, role: int) -> dict[str, Any]:
-    options, rig = place.options, Rig("bare", "127.0.0.1", place.port, place.boards)
+def _config(setup: Place, role: int) -> dict[str, Any]:
+    options, rig = setup.options, Rig("bare", "127.0.0.1", setup.port, setup.boards)
     config = (
         plant_session(rig)
         if role == PLANT
-        else board_session(rig, role - 1, in_line(place.boards).near[role - 1])
+        else board_session(rig, role - 1, in_line(setup.boards).near[role - 1])
     )
     unicast = config["transport"]["unicast"]
     if options.get("tuned"):
@@ -101,18 +101,18 @@ def _config(place: Place, role: int) -> dict[str, Any]:
     if options.get("link") == "unixsock-stream":
         for part in ("listen", "connect"):
             ports = [endpoint.rpartition(":")[2] for endpoint in config[part]["endpoints"]]
-            path = f"unixsock-stream/{place.folder}/zenoh"
+            path = f"unixsock-stream/{setup.folder}/zenoh"
             config[part]["endpoints"] = [f"{path}-{port}" for port in ports]
     return config
 
 
 def _silent(_frame: bytes) -> None:
-    """Somebody else's frame says it."""
+    """Send nothing, because the put to another partner reaches this one too."""
 
 
 def _wait_for(publisher: zenoh.Publisher) -> None:
     """Wait until a publisher has its subscriber."""
-    status: Any = publisher.matching_status  # The stub calls it a bool.
+    status: Any = publisher.matching_status  # The type stub wrongly declares a bool.
     while not status.matching:
         time.sleep(LOOK_EVERY_S)
         status = publisher.matching_status

@@ -24,12 +24,12 @@ LOOPBACK = (
     '<Peers><Peer address="localhost"/></Peers></Discovery></Domain></CycloneDDS>'
 )
 DOMAINS = 100
-"""Each job has a domain of its own, by its port."""
+"""Number of DDS domains. Each job selects its own from its port."""
 
 
 @dataclass
 class Frame(IdlStruct):
-    """64 bytes."""
+    """A frame of 64 bytes."""
 
     content: array[uint8, FRAME_BYTES]
 
@@ -37,11 +37,11 @@ class Frame(IdlStruct):
 class CycloneDds:
     """A writer to each partner, and a reader with a wait set for each."""
 
-    def __init__(self, place: Place, role: int) -> None:
+    def __init__(self, setup: Place, role: int) -> None:
         os.environ["CYCLONEDDS_URI"] = LOOPBACK
-        participant = DomainParticipant(1 + place.port % DOMAINS)
+        participant = DomainParticipant(1 + setup.port % DOMAINS)
         qos = Qos(Policy.Reliability.Reliable(duration(seconds=10)), Policy.History.KeepAll)
-        others = partners(role, place.boards)
+        others = partners(role, setup.boards)
         self._writers = {
             other: DataWriter(
                 participant, Topic(participant, f"from_{role}_to_{other}", Frame, qos)
@@ -70,13 +70,13 @@ class CycloneDds:
         return self._inboxes[sender].get()
 
     def close(self) -> None:
-        """Wait until everything has been heard; the rest ends with the process."""
+        """Wait until all samples are acknowledged. Process exit releases the rest."""
         for writer in self._writers.values():
             writer.wait_for_acks(duration(seconds=1))
 
 
 class _Inbox:
-    """Samples of one reader, taken as they come."""
+    """A blocking queue of the samples of one reader."""
 
     def __init__(self, participant: DomainParticipant, reader: DataReader[Frame]) -> None:
         self.reader = reader
@@ -86,12 +86,12 @@ class _Inbox:
         self._heard: deque[Frame] = deque()
 
     def get(self) -> bytes:
-        heard = self._heard
-        while not heard:
-            heard.extend(self.reader.take(N=8))
-            if not heard:
+        received = self._heard
+        while not received:
+            received.extend(self.reader.take(N=8))
+            if not received:
                 self._waiting.wait(duration(seconds=10))
-        return bytes(heard.popleft().content)
+        return bytes(received.popleft().content)
 
 
 open_endpoint = CycloneDds

@@ -9,12 +9,12 @@ from tests.bench.job import Place, partners
 
 
 class Dora:
-    """One thread: it takes events until the frame is there that it waits for."""
+    """A single-threaded node that reads events until the requested frame has arrived."""
 
-    def __init__(self, place: Place, role: int) -> None:
+    def __init__(self, setup: Place, role: int) -> None:
         self._node = dora.Node()
         self._heard: dict[str, deque[bytes]] = {
-            f"from_{other}": deque() for other in partners(role, place.boards)
+            f"from_{other}": deque() for other in partners(role, setup.boards)
         }
 
     def put(self, receiver: int, frame: bytes) -> None:
@@ -23,17 +23,17 @@ class Dora:
 
     def get(self, sender: int) -> bytes:
         """Wait for an input."""
-        heard = self._heard[f"from_{sender}"]
-        while not heard:
+        received = self._heard[f"from_{sender}"]
+        while not received:
             event = self._node.next()
             if event is None:
                 raise EOFError("the dataflow is over")
             if event["type"] == "INPUT":
                 self._heard[event["id"]].append(event["value"].to_numpy().tobytes())
-        return heard.popleft()
+        return received.popleft()
 
     def close(self) -> None:
-        """Leave it to the end of the process."""
+        """Do nothing; process exit closes the node."""
 
 
 open_endpoint = Dora

@@ -7,22 +7,22 @@ import helics as h
 from tests.bench.job import PLANT, Place, partners
 
 PERIOD = 2.0
-"""What is said at one time is heard at the next, so a tick takes two."""
+"""A message sent at one time step is received at the next, so a tick takes two."""
 
 
 class Helics:
-    """A federate with an endpoint for each partner; to wait is to ask for the next time."""
+    """A federate with an endpoint for each partner. It waits by requesting the next time step."""
 
-    def __init__(self, place: Place, role: int) -> None:
-        about = h.helicsCreateFederateInfo()
-        h.helicsFederateInfoSetCoreTypeFromString(about, "zmq")
-        broker = f"--federates=1 --broker_address=tcp://127.0.0.1 --brokerport={place.port}"
-        h.helicsFederateInfoSetCoreInitString(about, broker)
-        h.helicsFederateInfoSetTimeProperty(about, h.HELICS_PROPERTY_TIME_PERIOD, PERIOD)
+    def __init__(self, setup: Place, role: int) -> None:
+        info = h.helicsCreateFederateInfo()
+        h.helicsFederateInfoSetCoreTypeFromString(info, "zmq")
+        broker = f"--federates=1 --broker_address=tcp://127.0.0.1 --brokerport={setup.port}"
+        h.helicsFederateInfoSetCoreInitString(info, broker)
+        h.helicsFederateInfoSetTimeProperty(info, h.HELICS_PROPERTY_TIME_PERIOD, PERIOD)
         offset = 0.0 if role == PLANT else PERIOD / 2.0
-        h.helicsFederateInfoSetTimeProperty(about, h.HELICS_PROPERTY_TIME_OFFSET, offset)
-        self._federate = h.helicsCreateMessageFederate(f"role_{role}", about)
-        others = partners(role, place.boards)
+        h.helicsFederateInfoSetTimeProperty(info, h.HELICS_PROPERTY_TIME_OFFSET, offset)
+        self._federate = h.helicsCreateMessageFederate(f"role_{role}", info)
+        others = partners(role, setup.boards)
         self._ends = {
             other: h.helicsFederateRegisterGlobalEndpoint(self._federate, f"{role}/{other}", "")
             for other in others
@@ -37,18 +37,18 @@ class Helics:
         h.helicsEndpointSendBytes(self._ends[receiver], frame)
 
     def get(self, sender: int) -> bytes:
-        """Wait for a message: until the time at which it comes is granted."""
-        heard = self._heard[sender]
-        while not heard:
+        """Advance the time until a message from `sender` has arrived, and return it."""
+        received = self._heard[sender]
+        while not received:
             h.helicsFederateRequestNextStep(self._federate)
             for other, end in self._ends.items():
                 while h.helicsEndpointHasMessage(end):
                     message = h.helicsEndpointGetMessage(end)
                     self._heard[other].append(h.helicsMessageGetBytes(message))
-        return heard.popleft()
+        return received.popleft()
 
     def close(self) -> None:
-        """Leave the federation, so that nobody waits for this one's time."""
+        """Leave the federation, so that the other federates do not wait for this one."""
         h.helicsFederateDisconnect(self._federate)
         h.helicsCloseLibrary()
 

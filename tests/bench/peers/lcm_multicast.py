@@ -8,17 +8,17 @@ from tests.bench.job import Place, partners
 
 
 class Lcm:
-    """One thread: it reads what comes until the frame is there that it waits for."""
+    """A single-threaded endpoint that handles messages until the requested frame has arrived."""
 
-    def __init__(self, place: Place, role: int) -> None:
-        self._lcm = lcm.LCM(f"udpm://239.255.76.67:{place.port}?ttl=0")
+    def __init__(self, setup: Place, role: int) -> None:
+        self._lcm = lcm.LCM(f"udpm://239.255.76.67:{setup.port}?ttl=0")
         self._heard: dict[int, deque[bytes]] = {}
-        others = partners(role, place.boards)
+        others = partners(role, setup.boards)
         self._channels = {other: f"{role}-{other}" for other in others}
         for other in others:
-            heard = self._heard[other] = deque()
+            received = self._heard[other] = deque()
             self._lcm.subscribe(
-                f"{other}-{role}", lambda _, frame, heard=heard: heard.append(frame)
+                f"{other}-{role}", lambda _, frame, queue=received: queue.append(frame)
             )
 
     def put(self, receiver: int, frame: bytes) -> None:
@@ -27,13 +27,13 @@ class Lcm:
 
     def get(self, sender: int) -> bytes:
         """Wait for a frame."""
-        heard = self._heard[sender]
-        while not heard:
+        received = self._heard[sender]
+        while not received:
             self._lcm.handle()
-        return heard.popleft()
+        return received.popleft()
 
     def close(self) -> None:
-        """Leave it to the end of the process."""
+        """Do nothing; process exit closes the socket."""
 
 
 open_endpoint = Lcm

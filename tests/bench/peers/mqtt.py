@@ -13,10 +13,10 @@ from tests.bench.job import LOOK_EVERY_S, Place, partners
 
 
 class Mqtt:
-    """One thread: it reads what comes until the frame is there that it waits for."""
+    """A single-threaded client that reads messages until the requested frame has arrived."""
 
-    def __init__(self, place: Place, role: int) -> None:
-        others = partners(role, place.boards)
+    def __init__(self, setup: Place, role: int) -> None:
+        others = partners(role, setup.boards)
         self._heard: dict[str, deque[bytes]] = {f"{other}/{role}": deque() for other in others}
         self._from = {other: self._heard[f"{other}/{role}"] for other in others}
         self._topics = {other: f"{role}/{other}" for other in others}
@@ -26,7 +26,7 @@ class Mqtt:
         client.on_subscribe = self._count
         while True:
             try:
-                client.connect("127.0.0.1", place.port, keepalive=600)
+                client.connect("127.0.0.1", setup.port, keepalive=600)
             except ConnectionRefusedError:
                 time.sleep(LOOK_EVERY_S)
             else:
@@ -48,13 +48,13 @@ class Mqtt:
 
     def get(self, sender: int) -> bytes:
         """Wait for a frame."""
-        heard = self._from[sender]
-        while not heard:
+        received = self._from[sender]
+        while not received:
             self._read()
-        return heard.popleft()
+        return received.popleft()
 
     def close(self) -> None:
-        """Say goodbye to the broker."""
+        """Disconnect from the broker."""
         self._client.disconnect()
 
     def _read(self) -> None:
@@ -66,7 +66,7 @@ class Mqtt:
     def _hear(self, _client: Client, _user: Any, message: MQTTMessage) -> None:
         self._heard[message.topic].append(message.payload)
 
-    def _count(self, *_about: Any) -> None:
+    def _count(self, *_args: Any) -> None:
         self._subscribed += 1
 
 

@@ -1,7 +1,7 @@
-"""Shared memory with a semaphore for each directed pair of roles: the limit; no kernel buffers.
+"""Shared memory with a semaphore per directed pair of roles: a baseline without kernel buffers.
 
-POSIX semaphores in the memory itself, which on Linux are futexes: nobody who does not have to wait
-asks the kernel for anything.
+The POSIX semaphores are in the shared memory. On Linux they are futexes, which need a system call
+only if a process has to wait.
 """
 
 import ctypes
@@ -20,11 +20,11 @@ _libc = ctypes.CDLL(None, use_errno=True)
 
 
 class SharedMemory:
-    """A file in memory with a place for each directed pair."""
+    """A memory-mapped file with a region for each directed pair."""
 
-    def __init__(self, place: Place, role: int) -> None:
-        roles = place.boards + 1
-        path = place.folder / "memory"
+    def __init__(self, setup: Place, role: int) -> None:
+        roles = setup.boards + 1
+        path = setup.folder / "memory"
         if role == 0:
             part = path.with_suffix(".part")
             part.write_bytes(bytes(roles * roles * PAIR_BYTES))
@@ -35,14 +35,14 @@ class SharedMemory:
         self._memory = mmap.mmap(descriptor, roles * roles * PAIR_BYTES)
         os.close(descriptor)
         self._base = ctypes.addressof(ctypes.c_char.from_buffer(self._memory))
-        others = partners(role, place.boards)
+        others = partners(role, setup.boards)
         self._out = {other: _Pair(self, role * roles + other) for other in others}
         self._in = {other: _Pair(self, other * roles + role) for other in others}
         for pair in self._in.values():
             _libc.sem_init(pair.semaphore, 1, 0)
 
     def at(self, pair: int) -> tuple[memoryview, ctypes.c_void_p]:
-        """The slots and the semaphore of a pair."""
+        """Return the slots and the semaphore of a pair."""
         start = pair * PAIR_BYTES
         slots = memoryview(self._memory)[start + SEMAPHORE_BYTES : start + PAIR_BYTES]
         return slots, ctypes.c_void_p(self._base + start)
@@ -56,7 +56,7 @@ class SharedMemory:
         return self._in[sender].get()
 
     def close(self) -> None:
-        """Leave it to the end of the process, which unmaps it."""
+        """Do nothing; process exit unmaps the memory."""
 
 
 class _Pair:

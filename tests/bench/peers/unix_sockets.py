@@ -1,4 +1,4 @@
-"""Unix sockets, one for each pair of roles: the floor of what a kernel asks for passing frames."""
+"""Unix sockets, one per pair of roles: the minimum cost of passing frames through the kernel."""
 
 import socket
 import time
@@ -7,16 +7,16 @@ from tests.bench.job import FRAME_BYTES, LOOK_EVERY_S, Place, partners
 
 
 class UnixSockets:
-    """Sequenced packets: a frame is received as it was sent."""
+    """`SOCK_SEQPACKET` sockets, which preserve frame boundaries."""
 
-    def __init__(self, place: Place, role: int) -> None:
+    def __init__(self, setup: Place, role: int) -> None:
         listener = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-        listener.bind(str(place.folder / f"socket-{role}"))
+        listener.bind(str(setup.folder / f"socket-{role}"))
         listener.listen()
         self._links: dict[int, socket.socket] = {}
-        others = partners(role, place.boards)
+        others = partners(role, setup.boards)
         for other in (other for other in others if other < role):
-            self._links[other] = _dial(place, other)
+            self._links[other] = _dial(setup, other)
             self._links[other].send(bytes([role]))
         for _ in (other for other in others if other > role):
             link, _address = listener.accept()
@@ -37,11 +37,11 @@ class UnixSockets:
             link.close()
 
 
-def _dial(place: Place, other: int) -> socket.socket:
+def _dial(setup: Place, other: int) -> socket.socket:
     link = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
     while True:
         try:
-            link.connect(str(place.folder / f"socket-{other}"))
+            link.connect(str(setup.folder / f"socket-{other}"))
         except (FileNotFoundError, ConnectionRefusedError):
             time.sleep(LOOK_EVERY_S)
         else:

@@ -6,15 +6,15 @@ from tests.bench.job import Place, partners
 
 
 class ZeroMq:
-    """The lower role binds, the upper one connects."""
+    """PAIR sockets; the lower role binds and the higher one connects."""
 
-    def __init__(self, place: Place, role: int) -> None:
+    def __init__(self, setup: Place, role: int) -> None:
         self._context = zmq.Context()
         self._links: dict[int, zmq.Socket[bytes]] = {}
-        for other in partners(role, place.boards):
+        for other in partners(role, setup.boards):
             link = self._context.socket(zmq.PAIR)
             lower, upper = sorted((role, other))
-            address = f"ipc://{place.folder}/zmq-{lower}-{upper}"
+            address = f"ipc://{setup.folder}/zmq-{lower}-{upper}"
             if role == lower:
                 link.bind(address)
             else:
@@ -30,7 +30,7 @@ class ZeroMq:
         return self._links[sender].recv()
 
     def close(self) -> None:
-        """Close everything; what is not sent yet still goes out."""
+        """Close all sockets after sending the queued frames."""
         self._context.destroy(linger=1000)
 
 
