@@ -1,8 +1,8 @@
-"""Commands as they are typed: each a process of its own, with folder, environment and exit code.
+"""Runs `decmesh` commands, each in its own process with a folder, environment and exit code.
 
-Most of what a short command takes is the loading of libraries. So a process that has loaded them is
-kept ready, and each command is forked from it. `python -m decmesh` itself is started where a test
-looks at the process, and not at what it says.
+A short command spends most of its time importing libraries, so each command is forked from a server
+that has already imported them. Tests of the process itself, rather than of its output, start
+`python -m decmesh` instead.
 """
 
 import atexit
@@ -26,7 +26,7 @@ LOADED = (
     "rich.progress", "decmesh.launch.run", "decmesh.launch.control_client",
     "decmesh.launch.cluster",
 )  # fmt: skip
-"""What asks nobody how wide the terminal is."""
+"""Modules that the server preloads. None of them reads the terminal width on import."""
 REQUEST_BYTES_MAX = 1 << 17
 
 
@@ -34,39 +34,39 @@ def decmesh(
     *arguments: str | Path,
     cwd: Path | None = None,
     env: dict[str, str] | None = None,
-    patience_s: float = 120.0,
+    timeout_s: float = 120.0,
 ) -> subprocess.CompletedProcess[str]:
-    """Run a command of `decmesh` to its end."""
-    words = [str(word) for word in arguments]
-    place, known = str(cwd or Path.cwd()), dict(os.environ if env is None else env)
+    """Run a `decmesh` command to completion."""
+    argv = [str(argument) for argument in arguments]
+    folder, environment = str(cwd or Path.cwd()), dict(os.environ if env is None else env)
     with TemporaryFile("w+") as out, TemporaryFile("w+") as err:
-        answer, answers = os.pipe()
-        request = json.dumps([words, place, known]).encode()
-        socket.send_fds(_server(), [request], [out.fileno(), err.fileno(), answers])
-        os.close(answers)
-        with os.fdopen(answer) as lines:
+        read_fd, write_fd = os.pipe()
+        request = json.dumps([argv, folder, environment]).encode()
+        socket.send_fds(_server(), [request], [out.fileno(), err.fileno(), write_fd])
+        os.close(write_fd)
+        with os.fdopen(read_fd) as lines:
             pid = int(lines.readline())
-            if not select([lines], [], [], patience_s)[0]:
+            if not select([lines], [], [], timeout_s)[0]:
                 os.kill(pid, signal.SIGKILL)
-                raise subprocess.TimeoutExpired(words, patience_s)
+                raise subprocess.TimeoutExpired(argv, timeout_s)
             code = int(lines.readline())
         for file in (out, err):
             file.seek(0)
-        return subprocess.CompletedProcess(words, code, out.read(), err.read())
+        return subprocess.CompletedProcess(argv, code, out.read(), err.read())
 
 
 @cache
 def _server() -> socket.socket:
-    """Start it, once for all tests of this process; it ends with the socket."""
-    ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-    command = [sys.executable, "-m", "tests.commands", str(theirs.fileno())]
+    """Start the fork server once per test process. It exits when the socket closes."""
+    client_end, server_end = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+    command = [sys.executable, "-m", "tests.commands", str(server_end.fileno())]
     root = Path(__file__).resolve().parents[1]
     server = subprocess.Popen(
-        command, cwd=root, pass_fds=[theirs.fileno()], stdin=subprocess.DEVNULL
+        command, cwd=root, pass_fds=[server_end.fileno()], stdin=subprocess.DEVNULL
     )
-    theirs.close()
-    atexit.register(_end, ours, server)
-    return ours
+    server_end.close()
+    atexit.register(_end, client_end, server)
+    return client_end
 
 
 def _end(requests: socket.socket, server: subprocess.Popen[bytes]) -> None:
@@ -75,26 +75,26 @@ def _end(requests: socket.socket, server: subprocess.Popen[bytes]) -> None:
 
 
 def _serve(requests: socket.socket) -> None:
-    """Fork a process for each command, and another that waits for it and tells its exit code."""
+    """For each command, fork a process and a waiter that reports its exit code."""
     for name in LOADED:
         import_module(name)
-    gc.freeze()  # Else each process would copy all of it, to find that it is still needed.
+    gc.freeze()  # Otherwise garbage collection would make each fork copy all preloaded objects.
     while True:
         request, descriptors, _, _ = socket.recv_fds(requests, REQUEST_BYTES_MAX, 3)
         if not request:
             return
         waiter = os.fork()
         if waiter == 0:
-            out, err, answers = descriptors
+            out, err, reply_fd = descriptors
             pid = os.fork()
             if pid == 0:
-                os.close(answers)
+                os.close(reply_fd)
                 requests.close()
-                words, folder, environment = json.loads(request)
-                _run(words, folder, environment, (out, err))
-            os.write(answers, f"{pid}\n".encode())
+                argv, folder, environment = json.loads(request)
+                _run(argv, folder, environment, (out, err))
+            os.write(reply_fd, f"{pid}\n".encode())
             _, status = os.waitpid(pid, 0)
-            os.write(answers, f"{os.waitstatus_to_exitcode(status)}\n".encode())
+            os.write(reply_fd, f"{os.waitstatus_to_exitcode(status)}\n".encode())
             os._exit(0)
         for descriptor in descriptors:
             os.close(descriptor)
@@ -102,16 +102,16 @@ def _serve(requests: socket.socket) -> None:
 
 
 def _run(
-    words: list[str], folder: str, environment: dict[str, str], streams: tuple[int, int]
+    argv: list[str], folder: str, environment: dict[str, str], streams: tuple[int, int]
 ) -> None:
-    """Do what `python -m decmesh` does."""
+    """Run a command as `python -m decmesh` would."""
     for stream, descriptor in enumerate(streams, 1):
         os.dup2(descriptor, stream)
         os.close(descriptor)
     os.chdir(folder)
     os.environ.clear()
     os.environ.update(environment)
-    sys.argv = ["decmesh", *words]
+    sys.argv = ["decmesh", *argv]
     import_module("decmesh.__main__").main()
 
 

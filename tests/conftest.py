@@ -1,4 +1,4 @@
-"""What holds for the whole test suite."""
+"""Configuration of the whole test suite."""
 
 import gc
 import os
@@ -9,13 +9,13 @@ import pytest
 
 from decmesh.__main__ import YOUNG_OBJECTS_MAX
 
-# As the command line has it; here every core has tests of its own.
+# One BLAS thread, as in the command line; tests already run on every core.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 gc.set_threshold(YOUNG_OBJECTS_MAX)
 
 
 def pytest_collection_finish() -> None:
-    """Spare the cycle collector all libraries and tests: they stay."""
+    """Exclude the imported libraries and tests from garbage collection, since they stay alive."""
     gc.freeze()
 
 
@@ -23,7 +23,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--rewrite-transcripts",
         action="store_true",
-        help="write tests/transcripts/*.txt anew from what happens now; look at the difference",
+        help="rewrite tests/transcripts/*.txt from the current output; review the diff",
     )
 
 
@@ -33,14 +33,14 @@ OF_A_WHOLE_FILE = re.compile(
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Do not even load the files that `make check` leaves out: to load one takes a while."""
+    """Skip importing the files that `make check` deselects entirely, to save collection time."""
     if "not slow" not in config.getoption("markexpr") or collection_path.suffix != ".py":
         return None
     return bool(OF_A_WHOLE_FILE.search(collection_path.read_bytes())) or None
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Mark what can be known of a test from where it lies and how it is made."""
+    """Add the markers that follow from a test's folder or from its use of Hypothesis."""
     for item in items:
         if "system" in item.path.parts:
             item.add_marker("processes")

@@ -23,30 +23,30 @@ PASSED = "passed"
 
 def play(seed: int, folder: Path) -> str:
     """Run one round and return its description. Raises `AssertionError`."""
-    dice = random.Random(seed)
-    mode = dice.choice(["lockstep", "patience", "realtime"])
-    security = dice.choice(["mtls", "open"])
-    story = [mode, security]
+    rng = random.Random(seed)
+    mode = rng.choice(["lockstep", "patience", "realtime"])
+    security = rng.choice(["mtls", "open"])
+    steps = [mode, security]
     lan = Lan(folder, *(REALTIME if mode == "realtime" else LOCKSTEP), security=security)
     with lan.running():
         try:
             lan.start_all(*(["--patience", "1s"] if mode == "patience" else []))
-            for step in range(dice.randint(2, 4)):
-                fault, host = dice.choice(FAULTS if step else FAULTS[:-1]), dice.choice(JOINTS)
-                pause_s = dice.choices([0.05, 0.5, 1.5, 7.0], [6, 6, 6, 1])[0]
-                story.append(f"{fault} {host} {pause_s:g}s")
+            for step in range(rng.randint(2, 4)):
+                fault, host = rng.choice(FAULTS if step else FAULTS[:-1]), rng.choice(JOINTS)
+                pause_s = rng.choices([0.05, 0.5, 1.5, 7.0], [6, 6, 6, 1])[0]
+                steps.append(f"{fault} {host} {pause_s:g}s")
                 _apply(lan, fault, host)
                 time.sleep(pause_s)
-            for host in dice.sample(JOINTS, len(JOINTS)):
+            for host in rng.sample(JOINTS, len(JOINTS)):
                 _apply(lan, "heal", host)
             healed_s = time.monotonic()
             lan.wait_until_whole()
-            story.append(f"whole after {time.monotonic() - healed_s:.1f}s")
+            steps.append(f"whole after {time.monotonic() - healed_s:.1f}s")
             lan.stop_and_replay()
         except Exception as error:
-            error.add_note(", ".join(story))
+            error.add_note(", ".join(steps))
             raise
-    return ", ".join(story)
+    return ", ".join(steps)
 
 
 def _apply(lan: Lan, fault: str, host: str) -> None:
@@ -72,7 +72,7 @@ def _apply(lan: Lan, fault: str, host: str) -> None:
         lan.boards.pop(host).wait()
 
 
-def play_all(seeds: list[int]) -> None:
+def run_rounds(seeds: list[int]) -> None:
     """Run rounds one after another, under `isolated`."""
     for seed in seeds:
         with TemporaryDirectory() as folder:
@@ -87,7 +87,7 @@ def soak(seeds: list[int], jobs: int) -> int:
 
     def job(number: int) -> int:
         passed = 0
-        with isolated("tests.network_soak", "play_all", seeds[number::jobs]) as process:
+        with isolated("tests.network_soak", "run_rounds", seeds[number::jobs]) as process:
             assert process.stdout is not None
             for line in process.stdout:
                 print(line, end="", flush=True)

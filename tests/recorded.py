@@ -54,9 +54,9 @@ def replay(spool):
 
 def turns(spool):
     """Return the loop iterations of each board, in one list per incarnation."""
-    found = [{} for _ in spool.scenario.boards]
+    by_board = [{} for _ in spool.scenario.boards]
     for chunk in RecordSource(spool).chunks():
         for board, trace in chunk.traces:
             if isinstance(trace, Trace):
-                found[board].setdefault(trace.incarnation, []).extend(trace.lived)
-    return [list(lives.values()) for lives in found]
+                by_board[board].setdefault(trace.incarnation, []).extend(trace.lived)
+    return [list(incarnations.values()) for incarnations in by_board]

@@ -41,7 +41,8 @@ class _Emulator(pyte.Screen):
         for character in data:
             if self.cursor.x == self.columns and character != " ":
                 row = "".join(self.buffer[self.cursor.y][x].data for x in range(self.columns))
-                if " " in row and not row.endswith(" "):  # A longer word, a path, has to wrap.
+                # A word longer than a row, such as a path, must wrap.
+                if " " in row and not row.endswith(" "):
                     self.split_words.append(row)
             super().draw(character)
 

@@ -1,12 +1,12 @@
-"""`python -m tests.soak --minutes 10`: whether memory stays flat while a robot runs at full rate.
+"""`python -m tests.soak --minutes 10`: checks that memory stays flat in a run at full speed.
 
-First in the twin: every element that boards and plant keep is counted, early and much later. Then
-in processes, as fast as the barrier goes, recording off: resident memory of each, every few
-seconds, and a straight line through what comes after the warm-up.
+First, an in-process run counts the elements of all containers in boards and plant, early and much
+later. Then a multi-process run without recording samples each process's resident memory every few
+seconds, and fits a line to the samples after the warm-up.
 
-An allocator takes and gives back in steps, so a line through a few minutes is never quite level.
-What is kept by mistake is kept in every tick, and Python keeps nothing in less than some 30 bytes.
-The bound is far below that.
+Allocators acquire and release memory in steps, so the slope over a few minutes is never exactly
+zero. A leak retains something in every tick, and a Python object takes at least about 30 bytes. The
+limit is far below that.
 """
 
 import argparse
@@ -33,21 +33,23 @@ from protocol.robot.scenario import canonical
 
 SAMPLE_EVERY_S = 5.0
 WARM_UP_SHARE = 0.3
-"""Of the samples: caches fill, and the allocator takes what it will need."""
+"""Share of the samples that is skipped while caches fill and the allocator grows."""
 BYTES_PER_TICK_MAX = 1.0
 EARLY_TICKS, LATE_TICKS = 2_016, 12_000
-"""When elements are counted in the twin: all delay lines are full by then, and 100 epochs later.
-Both are as long after boards have forgotten old samples, which they do every 32 ticks."""
+"""The ticks at which elements are counted: with full delay lines, and 100 epochs later.
+
+Boards discard old samples every 32 ticks, and both counts are at the same phase of that cycle.
+"""
 FOR_EVER = "run.duration_s=100000"
 
 
-# --- In the twin: what is kept -------------------------------------------------------------------
+# --- In-process: container sizes ---
 
 
 def growing(
     scenario: str, early_ticks: int = EARLY_TICKS, late_ticks: int = LATE_TICKS
 ) -> dict[str, tuple[int, int]]:
-    """Containers that keep something of every epoch, or of more: where, and how much both times."""
+    """Return the early and late size, by path, of containers that grow every epoch or faster."""
     twin = Twin(load(scenario, [FOR_EVER]))
     kept = []
     for ticks in (early_ticks, late_ticks - early_ticks):
@@ -59,45 +61,45 @@ def growing(
     return {
         path: (early[path], late[path])
         for path in late
-        # What is bounded breathes a little under loss.
+        # Bounded containers fluctuate a little under loss.
         if late[path] - early[path] > max(0.6 * epochs, 0.15 * early[path])
     }
 
 
 def elements(root: object) -> Counter[str]:
-    """How many elements the containers below an object have, summed up by where they are."""
+    """Count the elements of all containers reachable from `root`, summed by attribute path."""
     counts: Counter[str] = Counter()
     seen: set[int] = set()
     waiting: deque[tuple[str, Any]] = deque([(type(root).__name__, root)])
     while waiting:
-        path, thing = waiting.popleft()  # By the shortest way to it.
-        if id(thing) in seen:
+        path, value = waiting.popleft()  # Breadth first, so each object gets its shortest path.
+        if id(value) in seen:
             continue
-        seen.add(id(thing))
-        if isinstance(thing, bytes | str):
-            counts[path] += len(thing)
-        elif isinstance(thing, list | tuple | set | frozenset | deque):
-            counts[path] += len(thing)
-            waiting.extend((f"{path}[]", inner) for inner in thing)
-        elif isinstance(thing, dict):
-            counts[path] += len(thing)
-            waiting.extend((f"{path}[]", inner) for pair in thing.items() for inner in pair)
-        elif not isinstance(thing, type):
-            waiting.extend((f"{path}.{name}", inner) for name, inner in attributes(thing))
+        seen.add(id(value))
+        if isinstance(value, bytes | str):
+            counts[path] += len(value)
+        elif isinstance(value, list | tuple | set | frozenset | deque):
+            counts[path] += len(value)
+            waiting.extend((f"{path}[]", inner) for inner in value)
+        elif isinstance(value, dict):
+            counts[path] += len(value)
+            waiting.extend((f"{path}[]", inner) for pair in value.items() for inner in pair)
+        elif not isinstance(value, type):
+            waiting.extend((f"{path}.{name}", inner) for name, inner in attributes(value))
     return counts
 
 
-def attributes(thing: object) -> Iterator[tuple[str, object]]:
-    """What an object has, whether by slots or not."""
-    yield from getattr(thing, "__dict__", {}).items()
-    for owner in type(thing).__mro__:
+def attributes(value: object) -> Iterator[tuple[str, object]]:
+    """Yield the names and values of an object's attributes, including slots."""
+    yield from getattr(value, "__dict__", {}).items()
+    for owner in type(value).__mro__:
         slots = owner.__dict__.get("__slots__", ())
         for name in [slots] if isinstance(slots, str) else slots:
-            if hasattr(thing, name):
-                yield name, getattr(thing, name)
+            if hasattr(value, name):
+                yield name, getattr(value, name)
 
 
-# --- In processes: what the operating system says ------------------------------------------------
+# --- Multi-process: resident memory ---
 
 
 class Sample(NamedTuple):
@@ -109,7 +111,7 @@ class Sample(NamedTuple):
 
 
 class Line(NamedTuple):
-    """What a process did after the warm-up."""
+    """The memory trend of a process after the warm-up."""
 
     first_kb: int
     last_kb: int
@@ -122,11 +124,11 @@ class Line(NamedTuple):
 
 
 class Robot:
-    """Plant and boards, started by hand; the plant says how far it is."""
+    """Directly started plant and board processes, with the tick that the plant last reported."""
 
     def __init__(self, file: Path, joints: list[str]) -> None:
-        words = {"plant": ["plant_server", "--progress"]}
-        words |= {joint: ["module_agent", joint] for joint in joints}
+        commands = {"plant": ["plant_server", "--progress"]}
+        commands |= {joint: ["module_agent", joint] for joint in joints}
         self.tick = 0
         self.processes = {
             name: subprocess.Popen(
@@ -135,7 +137,7 @@ class Robot:
                 stdout=subprocess.PIPE,
                 text=True,
             )
-            for name, command in words.items()
+            for name, command in commands.items()
         }
         threading.Thread(target=self._follow, daemon=True).start()
 
@@ -158,7 +160,7 @@ class Robot:
 
 @contextmanager
 def running(scenario: str) -> Iterator[Robot]:
-    """A robot under way."""
+    """Start a robot and yield it once it reports progress."""
     with TemporaryDirectory() as name, claim(load(scenario, [FOR_EVER]), Path(name)) as placed:
         file = Path(name) / "scenario.json"
         file.write_bytes(canonical(placed))
@@ -172,7 +174,7 @@ def running(scenario: str) -> Iterator[Robot]:
 
 
 def soak(scenario: str, seconds: float) -> list[Sample]:
-    """Run for so long, and look now and then."""
+    """Run a scenario for `seconds` and return periodic memory samples."""
     samples = []
     with running(scenario) as robot:
         started = time.monotonic()
@@ -184,7 +186,7 @@ def soak(scenario: str, seconds: float) -> list[Sample]:
 
 
 def line(samples: list[Sample], name: str) -> Line:
-    """The least-squares line through what comes after the warm-up."""
+    """Fit a least-squares line to a process's memory after the warm-up."""
     settled = samples[int(len(samples) * WARM_UP_SHARE) :]
     resident = [sample.resident_kb[name] for sample in settled]
     kb_per_s = linear_regression([sample.elapsed_s for sample in settled], resident).slope
@@ -196,16 +198,16 @@ def line(samples: list[Sample], name: str) -> Line:
 
 
 def resident_kb(pid: int) -> int:
-    """Resident memory of a process."""
+    """Return the resident memory of a process."""
     return psutil.Process(pid).memory_info().rss // 1024
 
 
 def main() -> int:
-    """Soak, print what came out, and return 0 if all of it is flat."""
-    options = argparse.ArgumentParser(prog="python -m tests.soak")
-    options.add_argument("--minutes", type=float, default=10.0)
-    options.add_argument("--scenario", default="paper", help="one without boards that are pulled")
-    arguments = options.parse_args()
+    """Run both checks, print the results, and return 0 if memory is flat."""
+    parser = argparse.ArgumentParser(prog="python -m tests.soak")
+    parser.add_argument("--minutes", type=float, default=10.0)
+    parser.add_argument("--scenario", default="paper", help="one without boards that are pulled")
+    arguments = parser.parse_args()
     out = Console()
     grown = growing(arguments.scenario)
     for path, (early, late) in grown.items():
@@ -222,14 +224,14 @@ def main() -> int:
         "",
     )
     table = Table(*columns, title=title)
-    lines = {name: line(samples, name) for name in last.resident_kb}
-    for name, (first_kb, last_kb, kb_per_min, per_tick) in lines.items():
-        verdict = "flat" if lines[name].flat else "grows"
+    trends = {name: line(samples, name) for name in last.resident_kb}
+    for name, (first_kb, last_kb, kb_per_min, per_tick) in trends.items():
+        verdict = "flat" if trends[name].flat else "grows"
         table.add_row(
             name, f"{first_kb:,}", f"{last_kb:,}", f"{kb_per_min:.1f}", f"{per_tick:.3f}", verdict
         )
     out.print(table)
-    flat = not grown and all(one.flat for one in lines.values())
+    flat = not grown and all(trend.flat for trend in trends.values())
     out.print(f"containers {'grow' if grown else 'are bounded'}; {'flat' if flat else 'not flat'}")
     return 0 if flat else 1
 

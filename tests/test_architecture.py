@@ -1,4 +1,4 @@
-"""The architecture is a test: who may import what, how large a piece may grow, what lies where."""
+"""Tests of the architecture: allowed imports, function length and source layout."""
 
 import ast
 import re
@@ -15,10 +15,10 @@ ROOT = Path(__file__).parent.parent
 PRODUCT = ("protocol", "module_agent", "plant_server", "deploy")
 FOLDERS = {*PRODUCT, "tests", ".ci"}
 SCRATCH = {"runs", "build", "__pycache__"}
-"""What using the project leaves at the top level."""
+"""Top-level folders that are created by using the project."""
 
 RUNTIME_FOLDERS = ("module_agent/process/", "plant_server/process/")
-"""Where boards and plant meet the operating system and the network; nowhere else do they."""
+"""The only folders in which boards and plant use the operating system and the network."""
 TALKS_TO_A_RIG = {
     "deploy/boards/smallest_board.py",
     "deploy/decmesh/conformance/harness.py",
@@ -28,7 +28,7 @@ TALKS_TO_A_RIG = {
 }
 """Modules of `decmesh` that may open a Zenoh session."""
 IMPURE_FOLDERS = (*RUNTIME_FOLDERS, "protocol/process/", "plant_server/spool/")
-"""All other code of boards, plant and protocol is pure: what it does follows from its arguments."""
+"""All other board, plant and protocol code is pure: its results depend only on its arguments."""
 LAYERS = (
     ("__main__",),
     ("cli",),
@@ -49,7 +49,7 @@ LAYERS = (
 EMULATOR = {"unicorn", "elftools"}
 """The extra `mcu`, which only an emulated board loads."""
 FUNCTION_LINES_MAX = 60
-"""A ratchet against what grows unseen; what belongs together stays together below it."""
+"""A limit that catches unnoticed growth, but is high enough to keep related code together."""
 
 
 def _files(*packages: str) -> list[Path]:
@@ -63,30 +63,30 @@ def _name(path: Path) -> str:
 
 
 def _is_main(name: str) -> bool:
-    """Whether it is what `python -m` runs: the outermost edge of a process."""
+    """Return whether a file is the entry point that `python -m` runs."""
     return name.endswith("/__main__.py")
 
 
 @cache
 def _nodes(path: Path) -> list[ast.AST]:
-    """Every piece of a file."""
+    """Return all AST nodes of a file."""
     return list(ast.walk(ast.parse(path.read_bytes())))
 
 
 @cache
 def _imports(path: Path) -> set[str]:
-    """Every module imported anywhere in a file, also within functions, by its top-level name."""
-    found = set()
+    """Return the top-level name of every module that a file imports, also inside functions."""
+    modules = set()
     for node in _nodes(path):
         if isinstance(node, ast.Import):
-            found |= {alias.name.partition(".")[0] for alias in node.names}
+            modules |= {alias.name.partition(".")[0] for alias in node.names}
         elif isinstance(node, ast.ImportFrom):
             assert node.level == 0, f"{_name(path)}: imports are absolute"
             assert node.module is not None
-            found.add(node.module.partition(".")[0])
+            modules.add(node.module.partition(".")[0])
         elif isinstance(node, ast.Call) and ast.unparse(node.func).endswith("import_module"):
-            raise AssertionError(f"{_name(path)}: imports what cannot be read from its text")
-    return found
+            raise AssertionError(f"{_name(path)}: dynamic imports cannot be checked")
+    return modules
 
 
 def _importers(module: str, *packages: str) -> set[str]:
@@ -94,7 +94,7 @@ def _importers(module: str, *packages: str) -> set[str]:
 
 
 @pytest.mark.parametrize(
-    ("package", "strangers"),
+    ("package", "forbidden"),
     [
         ("protocol", {"module_agent", "plant_server", "decmesh", "deploy", "tests"}),
         ("module_agent", {"plant_server", "decmesh", "deploy", "tests"}),
@@ -103,26 +103,28 @@ def _importers(module: str, *packages: str) -> set[str]:
         ("deploy", {"tests"}),
     ],
 )
-def test_packages_know_only_what_is_below_them(package: str, strangers: set[str]) -> None:
-    """module_agent -> protocol <- plant_server; only `decmesh` and the tests see both."""
-    for stranger in strangers:
-        assert _importers(stranger, package) == set()
+def test_packages_import_only_lower_packages(package: str, forbidden: set[str]) -> None:
+    """module_agent -> protocol <- plant_server; only `decmesh` and the tests import both."""
+    for module in forbidden:
+        assert _importers(module, package) == set()
 
 
 def test_the_protocol_needs_the_standard_library_msgpack_and_msgspec() -> None:
     for path in _files("protocol"):
-        foreign = _imports(path) - set(sys.stdlib_module_names) - {"protocol", "msgpack", "msgspec"}
-        assert not foreign, _name(path)
+        third_party = (
+            _imports(path) - set(sys.stdlib_module_names) - {"protocol", "msgpack", "msgspec"}
+        )
+        assert not third_party, _name(path)
 
 
 def test_a_board_needs_no_more_than_the_protocol_and_zenoh() -> None:
     for path in _files("module_agent"):
-        foreign = _imports(path) - set(sys.stdlib_module_names) - {"protocol", "module_agent"}
+        third_party = _imports(path) - set(sys.stdlib_module_names) - {"protocol", "module_agent"}
         emulator = EMULATOR if _name(path).startswith("module_agent/mcu/") else set()
-        assert foreign <= {"msgspec", "zenoh", *emulator}, _name(path)
+        assert third_party <= {"msgspec", "zenoh", *emulator}, _name(path)
 
 
-def test_zenoh_is_in_the_runtimes_and_in_what_talks_to_a_rig() -> None:
+def test_only_runtimes_and_clients_import_zenoh() -> None:
     users = _importers("zenoh", *PRODUCT)
     assert users >= TALKS_TO_A_RIG
     assert {name for name in users - TALKS_TO_A_RIG if not _is_main(name)} == {
@@ -131,13 +133,13 @@ def test_zenoh_is_in_the_runtimes_and_in_what_talks_to_a_rig() -> None:
 
 
 @pytest.mark.parametrize(
-    "clock_or_chance",
+    "module",
     ["time", "datetime", "random", "secrets", "socket", "threading", "asyncio", "uuid"],
 )
-def test_pure_code_has_no_clock_no_chance_and_no_network(clock_or_chance: str) -> None:
-    """The tick is its only clock; what it does follows from the bytes that it was given."""
-    found = _importers(clock_or_chance, "protocol", "module_agent", "plant_server")
-    assert {name for name in found if not name.startswith(IMPURE_FOLDERS)} == set()
+def test_pure_code_imports_no_clock_randomness_or_network(module: str) -> None:
+    """Its only clock is the tick, and its behaviour depends only on the bytes that it is given."""
+    importers = _importers(module, "protocol", "module_agent", "plant_server")
+    assert {name for name in importers if not name.startswith(IMPURE_FOLDERS)} == set()
 
 
 @pytest.mark.parametrize(
@@ -150,17 +152,17 @@ def test_pure_code_has_no_clock_no_chance_and_no_network(clock_or_chance: str) -
     ],
 )
 def test_a_board_process_loads_nothing_heavy(module: str) -> None:
-    """A microcontroller's worth of libraries: it starts in well under 0.2 s."""
+    """With so few libraries, a board starts in well under 0.2 s."""
     loaded = _loaded_by(module)
     assert "module_agent" in loaded
     heavy = {"numpy", "scipy", "matplotlib", "pydantic", "typer", "rich", "mcap", "asyncio"}
     assert not loaded & (heavy | EMULATOR | {"plant_server", "decmesh"})
 
 
-def test_a_command_loads_what_it_needs_when_it_needs_it() -> None:
-    """Scenarios and numbers not before there are some, and what draws pictures for pictures alone.
+def test_command_line_imports_heavy_libraries_lazily() -> None:
+    """Validation and numeric libraries are imported on first use, and Matplotlib only for figures.
 
-    Matplotlib would be a third of the time that a short run takes.
+    Importing Matplotlib would take a third of the time of a short run.
     """
     assert not _loaded_by("decmesh.cli.application") & {
         "pydantic",
@@ -176,7 +178,7 @@ def test_a_command_loads_what_it_needs_when_it_needs_it() -> None:
 
 
 def _loaded_by(modules: str) -> set[str]:
-    """The packages that a process has loaded once it has imported these modules."""
+    """Return the packages that a new process has loaded after importing these modules."""
     code = f"import sys, {modules}; print(*sorted({{m.partition('.')[0] for m in sys.modules}}))"
     child = subprocess.run(
         [sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True
@@ -184,7 +186,7 @@ def _loaded_by(modules: str) -> set[str]:
     return set(child.stdout.split())
 
 
-def test_functions_stay_readable_at_a_glance() -> None:
+def test_functions_stay_within_the_line_limit() -> None:
     lines = {
         f"{_name(path)}:{node.name}": (node.end_lineno or 0) - node.lineno + 1
         for path in _files(*PRODUCT)
@@ -247,7 +249,7 @@ def test_imports_form_no_cycle(graph) -> None:
 
 
 @pytest.mark.parametrize(
-    ("pattern", "homes"),
+    ("pattern", "allowed"),
     [
         (r"rich\.(console\.Console|progress\..*)", {"deploy/decmesh/progress.py"}),
         (r"rich\.(print|get_console|markup.*|markdown.*)|.*\.from_(markup|ansi)", set()),
@@ -257,14 +259,14 @@ def test_imports_form_no_cycle(graph) -> None:
         (r"jinja2\.(Environment|Template)|markupsafe\..*", {"deploy/decmesh/report/page.py"}),
     ],
 )
-def test_user_text_is_escaped_in_one_place_per_output(pattern: str, homes: set[str]) -> None:
+def test_user_text_is_escaped_in_one_place_per_output(pattern: str, allowed: set[str]) -> None:
     """Other code uses `PlainConsole`, `csv_text`, `add_legend`, `encoded` and the report page."""
     users = {
         _name(path)
         for path in _files(*PRODUCT)
         if any(re.fullmatch(pattern, name) for name in _external_names(path))
     }
-    assert users == homes
+    assert users == allowed
 
 
 def test_children_are_started_by_module_command() -> None:
@@ -282,7 +284,7 @@ def test_every_figure_style_turns_mathtext_off() -> None:
 
 @cache
 def _external_names(path: Path) -> set[str]:
-    """The names that a file imports, and the attributes that it uses, such as `csv.writer`."""
+    """Return the names that a file imports and the attributes it uses, such as `csv.writer`."""
     names = set()
     for node in _nodes(path):
         if isinstance(node, ast.ImportFrom):
@@ -293,7 +295,7 @@ def _external_names(path: Path) -> set[str]:
 
 
 def _top_level_folders() -> Iterator[str]:
-    """Of the files under version control; of those that lie here where there is none."""
+    """Yield the top-level folders under version control, or those on disk without a repository."""
     listing = subprocess.run(
         ["git", "ls-files", "-z"], cwd=ROOT, capture_output=True, text=True, check=False
     )

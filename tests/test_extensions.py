@@ -33,5 +33,5 @@ def test_sources_compile(extension):
     """A binary left by an earlier build must not hide an error."""
     options = ["-fsyntax-only", f"-I{sysconfig.get_path('include')}"]
     command = [*COMPILER, *options, *extension["extra-compile-args"], *extension["sources"]]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stderr

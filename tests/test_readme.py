@@ -14,7 +14,7 @@ def test_the_readme_is_short() -> None:
     assert len(text_of(README).splitlines()) <= LINES_MAX
 
 
-def test_the_readme_leads_to_every_chapter() -> None:
+def test_the_readme_links_every_chapter() -> None:
     linked = set(re.findall(r"\]\(deploy/docs/([\w-]+\.md)\)", text_of(README)))
     assert linked == {path.name for path in CHAPTERS.glob("*.md")}
 
@@ -23,7 +23,7 @@ def test_the_architecture_page_lists_every_folder() -> None:
     tree = section(CHAPTERS / "architecture.md", "Source layout")
     shown = re.findall(r"^ *([a-z_]+)/ ", tree, re.MULTILINE)
     folders = [
-        one for package in PACKAGES for one in (Path(package).name, *subfolders(ROOT / package))
+        name for package in PACKAGES for name in (Path(package).name, *subfolders(ROOT / package))
     ]
     assert set(folders) <= set(shown)
 

@@ -1,4 +1,4 @@
-"""How much work a call is, counted so that every machine counts the same."""
+"""A machine-independent measure of the work that a call does."""
 
 import sys
 from collections.abc import Callable
@@ -9,7 +9,7 @@ from decmesh.launch.twin import no_collector
 
 
 def lines_run(work: Callable[[], Any]) -> int:
-    """How many lines of Python a call runs, in every function that it calls."""
+    """Return the number of Python lines that a call executes, including those of its callees."""
     count = 0
 
     def trace(_frame: FrameType, event: str, _argument: Any) -> Any:
@@ -18,7 +18,8 @@ def lines_run(work: Callable[[], Any]) -> int:
         return trace
 
     before = sys.gettrace()
-    with no_collector():  # It may find something of another test, whose end takes lines too.
+    # Collecting another test's garbage could run finalisers, which would count.
+    with no_collector():
         sys.settrace(trace)
         try:
             work()

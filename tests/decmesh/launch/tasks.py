@@ -1,4 +1,4 @@
-"""Work for other processes, which need load nothing else for it."""
+"""Task functions for worker processes, in a module that is cheap to import."""
 
 import os
 import signal
@@ -15,9 +15,9 @@ def die(number: int) -> int:
     return number
 
 
-def die_once(piece: tuple[Path, int]) -> int:
-    """Of one piece the first worker dies, and the second does not."""
-    folder, number = piece
+def die_once(task: tuple[Path, int]) -> int:
+    """Kill the first worker that runs task 3, but not the second."""
+    folder, number = task
     if number == 3 and not (folder / "died").exists():
         (folder / "died").touch()
         os.kill(os.getpid(), signal.SIGKILL)

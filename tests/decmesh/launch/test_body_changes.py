@@ -1,4 +1,4 @@
-"""A body that changes while it stands: who is told, who hears of it, and what gains make of it."""
+"""Tests of changes to a standing body: which board is informed, and how the gains adapt."""
 
 from itertools import pairwise
 
@@ -20,7 +20,10 @@ ANKLE, KNEE, HIP = range(3)
 PUT_ON = 1000
 DELAY_TICKS = 10
 BEFORE_NM_RAD, AFTER_NM_RAD = (465.975, 245.25, 73.575), (664.6275, 370.3275, 125.0775)
-"""M g h above each joint: 30 kg at 0.25 m and 10 kg a link below, then 15 kg at 0.35 m more."""
+"""m g h above each joint, before and after the load is added.
+
+The trunk has 30 kg at 0.25 m and each segment below it 10 kg. The load is 15 kg at 0.35 m.
+"""
 
 
 def backpack(*settings: str) -> Scenario:
@@ -28,43 +31,47 @@ def backpack(*settings: str) -> Scenario:
 
 
 def stiffness_nm_rad(twin: Twin) -> list[float]:
-    """What each board makes of its newest sample: K_p, when it has no gains of its own."""
-    found = []
+    """Return each board's load stiffness from its newest sample, which is its default K_p."""
+    stiffnesses = []
     for board in twin.boards:
         assert board is not None
         sample, _ = board.view.at(twin.lockstep.plant.tick - 1 - DELAY_TICKS)
-        found.append(load_stiffness_nm_rad(sample.supported))
-    return found
+        stiffnesses.append(load_stiffness_nm_rad(sample.supported))
+    return stiffnesses
 
 
-def test_gains_follow_the_load_from_joint_to_joint_without_a_word_to_the_neighbours() -> None:
-    """The hip is told of its trunk; the knee hears a heavier body a tick later, then the ankle."""
+def test_gains_follow_the_load_without_commands_to_the_neighbours() -> None:
+    """Only the hip gets the new trunk; the knee sees the heavier body next, then the ankle."""
     twin = Twin(backpack())
-    told: dict[int, set[int]] = {}
-    found = {}
+    refitted: dict[int, set[int]] = {}
+    gains_by_tick = {}
     for tick in range(-DELAY_TICKS, PUT_ON + 200):
         twin.think()
         for board, firmware in enumerate(twin.boards):
             assert firmware is not None
             if firmware.view.link != twin.scenario.boards[board].link:
-                told.setdefault(tick, set()).add(board)
+                refitted.setdefault(tick, set()).add(board)
         twin.lockstep.close()
         if tick > 0:
-            found[tick] = stiffness_nm_rad(twin)
-    assert min(told) == PUT_ON
-    assert set.union(*told.values()) == {HIP}
+            gains_by_tick[tick] = stiffness_nm_rad(twin)
+    assert min(refitted) == PUT_ON
+    assert set.union(*refitted.values()) == {HIP}
     # The body leans by a degree, so m g h is a little less than upright.
-    np.testing.assert_allclose(found[PUT_ON - 1], BEFORE_NM_RAD, rtol=2e-3)
-    np.testing.assert_allclose(found[PUT_ON + 199], AFTER_NM_RAD, rtol=2e-3)
+    np.testing.assert_allclose(gains_by_tick[PUT_ON - 1], BEFORE_NM_RAD, rtol=2e-3)
+    np.testing.assert_allclose(gains_by_tick[PUT_ON + 199], AFTER_NM_RAD, rtol=2e-3)
     changed = [
-        next(tick for tick, gains in found.items() if gains[board] > 1.2 * BEFORE_NM_RAD[board])
+        next(
+            tick
+            for tick, gains in gains_by_tick.items()
+            if gains[board] > 1.2 * BEFORE_NM_RAD[board]
+        )
         for board in (HIP, KNEE, ANKLE)
     ]
     assert all(0 <= later - sooner <= 1 for sooner, later in pairwise(changed))
     assert changed[-1] <= PUT_ON + DELAY_TICKS + 2
 
 
-def test_it_stands_where_a_body_with_the_gains_of_before_bends_double() -> None:
+def test_adapted_gains_hold_a_load_that_fixed_gains_cannot() -> None:
     fixed = [
         f"board.{board}.servo.{key}={value}"
         for board, value in enumerate(BEFORE_NM_RAD)
@@ -80,8 +87,8 @@ def test_it_stands_where_a_body_with_the_gains_of_before_bends_double() -> None:
     assert leans_deg[1] > 45.0
 
 
-def test_a_board_brings_a_link_of_its_own_and_its_successor_finds_it_there() -> None:
-    """Plugged in with another trunk, then once more without: the body keeps what it has."""
+def test_segment_plugged_in_with_a_board_remains_for_its_successor() -> None:
+    """The hip is plugged in with a new trunk and then without one; the new trunk stays."""
     events = [
         "{at_s=0.1, do='unplug', joint='hip'}",
         "{at_s=0.2, do='plug', joint='hip', link={mass_kg=40.0, length_m=0.6, com_m=0.3}}",
@@ -91,16 +98,16 @@ def test_a_board_brings_a_link_of_its_own_and_its_successor_finds_it_there() -> 
     settings = ["run.duration_s=0.5", "unattended.how=braked", f"event=[{', '.join(events)}]"]
     twin = Twin(load("paper", settings))
     records = {record.tick: record for record in twin.run()}
-    brought = Segment(40.0, 0.6, 0.3, 40.0 * 0.6**2 / 12.0)
+    new_trunk = Segment(40.0, 0.6, 0.3, 40.0 * 0.6**2 / 12.0)
     (swap, refit), (plug, admitted) = records[200].events, records[201].events[:2]
-    assert swap == Swap(HIP, 40.0, 0.6, 0.3, brought.inertia_kg_m2)
+    assert swap == Swap(HIP, 40.0, 0.6, 0.3, new_trunk.inertia_kg_m2)
     assert isinstance(refit, Refit)
-    assert refit.sheet == brought
+    assert refit.sheet == new_trunk
     assert (plug, admitted) == (Plug(HIP), Admission(HIP, 2))
     hip = twin.boards[HIP]
     assert hip is not None
-    assert (hip.incarnation, hip.view.link) == (3, brought)
-    assert twin.lockstep.plant.body.chain.links[HIP] == brought
+    assert (hip.incarnation, hip.view.link) == (3, new_trunk)
+    assert twin.lockstep.plant.body.chain.links[HIP] == new_trunk
     changes = [event for record in records.values() for event in record.events]
     assert sum(isinstance(event, Refit) for event in changes) == 1
     assert all(isinstance(event, Scheduled) for event in (swap, plug))

@@ -1,4 +1,4 @@
-"""Bodies that branch: what their boards know of them, and who is left with whom after a cut."""
+"""Tests of branching bodies: the boards' estimates, and the partitions after a cut."""
 
 import numpy as np
 
@@ -17,17 +17,17 @@ def two_arms(*settings: str) -> Trajectory:
     return trajectory(scenario, *run_twin(scenario))
 
 
-def test_the_ankle_knows_the_sway_of_a_body_with_two_arms_though_it_hears_the_knee_alone() -> None:
+def test_ankle_computes_the_sway_of_a_two_armed_body_from_the_knees_frames() -> None:
     run = two_arms()
     x_m, y_m = com_m(run.scenario.boards, run.orientations_rad).T
     sways_rad = np.arctan2(x_m, y_m)[: run.ticks - DELAY_TICKS]
-    known_rad = run.controlled_rad[DELAY_TICKS:, ANKLE]
-    np.testing.assert_allclose(known_rad, sways_rad, rtol=0.0, atol=1e-14)
+    estimated_rad = run.controlled_rad[DELAY_TICKS:, ANKLE]
+    np.testing.assert_allclose(estimated_rad, sways_rad, rtol=0.0, atol=1e-14)
     assert np.ptp(sways_rad) > 1e-5, "the body moves"
 
 
 def test_a_cut_that_splits_the_body_reports_its_parts() -> None:
-    """An arm goes with its shoulder; without the hip there are three parts."""
+    """A cut at the shoulder separates the whole arm; removing the hip leaves three parts."""
     run = two_arms(
         'event=[{do="cut",at_s=0.02,link="hip-left_shoulder",duration_s=0.02},'
         '{do="unplug",at_s=0.06,joint="hip"}]'

@@ -83,20 +83,22 @@ def test_overruns_change_the_motion_and_replay_without_the_emulator(
     fast = run("paper", set={**marginal, "board.knee.mcu.clock_mhz": 1000.0})
     knee = result.summary["mcu"]["knee"]
     assert 0 < knee["overruns"] < knee["ticks"]
-    assert ("overrun", "knee") in [(one.kind, one.joint) for one in result.verdicts]
+    assert ("overrun", "knee") in [(verdict.kind, verdict.joint) for verdict in result.verdicts]
     assert result.summary["state_sha256"] != fast.summary["state_sha256"]
     assert replayed(result, tmp_path / "run", monkeypatch).exit_code == ExitCode.OK
 
 
 @pytest.mark.processes
 def test_processes_give_the_same_run_and_load(marginal):
-    apart, together = (run("paper", set=marginal, processes=p).summary for p in (True, False))
+    separate, in_process = (run("paper", set=marginal, processes=p).summary for p in (True, False))
     for key in ("logical_sha256", "mcu"):
-        assert apart[key] == together[key]
+        assert separate[key] == in_process[key]
 
 
 @pytest.mark.parametrize("processes", [False, pytest.param(True, marks=pytest.mark.processes)])
-def test_a_custom_elf_faults_alone_and_is_played_back(custom_elf, processes, tmp_path, monkeypatch):
+def test_custom_elf_faults_alone_and_replays_from_its_recorded_output(
+    custom_elf, processes, tmp_path, monkeypatch
+):
     settings = {**SHORT, "board.knee.mcu.elf": str(custom_elf), "board.hip.mcu.core": "cortex-m4f"}
     result = run("paper", set=settings, processes=processes)
     (fault,) = result.summary["faults"]
@@ -105,7 +107,9 @@ def test_a_custom_elf_faults_alone_and_is_played_back(custom_elf, processes, tmp
     assert [board["ticks"] for board in result.summary["mcu"].values()] == [100, 150]
     verification = replayed(result, tmp_path / "run", monkeypatch)
     assert (verification.mismatches, verification.exit_code) == ([], ExitCode.PARTLY_PROVED)
-    assert [(one.joint, one.program) for one in verification.foreign] == [("knee", "custom.elf")]
+    assert [(board.joint, board.program) for board in verification.foreign] == [
+        ("knee", "custom.elf")
+    ]
 
 
 def test_a_study_measures_the_load_and_keys_on_the_built_firmware():

@@ -1,4 +1,4 @@
-"""Work divided among forks: the same as done alone, whoever is killed meanwhile."""
+"""Tests that work done in forks gives the same results as in one process, even if a fork dies."""
 
 import json
 import subprocess
@@ -27,41 +27,41 @@ ENDING = """
 import threading, time
 threading.Thread(target=time.sleep, args=(0.01,), daemon=True).start()
 """
-"""As of a status line that has been told to end, and has not yet."""
+"""A thread that is about to exit, like that of a stopped status line."""
 
 
 def run(script: str) -> Any:
-    """What a process with one thread, which this is not, prints; it says nothing else."""
-    done = subprocess.run(
+    """Run a script in a new, single-threaded process; return its JSON output."""
+    process = subprocess.run(
         [sys.executable, "-c", script], capture_output=True, text=True, check=True, timeout=30
     )
-    assert not done.stderr
-    return json.loads(done.stdout)
+    assert not process.stderr
+    return json.loads(process.stdout)
 
 
 def play(processes: int, killed: tuple[int, ...] = ()) -> tuple[int, list[list[int]]]:
-    """Who the parent was, and who did which piece."""
-    parent, found = run(DIVIDED.format(processes=processes, killed=killed))
-    return parent, found
+    """Return the parent's PID, and the number and PID of each task."""
+    parent, results = run(DIVIDED.format(processes=processes, killed=killed))
+    return parent, results
 
 
 @pytest.mark.parametrize("processes", [1, 2, 3])
-def test_every_piece_is_done_once_and_stands_in_its_place(processes: int) -> None:
-    parent, found = play(processes)
-    assert [number for number, _ in found] == list(range(12))
-    assert parent in {who for _, who in found}
-    assert len({who for _, who in found}) == processes
+def test_every_task_runs_once_and_results_are_in_order(processes: int) -> None:
+    parent, results = play(processes)
+    assert [number for number, _ in results] == list(range(12))
+    assert parent in {pid for _, pid in results}
+    assert len({pid for _, pid in results}) == processes
 
 
-def test_a_thread_that_is_about_to_end_keeps_nothing_from_being_divided() -> None:
-    _parent, found = run(ENDING + DIVIDED.format(processes=2, killed=()))
-    assert len({who for _, who in found}) == 2
+def test_exiting_thread_does_not_prevent_forking() -> None:
+    _parent, results = run(ENDING + DIVIDED.format(processes=2, killed=()))
+    assert len({pid for _, pid in results}) == 2
 
 
-def test_what_a_killed_fork_had_done_is_done_here() -> None:
-    parent, found = play(2, tuple(range(4, 12)))
-    assert [number for number, _ in found] == list(range(12))
-    assert {who for _, who in found} == {parent}
+def test_tasks_of_a_killed_fork_are_repeated_in_the_parent() -> None:
+    parent, results = play(2, tuple(range(4, 12)))
+    assert [number for number, _ in results] == list(range(12))
+    assert {pid for _, pid in results} == {parent}
 
 
 AHEAD = """
@@ -71,7 +71,7 @@ from decmesh.launch.forks import made_ahead
 def work():
     for number in range(20_000):
         if number == 15_000 and os.getpid() != parent:
-            {fate}
+            {failure}
         yield number, os.getpid() != parent
 
 parent = os.getpid()
@@ -80,17 +80,17 @@ with made_ahead(work, 2) as items:
 """
 
 
-@pytest.mark.parametrize("fate", ["pass", "1 / 0", "os.kill(os.getpid(), signal.SIGKILL)"])
-def test_what_is_made_ahead_comes_once_and_in_order_whatever_befalls_the_fork(fate: str) -> None:
-    command = [sys.executable, "-c", AHEAD.format(fate=fate)]
-    done = subprocess.run(command, capture_output=True, check=True, timeout=120)
-    numbers, by_the_fork = zip(*json.loads(done.stdout), strict=True)
+@pytest.mark.parametrize("failure", ["pass", "1 / 0", "os.kill(os.getpid(), signal.SIGKILL)"])
+def test_prefetched_items_arrive_once_and_in_order_even_if_the_fork_fails(failure: str) -> None:
+    command = [sys.executable, "-c", AHEAD.format(failure=failure)]
+    process = subprocess.run(command, capture_output=True, check=True, timeout=120)
+    numbers, from_fork = zip(*json.loads(process.stdout), strict=True)
     assert numbers == tuple(range(20_000))
-    assert (by_the_fork[0], by_the_fork[-1], done.stderr) == (True, fate == "pass", b"")
+    assert (from_fork[0], from_fork[-1], process.stderr) == (True, failure == "pass", b"")
 
 
-def test_a_fork_that_is_ahead_ends_with_its_parent() -> None:
-    """Else it would keep the output open, and this would wait in vain."""
-    killed = AHEAD.format(fate="pass").replace("print(json.dumps(list(items)))", "os._exit(7)")
+def test_prefetching_fork_exits_with_its_parent() -> None:
+    """A surviving fork would keep the output pipe open, and this test would time out."""
+    killed = AHEAD.format(failure="pass").replace("print(json.dumps(list(items)))", "os._exit(7)")
     command = [sys.executable, "-c", killed.replace("20_000", "10**12")]
     assert subprocess.run(command, capture_output=True, check=False, timeout=120).returncode == 7

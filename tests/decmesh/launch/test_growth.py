@@ -1,4 +1,4 @@
-"""What a tick of the twin costs as robots grow, counted, not timed."""
+"""Tests of how the cost of an in-process tick scales, measured in executed lines and not time."""
 
 import gc
 
@@ -13,35 +13,35 @@ pytestmark = pytest.mark.slow
 
 
 def lines_of_ticks(boards: int, ticks: int) -> int:
-    """Lines that run in a few ticks of a chain whose delay lines are full, all boards electing."""
+    """Count the lines executed in `ticks` ticks after warm-up, with all boards electing."""
     twin = Twin(hanging(boards))
     while twin.lockstep.plant.tick <= 0:
         twin.tick()
     return lines_run(lambda: [twin.tick() for _ in range(ticks)])
 
 
-def test_a_tick_is_linear_in_its_boards() -> None:
-    """Twice the boards, twice the work: of the plant, of the boards, and of what lies between.
+def test_tick_cost_is_linear_in_the_number_of_boards() -> None:
+    """Twice the boards take twice the work, in plant, boards and frame delivery together.
 
-    Not quite to the line, because the boards at the ends have one neighbour, and an urgency that
-    wins later is another path through an election: 1 % of a round.
+    The tolerance is 1 %, because the end boards have only one neighbour and the code path of an
+    election depends on when the winning urgency arrives.
     """
     first, second, third = (lines_of_ticks(boards, 4) for boards in (16, 32, 64))
     assert third - second == pytest.approx(2 * (second - first), rel=0.01)
 
 
 @pytest.mark.parametrize("name", ["paper", "bursty"])
-def test_a_tick_makes_no_cycles(name: str) -> None:
-    """So the twin may leave its memory to reference counts while it lives."""
+def test_tick_creates_no_reference_cycles(name: str) -> None:
+    """This allows an in-process run to disable the cyclic garbage collector."""
     twin = Twin(load(name, ["run.duration_s=1.2"]))
     for record in twin.run():
         while record.tick == 0 and gc.collect():
-            pass  # What other tests have left may leave more as it goes.
+            pass  # Collecting the garbage of other tests may release more.
     assert gc.collect() == 0
     assert twin.lockstep.plant.tick > 1000
 
 
-def test_a_run_that_is_left_gives_the_collector_back() -> None:
+def test_leaving_a_run_early_re_enables_garbage_collection() -> None:
     for _record in Twin(load("paper")).run():
         assert not gc.isenabled()
         break

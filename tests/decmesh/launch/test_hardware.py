@@ -1,4 +1,4 @@
-"""Robots whose parts are not ideal, in the twin: what they still do, to the bit each time."""
+"""In-process tests of robots with non-ideal sensors, clocks and actuators."""
 
 from itertools import pairwise
 
@@ -24,44 +24,44 @@ def lean_deg(run: Trajectory, since: int = 0) -> float:
     return float(np.degrees(np.abs(run.orientations_rad[since:])).max())
 
 
-def test_it_stands_as_well_when_all_boards_move() -> None:
+def test_human_delay_stands_without_elections() -> None:
     run = run_of("human-delay", "election.enabled=false", "run.duration_s=12", "event=[]")
     assert run.ending == COMPLETE
     assert lean_deg(run, 10_000) < 2.0
 
 
-def test_without_the_passive_parts_these_delays_make_it_fall() -> None:
-    nothing = [
+def test_human_delay_falls_without_passive_elements() -> None:
+    no_passive = [
         f"board.{i}.passive.{key}=0"
         for i in range(3)
         for key in ("stiffness_nm_rad", "damping_nm_s_rad")
     ]
-    run = run_of("human-delay", *nothing, "run.duration_s=2", "event=[]")
+    run = run_of("human-delay", *no_passive, "run.duration_s=2", "event=[]")
     assert run.ending == FELL
     assert run.ticks < 1000
 
 
-def test_on_hardware_the_movement_of_the_paper_is_completed_though_not_as_exactly() -> None:
+def test_hardware_completes_the_papers_movement_less_accurately() -> None:
     run, ideal = run_of("hardware", "run.duration_s=4"), run_of("paper", "run.duration_s=4")
     assert run.ending == COMPLETE
     assert lean_deg(run, 3000) < 3.0
-    apart = np.degrees(np.abs(run.orientations_rad - ideal.orientations_rad)).max()
-    assert 0.1 < apart < 10.0
+    deviation_deg = np.degrees(np.abs(run.orientations_rad - ideal.orientations_rad)).max()
+    assert 0.1 < deviation_deg < 10.0
     assert set(np.unique(run.state)) <= {State.SYNCING, State.RUNNING, State.HOLDING}
 
 
-def test_no_sensor_of_the_hardware_is_accused() -> None:
+def test_hardware_sensors_pass_all_plausibility_checks() -> None:
     twin = Twin(load("hardware", ["run.duration_s=3"]))
     for _ in twin.run():
         pass
     for firmware in twin.boards:
         assert firmware is not None
         sensing = firmware.sensing
-        counted = sensing.implausible_samples, sensing.inconsistent_samples, sensing.stuck_samples
-        assert counted == (0, 0, 0)
+        counters = sensing.implausible_samples, sensing.inconsistent_samples, sensing.stuck_samples
+        assert counters == (0, 0, 0)
 
 
-def test_the_same_seed_is_the_same_run_and_another_is_another() -> None:
+def test_run_depends_only_on_the_seed() -> None:
     def digest(seed: int) -> str:
         scenario = load("hardware", ["run.duration_s=0.5", f"run.seed={seed}"])
         return trajectory(scenario, *run_twin(scenario)).state_sha256
@@ -91,7 +91,7 @@ def test_the_same_seed_is_the_same_run_and_another_is_another() -> None:
         "board.1.passive.damping_nm_s_rad=5",
     ],
 )
-def test_each_part_does_something_by_itself(setting: str) -> None:
+def test_each_non_ideal_setting_changes_the_motion(setting: str) -> None:
     short = "run.duration_s=0.3"
     assert run_of("paper", short, setting).state_sha256 != run_of("paper", short).state_sha256
 
@@ -105,50 +105,54 @@ def faulty(joint: str, sensor: str, fault: str, duration_s: float = 0.2) -> Traj
 
 
 def safe_ticks(run: Trajectory, board: int) -> list[int]:
-    found: list[int] = np.flatnonzero(run.state[:, board] == State.SAFE).tolist()
-    return found
+    ticks: list[int] = np.flatnonzero(run.state[:, board] == State.SAFE).tolist()
+    return ticks
 
 
 @pytest.mark.parametrize("joint", JOINTS)
 @pytest.mark.parametrize("fault", ["off", "stuck", "garbage"])
-def test_a_sensor_that_fails_is_held_then_given_up_then_back(joint: str, fault: str) -> None:
-    """Ten ticks of hold once it is noticed; back when it has agreed with itself for long enough
-    and the delay line is full of what it said since."""
+def test_failed_sensor_causes_hold_then_safe_state_then_recovery(joint: str, fault: str) -> None:
+    """After detection, the board holds its last reading for ten ticks and then enters the safe
+    state.
+
+    It recovers when the readings have been consistent for long enough and have refilled the delay
+    line.
+    """
     run, board = faulty(joint, "encoder", fault), JOINTS.index(joint)
     safe = safe_ticks(run, board)
-    noticed = safe[0] - HOLD_TICKS_MAX - 300
-    assert 0 <= noticed <= (15 if fault == "stuck" else 1)
+    detection_ticks = safe[0] - HOLD_TICKS_MAX - 300
+    assert 0 <= detection_ticks <= (15 if fault == "stuck" else 1)
     assert all(b == a + 1 for a, b in pairwise(safe))
-    back = safe[-1] + 1 - 500
-    assert BACK_TICKS + DELAY_TICKS - 1 <= back <= BACK_TICKS + DELAY_TICKS + 25
+    recovery_ticks = safe[-1] + 1 - 500
+    assert BACK_TICKS + DELAY_TICKS - 1 <= recovery_ticks <= BACK_TICKS + DELAY_TICKS + 25
     assert (run.torques_nm[safe, board] == 0.0).all()
     assert (run.enabled[safe, board] == 0).all()
     assert State.RUNNING in run.state[safe[-1] + 1 :, board]
 
 
 @pytest.mark.parametrize("fault", ["off", "garbage"])
-def test_a_sensor_that_fails_for_less_than_the_hold_costs_nothing_but_a_hold(fault: str) -> None:
+def test_sensor_failure_shorter_than_the_hold_keeps_the_board_running(fault: str) -> None:
     run = faulty("knee", "encoder", fault, duration_s=0.009)
     assert safe_ticks(run, KNEE) == []
     assert set(run.state[:, KNEE]) == {State.RUNNING}
 
 
-def test_a_board_that_takes_a_while_to_start_drives_that_much_later() -> None:
+def test_start_up_time_delays_the_first_driven_tick() -> None:
     swap = (
         "event=[{at_s=0.2, do='unplug', joint='hip'}, {at_s=0.3, do='plug', joint='hip'}]",
         "unattended.how=braked",
         "run.duration_s=0.6",
     )
 
-    def drives(run: Trajectory) -> int:
+    def first_driven_tick(run: Trajectory) -> int:
         absent = np.flatnonzero(run.state[:, HIP] <= State.SYNCING)
         return int(absent[-1]) + 1
 
-    at_once = run_of("paper", *swap)
-    slowly = run_of("paper", *swap, "board.2.clock.start_up_ms=120")
-    assert drives(at_once) == 300 + DELAY_TICKS
-    assert drives(slowly) == 300 + 120 + DELAY_TICKS
-    assert (slowly.state[300:420, HIP] == 0).all(), "until then it is nobody"
+    immediate = run_of("paper", *swap)
+    delayed = run_of("paper", *swap, "board.2.clock.start_up_ms=120")
+    assert first_driven_tick(immediate) == 300 + DELAY_TICKS
+    assert first_driven_tick(delayed) == 300 + 120 + DELAY_TICKS
+    assert (delayed.state[300:420, HIP] == 0).all(), "the board is absent during its start-up"
 
 
 def test_a_short_foot_falls_under_a_harder_push() -> None:

@@ -1,4 +1,4 @@
-"""Boards that come and go, links that break, pushes: in the twin, tick by tick (S5 to S17)."""
+"""In-process tests of hot-plugging, link faults and pushes, tick by tick (S5 to S17)."""
 
 from collections.abc import Iterator
 from functools import cache
@@ -23,21 +23,21 @@ JOINTS = ("ankle", "knee", "hip")
 DELAY_TICKS = 10
 PERIOD_TICKS = 100
 OUT, BACK = 230, 470
-"""Ticks in which a board goes and comes."""
+"""Ticks in which a board is unplugged and plugged in again."""
 
 
 def scenario(*settings: str, source: str = "paper") -> Scenario:
     return load(source, ["run.duration_s=0.8", *settings])
 
 
-def swapped(board: int, how: str, *settings: str) -> Scenario:
-    """A board goes at `OUT` and comes back at `BACK`."""
+def swapped(board: int, behaviour: str, *settings: str) -> Scenario:
+    """Return a scenario in which a board is unplugged at `OUT` and plugged in at `BACK`."""
     joint = JOINTS[board]
     events = (
         f"[{{at_s={OUT / 1000}, do='unplug', joint='{joint}'}},"
         f" {{at_s={BACK / 1000}, do='plug', joint='{joint}'}}]"
     )
-    table = f"{{how='{how}', stiffness_nm_rad=100.0, damping_nm_s_rad=5.0}}"
+    table = f"{{how='{behaviour}', stiffness_nm_rad=100.0, damping_nm_s_rad=5.0}}"
     return scenario(f"event={events}", f"unattended={table}", *settings)
 
 
@@ -45,8 +45,8 @@ Run = tuple[list[TickRecord], Outcome]
 
 
 @cache
-def swap(board: int, how: str) -> Run:
-    return run_twin(swapped(board, how))
+def swap(board: int, behaviour: str) -> Run:
+    return run_twin(swapped(board, behaviour))
 
 
 def at(records: list[TickRecord], tick: int) -> TickRecord:
@@ -65,13 +65,15 @@ def events(records: list[TickRecord], *kinds: str) -> list[tuple[int, Any]]:
 
 
 BOARDS = pytest.mark.parametrize("board", [ANKLE, KNEE, HIP], ids=JOINTS)
-HOWS = pytest.mark.parametrize("how", ["limp", "braked", "passive"])
+HOWS = pytest.mark.parametrize("behaviour", ["limp", "braked", "passive"])
 
 
 @BOARDS
 @HOWS
-def test_s16_a_board_goes_and_comes_in_its_ticks_as_a_new_incarnation(board: int, how: str) -> None:
-    records, _ = swap(board, how)
+def test_s16_replugged_board_returns_on_schedule_as_a_new_incarnation(
+    board: int, behaviour: str
+) -> None:
+    records, _ = swap(board, behaviour)
     for tick, frame in said(records, board):
         assert (frame is None) == (OUT <= tick < BACK)
         if frame is not None:
@@ -88,30 +90,30 @@ def test_s16_a_board_goes_and_comes_in_its_ticks_as_a_new_incarnation(board: int
 
 @BOARDS
 @HOWS
-def test_s17_the_joint_is_left_alone_until_the_new_board_drives(board: int, how: str) -> None:
-    """The board is there from `BACK` on, and syncing for as long as its delay line fills."""
-    records, _ = swap(board, how)
-    drives = BACK + DELAY_TICKS
-    alone = [record for record in records if OUT <= record.tick < drives]
-    assert {record.torques_nm[board] for record in alone} == {0.0}
-    angles = {record.angles_rad[board] for record in [*alone, at(records, drives)]}
-    assert (len(angles) == 1) == (how == "braked")
-    if how == "braked":
-        assert {record.rates_rad_s[board] for record in alone} == {0.0}
-    states = dict(said(records, board))
-    for tick in range(BACK, drives):
-        frame = states[tick]
+def test_s17_joint_is_undriven_until_the_new_board_has_synced(board: int, behaviour: str) -> None:
+    """The board is present from `BACK` on, and is syncing until its delay line is full."""
+    records, _ = swap(board, behaviour)
+    first_driven = BACK + DELAY_TICKS
+    undriven = [record for record in records if OUT <= record.tick < first_driven]
+    assert {record.torques_nm[board] for record in undriven} == {0.0}
+    angles = {record.angles_rad[board] for record in [*undriven, at(records, first_driven)]}
+    assert (len(angles) == 1) == (behaviour == "braked")
+    if behaviour == "braked":
+        assert {record.rates_rad_s[board] for record in undriven} == {0.0}
+    frames = dict(said(records, board))
+    for tick in range(BACK, first_driven):
+        frame = frames[tick]
         assert frame is not None
         assert (frame.state, frame.torque_nm) == (State.SYNCING, 0.0)
-    assert at(records, drives).torques_nm[board] != 0.0
-    assert at(records, drives + 2).rates_rad_s[board] != 0.0
+    assert at(records, first_driven).torques_nm[board] != 0.0
+    assert at(records, first_driven + 2).rates_rad_s[board] != 0.0
 
 
-def test_s17_what_a_brake_takes_from_the_body_is_recorded() -> None:
-    """And a joint that is not braked takes nothing."""
-    for how in ("limp", "braked", "passive"):
-        lost = events(swap(HIP, how)[0], "energy_lost_j")
-        if how != "braked":
+def test_s17_energy_lost_to_braking_is_recorded() -> None:
+    """An unbraked joint dissipates no energy."""
+    for behaviour in ("limp", "braked", "passive"):
+        lost = events(swap(HIP, behaviour)[0], "energy_lost_j")
+        if behaviour != "braked":
             assert lost == []
             continue
         ((tick, loss),) = lost
@@ -121,7 +123,7 @@ def test_s17_what_a_brake_takes_from_the_body_is_recorded() -> None:
 
 @BOARDS
 def test_s11_a_new_board_is_disabled_until_an_election_enables_it(board: int) -> None:
-    """Admitted after tick 0 it starts with y = 0; the next epoch is its first."""
+    """A board admitted after tick 0 starts with y = 0 and takes part from the next epoch."""
     records, _ = swap(board, "braked")
     first_epoch = (BACK + DELAY_TICKS) // PERIOD_TICKS + 1
     latch = first_epoch * PERIOD_TICKS + 2
@@ -140,8 +142,8 @@ def test_s11_a_new_board_is_disabled_until_an_election_enables_it(board: int) ->
         assert sum(y) == 1
 
 
-def test_s11_the_new_board_is_heard_in_the_next_election() -> None:
-    """With an error that is by far the largest it wins it, and nobody else does."""
+def test_s11_new_board_takes_part_in_the_next_election() -> None:
+    """Its error is by far the largest, so it is the only winner."""
     settings = (
         "event=[{at_s=0.230, do='unplug', joint='hip'},"
         " {at_s=0.46, do='reference', joint='hip', reference_deg=-40.0},"
@@ -153,8 +155,8 @@ def test_s11_the_new_board_is_heard_in_the_next_election() -> None:
         assert [frame.enabled for frame in enabled if frame is not None] == [0, 0, 1]
 
 
-def test_a_new_board_gets_the_links_and_the_reference_of_today() -> None:
-    """What was changed before and while it was away; each is a command in an observation."""
+def test_new_board_gets_the_current_link_faults_and_reference() -> None:
+    """Changes made before and during its absence arrive as commands in its observations."""
     twin = Twin(
         scenario(
             "event=[{at_s=0.1, do='faults', link='knee-hip', loss=0.25},"
@@ -170,25 +172,25 @@ def test_a_new_board_gets_the_links_and_the_reference_of_today() -> None:
         if record.tick == BACK + DELAY_TICKS - 1:
             assert hip is not None
             assert hip.incarnation == 2
-            (link,) = (hearing.link for hearing in hip.hearings)
+            (link,) = (receiver.link for receiver in hip.hearings)
             assert (link.parameters.loss, link.parameters.delay_ticks) == (0.25, 2.0)
             assert hip.reference_rad == np.radians(5.0)
             break
 
 
-def test_s5_neighbours_hear_of_nobody_and_then_of_the_new_incarnation() -> None:
-    """In the tick in which it is gone, and in which it comes; its first frame is one tick later."""
+def test_s5_roster_shows_no_board_and_then_the_new_incarnation() -> None:
+    """The roster changes in the ticks of removal and admission; frames follow a tick later."""
     twin = Twin(swapped(HIP, "braked"))
     knee = twin.boards[KNEE]
     assert knee is not None
     rosters, read = {}, knee.read
 
-    def reads(payload: bytes) -> Any:
+    def recording_read(payload: bytes) -> Any:
         observation = read(payload)
         rosters[observation.tick] = observation.neighbours[1][:2]
         return observation
 
-    knee.read = reads  # type: ignore[method-assign]
+    knee.read = recording_read  # type: ignore[method-assign]
     list(twin.run())
     assert rosters[OUT - 1] == (1, OUT - 2)
     assert all(rosters[tick][0] == 0 for tick in range(OUT, BACK))
@@ -196,19 +198,19 @@ def test_s5_neighbours_hear_of_nobody_and_then_of_the_new_incarnation() -> None:
     assert rosters[BACK + 1] == (2, BACK)
 
 
-def test_the_middle_board_out_makes_two_sides_from_its_tick_to_its_tick() -> None:
+def test_unplugging_the_middle_board_partitions_the_robot_until_it_returns() -> None:
     records, _ = swap(KNEE, "braked")
     assert events(records, "sides") == [
         (OUT, Sides(((ANKLE,), (HIP,)))),
         (BACK, Sides(((ANKLE, KNEE, HIP),))),
     ]
-    # Each side elects by itself: after the first election without the knee, both are enabled.
+    # Each side elects separately, so both are enabled after the first election without the knee.
     for tick in (302, 402):
         y = [dict(said([at(records, tick)], board))[tick] for board in (ANKLE, HIP)]
         assert [frame.enabled for frame in y if frame is not None] == [1, 1]
 
 
-def test_a_link_cut_both_ways_makes_two_sides_and_one_cut_one_way_does_not() -> None:
+def test_only_a_two_way_cut_partitions_the_robot() -> None:
     cut = "{at_s=0.15, do='cut', link='knee-hip', duration_s=0.3}"
     records, _ = run_twin(scenario(f"event=[{cut}]"))
     assert events(records, "sides") == [
@@ -219,19 +221,19 @@ def test_a_link_cut_both_ways_makes_two_sides_and_one_cut_one_way_does_not() -> 
     assert events(run_twin(scenario(f"event=[{one_way}]"))[0], "sides") == []
 
 
-def test_s15_a_command_is_obeyed_in_the_tick_that_carries_it() -> None:
-    """A cut at 150: the frame said in 149 is the first that is not used."""
+def test_s15_command_is_applied_in_the_tick_that_carries_it() -> None:
+    """With a cut at tick 150, the frame sent in tick 149 is the first that is not consumed."""
     records, _ = run_twin(scenario("event=[{at_s=0.15, do='cut', link='all', duration_s=0.2}]"))
     for board in range(3):
         for tick, frame in said(records, board):
             assert frame is not None
             if tick > 0:
-                heard = {use.heard_mask & 1 for use in frame.links}
-                assert heard == {0 if 150 <= tick < 350 else 1}, (board, tick)
+                consumed = {use.heard_mask & 1 for use in frame.links}
+                assert consumed == {0 if 150 <= tick < 350 else 1}, (board, tick)
 
 
 def test_a_push_acts_in_its_ticks_and_in_no_others() -> None:
-    """From the tick in which it begins the body moves otherwise, so at the start of the next."""
+    """The motion first differs at the start of the tick after the push begins."""
     push = "event=[{at_s=0.3, do='push', segment='trunk', force_n=40.0, duration_s=0.05}]"
     twin, forces = Twin(scenario(push)), {}
     pushed = []
@@ -240,36 +242,36 @@ def test_a_push_acts_in_its_ticks_and_in_no_others() -> None:
         pushed.append(record)
     still, acting = (0.0, 0.0, 0.0), (0.0, 0.0, 40.0)
     assert all(force == (acting if 300 <= t < 350 else still) for t, force in forces.items())
-    left, _ = run_twin(scenario())
-    differ = [p.tick for p, r in zip(pushed, left, strict=True) if p.angles_rad != r.angles_rad]
+    unpushed, _ = run_twin(scenario())
+    differ = [p.tick for p, r in zip(pushed, unpushed, strict=True) if p.angles_rad != r.angles_rad]
     assert differ[0] == 301
 
 
 @pytest.mark.parametrize("name", [*SHORT, "lossy", "one-way"])
 def test_the_same_seed_gives_the_same_bytes(name: str) -> None:
-    """Every answer of every board, faults, deaths and all."""
-    whole = load(name, list(SHORT.get(name, ["run.duration_s=0.7"])))
-    (records, outcome), (again, other) = run_twin(whole), run_twin(whole)
+    """Every torque frame of every board is identical, including under faults and crashes."""
+    loaded = load(name, list(SHORT.get(name, ["run.duration_s=0.7"])))
+    (records, outcome), (again, other) = run_twin(loaded), run_twin(loaded)
     assert again == records
     assert other._replace(wall_s=0.0) == outcome._replace(wall_s=0.0)
 
 
 @pytest.mark.parametrize("name", ["lossy", "bursty", "storm"])
-def test_another_seed_is_another_run_where_there_is_chance(name: str) -> None:
+def test_seed_changes_a_run_with_random_faults(name: str) -> None:
     first, second = (
         run_twin(load(name, ["run.duration_s=0.7", "event=[]", f"run.seed={seed}"]))[0]
         for seed in (1, 2)
     )
-    heard = [
+    masks = [
         [[use.heard_mask for use in f.links] for _, f in said(records, KNEE) if f is not None]
         for records in (first, second)
     ]
-    assert heard[0] != heard[1]
+    assert masks[0] != masks[1]
     assert [r.angles_rad for r in first] != [r.angles_rad for r in second]
 
 
-def test_s21_the_same_body_with_a_lower_bound_does_not_fall() -> None:
-    """`run.fallen_below` is a matter of what one calls a fall."""
+def test_s21_same_motion_is_not_a_fall_with_a_lower_threshold() -> None:
+    """`run.fallen_below` only defines the height that counts as a fall."""
     settings = ["run.duration_s=4.0", "event=[{at_s=3.0, do='unplug', joint='hip'}]"]
     _, fell = run_twin(load("hotplug-limp", settings))
     _, stood = run_twin(load("hotplug-limp", [*settings, "run.fallen_below=0.5"]))
@@ -277,13 +279,13 @@ def test_s21_the_same_body_with_a_lower_bound_does_not_fall() -> None:
 
 
 @pytest.mark.parametrize(
-    ("bound", "complaint"),
+    ("bound", "message"),
     [
         ("0", "run.fallen_below: input should be greater than 0"),
         ("1", "run.fallen_below: input should be less than 1"),
         ("0.99", "below 0.99 of its upright height"),
     ],
 )
-def test_a_bound_that_the_body_cannot_keep_is_refused(bound: str, complaint: str) -> None:
-    with pytest.raises(ScenarioError, match=complaint):
+def test_invalid_fall_threshold_is_rejected(bound: str, message: str) -> None:
+    with pytest.raises(ScenarioError, match=message):
         load("paper", [f"run.fallen_below={bound}"])

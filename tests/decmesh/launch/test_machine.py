@@ -1,4 +1,4 @@
-"""The machine: placing gives every process one core, but only where they have to share."""
+"""Tests that processes are pinned to one core each, but only if they outnumber the cores."""
 
 import os
 import subprocess
@@ -18,21 +18,21 @@ def sleeper() -> Iterator[int]:
         process.kill()
 
 
-def test_more_processes_than_cores_get_theirs_to_and_fro(sleeper: int) -> None:
+def test_cores_are_assigned_in_ascending_then_descending_order(sleeper: int) -> None:
     cores = sorted(os.sched_getaffinity(0))
     for role, core in enumerate([*cores, *reversed(cores), *cores]):
         place(sleeper, role, len(cores) + 1)
         assert os.sched_getaffinity(sleeper) == {core}
 
 
-def test_with_a_core_for_each_they_run_wherever_there_is_room(sleeper: int) -> None:
-    everywhere = os.sched_getaffinity(0)
-    place(sleeper, 0, len(everywhere))
-    assert os.sched_getaffinity(sleeper) == everywhere
+def test_processes_are_not_pinned_if_each_can_have_a_core(sleeper: int) -> None:
+    all_cores = os.sched_getaffinity(0)
+    place(sleeper, 0, len(all_cores))
+    assert os.sched_getaffinity(sleeper) == all_cores
 
 
-def test_what_is_confined_to_one_core_stays_so(sleeper: int) -> None:
-    """Somebody has said so (`taskset`): there is nothing to share out."""
+def test_launcher_confined_to_one_core_pins_nothing(sleeper: int) -> None:
+    """With a single allowed core, as under `taskset`, there is nothing to distribute."""
     before = os.sched_getaffinity(0)
     try:
         os.sched_setaffinity(0, {min(before)})
@@ -42,9 +42,9 @@ def test_what_is_confined_to_one_core_stays_so(sleeper: int) -> None:
     assert os.sched_getaffinity(sleeper) == before
 
 
-def test_a_process_that_has_ended_is_nobodys_trouble(sleeper: int) -> None:
+def test_pinning_an_exited_process_is_harmless(sleeper: int) -> None:
     os.kill(sleeper, 9)
     os.waitpid(sleeper, 0)
-    everywhere = os.sched_getaffinity(0)
+    all_cores = os.sched_getaffinity(0)
     place(sleeper, 0, 1000)
-    assert os.sched_getaffinity(0) == everywhere
+    assert os.sched_getaffinity(0) == all_cores

@@ -1,4 +1,4 @@
-"""Nothing that boards or plant keep grows with the ticks; `tests/soak.py` looks for longer."""
+"""Tests that board and plant state does not grow over time. `tests/soak.py` runs longer."""
 
 from collections import deque
 
@@ -16,21 +16,22 @@ def test_containers_are_bounded(scenario: str) -> None:
     assert soak.growing(scenario, 400, 400 + 63 * FORGET_EVERY_TICKS) == {}
 
 
-def test_what_is_kept_in_every_tick_or_every_epoch_is_found(
+def test_growing_container_is_detected(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """The proof that the other test can fail."""
+    """This shows that `test_containers_are_bounded` can fail."""
     monkeypatch.setattr(body_view, "FORGET_EVERY_TICKS", 10**9)
     grown = soak.growing("paper", 400, 2400)
     assert any(path.startswith("Twin.boards[].view.") for path in grown)
 
 
-def test_elements_are_counted_wherever_they_are() -> None:
+def test_elements_of_nested_containers_are_counted() -> None:
     class Kept:
         __slots__ = ("deep", "line")
 
         def __init__(self) -> None:
-            self.line: deque[object] = deque([1, 2, 3, self])  # A ring, which must be left again.
+            # A cycle, which must not cause a loop.
+            self.line: deque[object] = deque([1, 2, 3, self])
             self.deep = {"a": [4, 5], "b": (b"six", {7})}
 
     assert soak.elements(Kept()) == {
@@ -48,7 +49,7 @@ def line_of(*resident_kb: int, ticks_per_s: int = 2000) -> soak.Line:
     return soak.line(samples, "knee")
 
 
-def test_a_line_is_taken_through_what_comes_after_the_warm_up() -> None:
+def test_memory_trend_is_fitted_after_the_warm_up() -> None:
     assert line_of(*[30_000, 33_000, 34_000], *[34_000] * 7).flat
     steady = line_of(*(34_000 + 50 * i for i in range(20)))
     assert steady.kb_per_min == pytest.approx(600.0)

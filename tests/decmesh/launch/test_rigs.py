@@ -1,4 +1,4 @@
-"""Ports belong to one robot at a time, and to nobody once its launcher is gone (S3)."""
+"""Tests that ports belong to one robot at a time and are freed when its launcher exits (S3)."""
 
 import json
 import os
@@ -34,14 +34,14 @@ with rigs.claim(load("paper", [f"rig.base_port={sys.argv[1]}"]), Path()) as plac
 
 @pytest.fixture(autouse=True)
 def runtime_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A runtime folder of the test's own."""
+    """Use a private runtime folder, and return the rig folder in it."""
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
     return tmp_path / "decmesh"
 
 
 @pytest.fixture
 def scenario() -> Scenario:
-    """The paper's, to be placed where this machine has room."""
+    """Return the `paper` scenario with a base port that is free on this machine."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port = probe.getsockname()[1]
@@ -54,38 +54,36 @@ def ports(placed: Scenario) -> set[int]:
 
 
 def test_s3_two_claims_never_share_ports(scenario: Scenario, tmp_path: Path) -> None:
-    """Also before either has opened a port: the lock is what counts."""
+    """This holds before any port is opened, because the lock reserves them."""
     with ExitStack() as stack:
         claimed = [ports(stack.enter_context(rigs.claim(scenario, tmp_path))) for _ in range(5)]
     assert len(set.union(*claimed)) == 5 * 4
 
 
-def test_a_claim_changes_where_a_robot_lives_and_not_what_it_is(
-    scenario: Scenario, tmp_path: Path
-) -> None:
+def test_claim_changes_only_the_rig_and_not_the_digest(scenario: Scenario, tmp_path: Path) -> None:
     with rigs.claim(scenario, tmp_path), rigs.claim(scenario, tmp_path) as second:
         assert second.rig != scenario.rig
         assert replace(second, rig=scenario.rig) == scenario
         assert second.digest == scenario.digest
 
 
-def test_the_rig_file_says_which_robot_it_is_and_goes_with_it(
+def test_rig_file_describes_the_robot_and_is_removed_at_exit(
     scenario: Scenario, runtime_folder: Path, tmp_path: Path
 ) -> None:
     with rigs.claim(scenario, tmp_path / "run") as placed:
         (file,) = runtime_folder.glob("*.json")
-        about = json.loads(file.read_text())
+        entry = json.loads(file.read_text())
         rig = placed.rig
-        assert (about["name"], about["host"], about["base_port"]) == (
+        assert (entry["name"], entry["host"], entry["base_port"]) == (
             rig.name,
             rig.host,
             rig.base_port,
         )
-        assert (about["scenario"], about["run"]) == ("paper", str(tmp_path / "run"))
+        assert (entry["scenario"], entry["run"]) == ("paper", str(tmp_path / "run"))
     assert not list(runtime_folder.iterdir())
 
 
-def test_the_rig_file_goes_when_a_run_fails(
+def test_rig_file_is_removed_when_a_run_fails(
     scenario: Scenario, runtime_folder: Path, tmp_path: Path
 ) -> None:
     with pytest.raises(KeyboardInterrupt), rigs.claim(scenario, tmp_path):
@@ -94,11 +92,11 @@ def test_the_rig_file_goes_when_a_run_fails(
 
 
 @pytest.mark.slow
-def test_the_file_of_a_killed_process_means_nothing(
+def test_rig_file_of_a_killed_launcher_is_ignored(
     scenario: Scenario, runtime_folder: Path, tmp_path: Path
 ) -> None:
-    wanted = str(scenario.rig.base_port)
-    command = [sys.executable, "-c", HOLDER, wanted]
+    base_port = str(scenario.rig.base_port)
+    command = [sys.executable, "-c", HOLDER, base_port]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as holder:
         assert holder.stdout is not None
         held = int(holder.stdout.readline())
@@ -114,7 +112,7 @@ def test_the_file_of_a_killed_process_means_nothing(
 
 
 @pytest.mark.parametrize("content", ["", "{", "{}"])
-def test_a_robot_that_says_too_little_is_passed_over_all_the_same(
+def test_ports_of_an_incomplete_rig_file_are_skipped(
     scenario: Scenario, runtime_folder: Path, tmp_path: Path, content: str
 ) -> None:
     with rigs.claim(scenario, tmp_path) as first:
@@ -124,20 +122,18 @@ def test_a_robot_that_says_too_little_is_passed_over_all_the_same(
             assert ports(first).isdisjoint(ports(second))
 
 
-def test_ports_that_somebody_else_listens_on_are_passed_over(
-    scenario: Scenario, tmp_path: Path
-) -> None:
+def test_ports_in_use_by_other_programs_are_skipped(scenario: Scenario, tmp_path: Path) -> None:
     with rigs.claim(scenario, tmp_path) as placed:
         taken = max(ports(placed))
-    with socket.socket() as stranger:
-        stranger.bind(("127.0.0.1", taken))
-        stranger.listen()
+    with socket.socket() as listener:
+        listener.bind(("127.0.0.1", taken))
+        listener.listen()
         with rigs.claim(scenario, tmp_path) as placed:
             assert taken not in ports(placed)
 
 
-def test_no_ports_at_all_is_one_line(tmp_path: Path) -> None:
-    """The highest four ports that there are, and they are held."""
+def test_lack_of_free_ports_is_reported_in_one_line(tmp_path: Path) -> None:
+    """The highest four ports are already claimed."""
     last = load("paper", [f"rig.base_port={rigs.PORT_MAX - 3}"])
     with (
         rigs.claim(last, tmp_path),
@@ -157,54 +153,52 @@ def test_no_ports_at_all_is_one_line(tmp_path: Path) -> None:
         ("nohost.invalid", "nohost.invalid: "),
     ],
 )
-def test_an_address_that_cannot_be_used_is_said_to_be_that(
-    host: str, line: str, tmp_path: Path
-) -> None:
-    """Ending other runs would free none of its ports."""
+def test_unusable_address_is_reported_as_such(host: str, line: str, tmp_path: Path) -> None:
+    """The error must not suggest stopping other runs, which would not help."""
     with (
-        pytest.raises(rigs.NoPortsError) as refused,
+        pytest.raises(rigs.NoPortsError) as rejected,
         rigs.claim(load("paper", ["rig.security=open", f"rig.host={host}"]), tmp_path),
     ):
         pass
-    assert str(refused.value).startswith(line)
+    assert str(rejected.value).startswith(line)
 
 
 @pytest.mark.skipif(address_trouble("::1") is not None, reason="there is no IPv6 here")
 @pytest.mark.parametrize("host", ["::1", "[::1]"])
-def test_a_robot_may_live_at_an_ipv6_address(host: str, tmp_path: Path) -> None:
+def test_ipv6_host_is_accepted(host: str, tmp_path: Path) -> None:
     with rigs.claim(load("paper", [f'rig.host="{host}"']), tmp_path) as placed:
         assert placed.rig.host == host
 
 
-@pytest.mark.parametrize("below", ["file", "file/deeper", "/proc/none"])
-def test_a_folder_for_rig_files_that_cannot_be_is_one_line(
-    below: str, tmp_path: Path, scenario: Scenario, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("runtime_dir", ["file", "file/deeper", "/proc/none"])
+def test_unusable_rig_folder_is_reported_in_one_line(
+    runtime_dir: str, tmp_path: Path, scenario: Scenario, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "file").touch()
-    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path / below))
+    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path / runtime_dir))
     for use in (rigs.running, rigs.claim(scenario, tmp_path).__enter__):
         with pytest.raises(FailedError, match="; set XDG_RUNTIME_DIR to a folder") as failed:
             use()
         assert failed.value.code == ExitCode.UNFIT
 
 
-@pytest.mark.parametrize("apart", range(-3, 4))
-def test_claims_may_not_overlap_either(scenario: Scenario, tmp_path: Path, apart: int) -> None:
+@pytest.mark.parametrize("offset", range(-3, 4))
+def test_claims_with_nearby_base_ports_do_not_overlap(
+    scenario: Scenario, tmp_path: Path, offset: int
+) -> None:
     base = scenario.rig.base_port
-    near = load("paper", [f"rig.base_port={base + apart}"])
-    with rigs.claim(scenario, tmp_path) as first, rigs.claim(near, tmp_path) as second:
+    shifted = load("paper", [f"rig.base_port={base + offset}"])
+    with rigs.claim(scenario, tmp_path) as first, rigs.claim(shifted, tmp_path) as second:
         assert ports(first).isdisjoint(ports(second))
 
 
 @pytest.mark.slow
-def test_launchers_that_come_and_go_at_once_never_share_ports(
-    scenario: Scenario, tmp_path: Path
-) -> None:
-    """Eight of them, each many times; a port that two hold at a time would be seen twice."""
+def test_concurrent_launchers_never_share_ports(scenario: Scenario, tmp_path: Path) -> None:
+    """Eight launchers claim and release ports repeatedly; no port may be held twice at once."""
     held: set[int] = set()
     guard = threading.Lock()
 
-    def come_and_go(_launcher: int) -> None:
+    def claim_repeatedly(_launcher: int) -> None:
         for _ in range(20):
             with rigs.claim(scenario, tmp_path) as placed:
                 with guard:
@@ -214,14 +208,14 @@ def test_launchers_that_come_and_go_at_once_never_share_ports(
                     held.difference_update(ports(placed))
 
     with ThreadPoolExecutor(8) as pool:
-        list(pool.map(come_and_go, range(8)))
+        list(pool.map(claim_repeatedly, range(8)))
     assert not held
 
 
-def test_folder_and_file_are_ours_alone(
+def test_rig_folder_and_file_are_private(
     scenario: Scenario, runtime_folder: Path, tmp_path: Path
 ) -> None:
-    """Also where the folder was there already, open to all."""
+    """This holds even if the folder already existed with open permissions."""
     runtime_folder.mkdir(mode=0o777)
     runtime_folder.chmod(0o777)
     with rigs.claim(scenario, tmp_path):
@@ -230,7 +224,7 @@ def test_folder_and_file_are_ours_alone(
         assert file.stat().st_mode & 0o777 == 0o600
 
 
-def test_a_link_in_place_of_the_folder_is_refused(
+def test_symlinked_rig_folder_is_rejected(
     scenario: Scenario, runtime_folder: Path, tmp_path: Path
 ) -> None:
     (tmp_path / "theirs").mkdir()
@@ -243,32 +237,32 @@ def test_a_link_in_place_of_the_folder_is_refused(
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a folder away")
-def test_the_folder_of_another_user_is_refused(
+def test_rig_folder_of_another_user_is_rejected(
     scenario: Scenario, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """As anybody could make one in the folder for temporary files."""
+    """Any user could create such a folder in the shared temporary folder."""
     monkeypatch.delenv("XDG_RUNTIME_DIR")
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    theirs = tmp_path / f"decmesh-{os.geteuid()}"
-    theirs.mkdir()
-    os.chown(theirs, 12_345, 12_345)
-    line = f"^cannot use {theirs}: .*12345.*; set XDG_RUNTIME_DIR"
+    other_folder = tmp_path / f"decmesh-{os.geteuid()}"
+    other_folder.mkdir()
+    os.chown(other_folder, 12_345, 12_345)
+    line = f"^cannot use {other_folder}: .*12345.*; set XDG_RUNTIME_DIR"
     for use in (rigs.running, rigs.claim(scenario, tmp_path).__enter__):
         with pytest.raises(FailedError, match=line) as failed:
             use()
         assert failed.value.code == ExitCode.UNFIT
-    assert not list(theirs.iterdir())
+    assert not list(other_folder.iterdir())
 
 
-def test_links_and_pipes_among_rig_files_are_not_opened(
+def test_symlinks_and_pipes_among_rig_files_are_not_opened(
     scenario: Scenario, runtime_folder: Path, tmp_path: Path
 ) -> None:
-    """A link that has the name of the file to be is replaced, and what it leads to stays."""
-    precious = tmp_path / "precious"
-    precious.write_text("mine")
+    """A symlink with the new rig file's name is replaced, and its target is untouched."""
+    target = tmp_path / "precious"
+    target.write_text("mine")
     runtime_folder.mkdir()
-    (runtime_folder / f"{scenario.rig.base_port}.json").symlink_to(precious)
+    (runtime_folder / f"{scenario.rig.base_port}.json").symlink_to(target)
     os.mkfifo(runtime_folder / "20000.json")
     with rigs.claim(scenario, tmp_path) as placed:
         assert [rig["base_port"] for rig in rigs.running()] == [placed.rig.base_port]
-    assert precious.read_text() == "mine"
+    assert target.read_text() == "mine"

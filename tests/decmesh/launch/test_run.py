@@ -1,4 +1,4 @@
-"""A run has a folder of its own, and leaves its recording there."""
+"""Tests that a run gets its own folder and leaves its recording there."""
 
 import resource
 import signal
@@ -19,7 +19,7 @@ from protocol.process.stop_signals import stop_on_signals
 from tests.module_agent.custom_parts import servo
 
 
-def test_runs_of_the_same_second_get_folders_of_their_own(
+def test_runs_started_in_the_same_second_get_distinct_folders(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -29,32 +29,32 @@ def test_runs_of_the_same_second_get_folders_of_their_own(
     assert names == [first, f"{first}-2", f"{first}-3"]
 
 
-def test_a_folder_that_is_named_may_be_there_but_must_be_empty(tmp_path: Path) -> None:
+def test_named_folder_may_exist_but_must_be_empty(tmp_path: Path) -> None:
     assert new_folder(tmp_path, "paper") == tmp_path
     (tmp_path / "mine").touch()
     with pytest.raises(RunFailedError, match="not empty"):
         new_folder(tmp_path, "paper")
 
 
-def test_a_folder_is_claimed_and_only_one_can_have_it(tmp_path: Path) -> None:
-    """Also before anything is in it; a claim that nothing came of is given up."""
+def test_folder_can_be_claimed_only_once(tmp_path: Path) -> None:
+    """The claim holds while the folder is still empty, and releasing it leaves no file."""
     folder = new_folder(tmp_path / "both", "paper")
-    with pytest.raises(RunFailedError, match="not empty") as refused:
+    with pytest.raises(RunFailedError, match="not empty") as rejected:
         new_folder(tmp_path / "both", "paper")
-    assert refused.value.code == ExitCode.NO_OUTPUT
+    assert rejected.value.code == ExitCode.NO_OUTPUT
     give_up_claims()
     assert not list(folder.iterdir())
     assert new_folder(folder, "paper") == folder
 
 
-def in_twin(folder: Path, told: list[str]) -> Spool:
+def in_twin(folder: Path, lines: list[str]) -> Spool:
     scenario = load("paper", ["run.duration_s=0.05"])
-    code = play(scenario, folder / SPOOL, Console(None), told.append)
+    code = play(scenario, folder / SPOOL, Console(None), lines.append)
     assert code == ExitCode.OK
     return read_spool(folder / SPOOL)
 
 
-def test_the_twin_records_what_it_does_but_no_wall_times(tmp_path: Path) -> None:
+def test_twin_records_ticks_but_no_wall_times(tmp_path: Path) -> None:
     spool = in_twin(tmp_path, [])
     assert [record.tick for record in spool.ticks] == list(range(-10, 50))
     assert set(spool.walls) == {None}
@@ -67,13 +67,13 @@ def test_the_twin_records_what_it_does_but_no_wall_times(tmp_path: Path) -> None
 ENDLESS = "import os, signal, time"
 ENDLESS += "; seen.tick == 20 and (os.kill(os.getpid(), signal.SIGINT), time.sleep(10))"
 ENDLESS += "; return 0.0"
-"""Presses Ctrl-C, and does not come back for long."""
+"""Controller code that sends SIGINT to its own process and then hangs."""
 
 
-def test_ctrl_c_ends_a_twin_whose_controller_does_not_come_back(
+def test_ctrl_c_stops_a_twin_whose_controller_hangs(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The tick that was open is no part of the run."""
+    """The interrupted tick is not recorded."""
     monkeypatch.chdir(tmp_path)
     servo(tmp_path, ENDLESS)
     scenario = load("paper", ["board.1.controller=my_servo:Mine"])
@@ -91,15 +91,15 @@ def test_ctrl_c_ends_a_twin_whose_controller_does_not_come_back(
     assert spool.outcome.ending == STOPPED
 
 
-def test_a_full_disk_is_told_and_the_twin_goes_on(tmp_path: Path) -> None:
-    told: list[str] = []
+def test_full_disk_is_reported_and_the_twin_continues(tmp_path: Path) -> None:
+    lines: list[str] = []
     before = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (1000, before[1]))
     try:
         with pytest.raises(ValueError, match="complete first chunk"):
-            in_twin(tmp_path, told)
+            in_twin(tmp_path, lines)
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, before)
-    (line,) = told
+    (line,) = lines
     assert line.startswith("recording ")
     assert "File too large" in line

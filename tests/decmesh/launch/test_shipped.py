@@ -1,7 +1,7 @@
-"""The scenarios that come along: each runs to its end, and shows what it is there for.
+"""Tests that each built-in scenario runs to its end and shows its intended effect.
 
-Each is played once, and everything that is to be seen in it is looked at then. What goes on and on
-ends early here, and what is worth seeing comes early.
+Each scenario is simulated once for all its checks. Long runs are shortened, and their events are
+moved forward.
 """
 
 from collections.abc import Callable, Iterator
@@ -47,11 +47,11 @@ EARLY = {
     "testbed": ["event=[]", "run.duration_s=0.2"],
     "two-arms": ["run.duration_s=6"],
 }
-"""All others last two seconds."""
+"""Overrides that shorten each scenario. Unlisted scenarios run for two seconds."""
 
 
 class Played(NamedTuple):
-    """One scenario, played by the twin."""
+    """The result of simulating one scenario in-process."""
 
     scenario: Scenario
     records: list[TickRecord]
@@ -59,105 +59,105 @@ class Played(NamedTuple):
     run: Trajectory
 
     def sides(self) -> list[tuple[int, Any]]:
-        """When who could reach whom became otherwise."""
-        happened = ((record.tick, event) for record in self.records for event in record.events)
-        return [(tick, event) for tick, event in happened if tag_of(event) == "sides"]
+        """Return the ticks and events at which the partitions changed."""
+        events = ((record.tick, event) for record in self.records for event in record.events)
+        return [(tick, event) for tick, event in events if tag_of(event) == "sides"]
 
     def said(self, board: int) -> Iterator[tuple[int, TorqueFrame]]:
-        """Torque frames of a board that is there all the time."""
+        """Yield the torque frames of a board that is present throughout."""
         for record in self.records:
             yield record.tick, decode(TorqueFrame, record.answers[board])
 
     def lean_deg(self, since: int) -> float:
-        """How far a link is from upright, at most."""
+        """Return the largest angle of any segment from upright, from tick `since` on."""
         return float(np.degrees(np.abs(self.run.orientations_rad[since:])).max())
 
 
 @cache
 def played(name: str) -> Played:
-    whole = load(name, EARLY.get(name, ["run.duration_s=2"]))
-    records, outcome = run_twin(whole)
-    return Played(whole, records, outcome, trajectory(whole, records, outcome))
+    scenario = load(name, EARLY.get(name, ["run.duration_s=2"]))
+    records, outcome = run_twin(scenario)
+    return Played(scenario, records, outcome, trajectory(scenario, records, outcome))
 
 
-def falls_and_says_when_and_why(of: Played) -> None:
-    assert 3000 < of.outcome.tick < 5000
-    line = last_line(of.outcome, of.scenario.run.tick_s)
-    time_s = f"{of.outcome.tick / 1000:.2f}"
+def falls_and_says_when_and_why(result: Played) -> None:
+    assert 3000 < result.outcome.tick < 5000
+    line = last_line(result.outcome, result.scenario.run.tick_s)
+    time_s = f"{result.outcome.tick / 1000:.2f}"
     assert line == f"fell at {time_s} s; hip had had no board since 3.00 s and was limp"
 
 
-def stands_without_its_only_imu(of: Played) -> None:
-    """The survivors live by S9 for two seconds; it ends as upright as the paper's run."""
-    assert of.outcome.undriven == ()
-    assert of.sides() == [
+def stands_without_its_only_imu(result: Played) -> None:
+    """The other boards use dead reckoning (S9) for 2 s, and the body ends as upright as `paper`."""
+    assert result.outcome.undriven == ()
+    assert result.sides() == [
         (3000, Sides(((ANKLE, KNEE),))),
         (5000, Sides(((ANKLE, KNEE, HIP),))),
     ]
-    knee = dict(of.said(KNEE))
+    knee = dict(result.said(KNEE))
     assert (knee[4999].state, knee[9999].state) == (State.RECKONING, State.RUNNING)
-    undisturbed = played("paper").run
-    limit = np.abs(undisturbed.orientations_rad[-1]).max() + np.radians(1.0)
-    assert np.abs(of.run.orientations_rad[-1]).max() < limit
+    baseline = played("paper").run
+    limit = np.abs(baseline.orientations_rad[-1]).max() + np.radians(1.0)
+    assert np.abs(result.run.orientations_rad[-1]).max() < limit
 
 
-def has_two_sides_while_the_knee_is_out(of: Played) -> None:
-    assert of.sides() == [
+def has_two_sides_while_the_knee_is_out(result: Played) -> None:
+    assert result.sides() == [
         (2000, Sides(((ANKLE,), (HIP,)))),
         (4000, Sides(((ANKLE, KNEE, HIP),))),
     ]
 
 
-def has_two_sides_while_the_cable_is_cut(of: Played) -> None:
-    assert of.sides() == [
+def has_two_sides_while_the_cable_is_cut(result: Played) -> None:
+    assert result.sides() == [
         (300, Sides(((ANKLE,), (KNEE, HIP)))),
         (1300, Sides(((ANKLE, KNEE, HIP),))),
     ]
 
 
-def is_noticed_by_the_knee_that_is_not_heard(of: Played) -> None:
-    """By the echo of the ankle, for long enough that the status calls it a one-way link."""
-    for tick, frame in of.said(KNEE):
-        unheard = frame.links[0].unheard_ticks
+def is_noticed_by_the_knee_that_is_not_heard(result: Played) -> None:
+    """The ankle's echo shows the loss for long enough that the status reports a one-way link."""
+    for tick, frame in result.said(KNEE):
+        silent_ticks = frame.links[0].unheard_ticks
         if 500 + ONE_WAY_AFTER_TICKS + 5 <= tick < 2500:
-            assert unheard > ONE_WAY_AFTER_TICKS
+            assert silent_ticks > ONE_WAY_AFTER_TICKS
         elif 0 <= tick < 500 or tick > 2510:
-            assert unheard == 0
+            assert silent_ticks == 0
 
 
-def stands_for_long_and_under_a_push(of: Played) -> None:
-    assert of.lean_deg(10_000) < 4.0, "from the paper's bow to upright"
-    assert of.lean_deg(12_000) > 0.5, "the push at 12 s is felt"
-    assert of.lean_deg(19_500) < 2.0
+def stands_for_long_and_under_a_push(result: Played) -> None:
+    assert result.lean_deg(10_000) < 4.0, "from the paper's bow to upright"
+    assert result.lean_deg(12_000) > 0.5, "the push at 12 s is felt"
+    assert result.lean_deg(19_500) < 2.0
 
 
-def makes_every_board_safe_and_each_comes_back(of: Played) -> None:
-    assert (of.run.state == State.SAFE).any(axis=0).all()
-    assert set(of.run.state[-100:].flatten()) == {State.RUNNING}
+def makes_every_board_safe_and_each_comes_back(result: Played) -> None:
+    assert (result.run.state == State.SAFE).any(axis=0).all()
+    assert set(result.run.state[-100:].flatten()) == {State.RUNNING}
 
 
-def tips_under_its_push(of: Played) -> None:
-    tipping = [tick for tick, event in of.run.events if isinstance(event, Tipping)]
+def tips_under_its_push(result: Played) -> None:
+    tipping = [tick for tick, event in result.run.events if isinstance(event, Tipping)]
     assert len(tipping) >= 2
     assert min(tipping) > 4000
 
 
-def elects_one_board_over_the_air(of: Played) -> None:
-    found = epochs(of.run)
-    assert found is not None
-    assert (found.enabled_boards == 1).all()
-    assert set(found.agreed_after.tolist()) <= {1, 2, 3}
+def elects_one_board_over_the_air(result: Played) -> None:
+    elections = epochs(result.run)
+    assert elections is not None
+    assert (elections.enabled_boards == 1).all()
+    assert set(elections.agreed_after.tolist()) <= {1, 2, 3}
 
 
-def lowers_its_arms_one_joint_at_a_time(of: Played) -> None:
-    """A message from elbow to elbow takes four rounds, so all agree after four at the latest."""
-    found = epochs(of.run)
-    assert found is not None
-    assert (found.enabled_boards == 1).all()
-    assert found.agreed_after.max() == 4
-    *legs_and_trunk, _, _, _, _ = np.degrees(of.run.orientations_rad[-1])
+def lowers_its_arms_one_joint_at_a_time(result: Played) -> None:
+    """A vote takes four rounds from elbow to elbow, so all agree after at most four."""
+    elections = epochs(result.run)
+    assert elections is not None
+    assert (elections.enabled_boards == 1).all()
+    assert elections.agreed_after.max() == 4
+    *legs_and_trunk, _, _, _, _ = np.degrees(result.run.orientations_rad[-1])
     assert np.abs(legs_and_trunk).max() < 2.0
-    np.testing.assert_allclose(np.degrees(of.run.orientations_rad[-1, 3:]), 180.0, atol=4.0)
+    np.testing.assert_allclose(np.degrees(result.run.orientations_rad[-1, 3:]), 180.0, atol=4.0)
 
 
 SHOWS: dict[str, Callable[[Played], None]] = {
@@ -175,25 +175,25 @@ SHOWS: dict[str, Callable[[Played], None]] = {
 
 
 @pytest.mark.parametrize("name", shipped())
-def test_a_scenario_that_comes_along_runs_to_its_end_and_shows_what_it_is_for(name: str) -> None:
-    """Finite numbers, no refused answers, no chatter, and only what is named for it falls."""
-    of = played(name)
-    whole, records, outcome, run = of
-    assert whole.description.endswith(".")
+def test_built_in_scenario_runs_to_its_end_and_shows_its_effect(name: str) -> None:
+    """Values are finite, no reply is rejected, no joint chatters, and only `hotplug-limp` falls."""
+    result = played(name)
+    scenario, records, outcome, run = result
+    assert scenario.description.endswith(".")
     assert outcome.ending == (FELL if name == "hotplug-limp" else COMPLETE)
     assert np.isfinite(run.angles_rad).all()
     assert np.isfinite(run.rates_rad_s).all()
-    warm_up_ticks = max(board.lumped_delay_ticks for board in whole.boards)
+    warm_up_ticks = max(board.lumped_delay_ticks for board in scenario.boards)
     assert [r.tick for r in records] == list(range(-warm_up_ticks, outcome.tick))
     assert summary(run, mode="twin")["state_sha256"] == run.state_sha256
     assert chatter(run) == []
     if name in SHOWS:
-        SHOWS[name](of)
+        SHOWS[name](result)
 
 
-def test_without_loss_the_air_elects_whom_cables_elect() -> None:
-    """In as many rounds, and so the body moves alike, to the bit."""
+def test_lossless_wireless_election_matches_the_wired_one() -> None:
+    """With the same number of rounds, the motion is bit-identical."""
     short = ["run.duration_s=1"]
-    over_air, by_cable = load("wireless", short), load("paper", [*short, "election.rounds=3"])
-    found = [trajectory(whole, *run_twin(whole)) for whole in (over_air, by_cable)]
-    assert found[0].state_sha256 == found[1].state_sha256
+    wireless, wired = load("wireless", short), load("paper", [*short, "election.rounds=3"])
+    runs = [trajectory(scenario, *run_twin(scenario)) for scenario in (wireless, wired)]
+    assert runs[0].state_sha256 == runs[1].state_sha256

@@ -1,4 +1,4 @@
-"""The twin: what it plays follows from scenario and seed alone."""
+"""Tests that an in-process run depends only on its scenario and seed."""
 
 import random
 from collections.abc import Sequence
@@ -18,20 +18,20 @@ def short(*settings: str) -> Scenario:
 
 
 def tick_in_order(twin: Twin, order: Sequence[int]) -> TickRecord:
-    """One tick as processes might play it: a fast board's frames reach a slow one too early."""
+    """Run one tick with the boards in `order`, so that some frames arrive a tick early."""
     twin.lockstep.plant.begin()
     observations = dict(twin.lockstep.open())
-    answers = []
+    replies = []
     for index in order:
         board = twin.boards[index]
         assert board is not None
         actuation = board.tick(board.read(observations[index]))
         for receiver, frame in zip(board.config.neighbours, actuation.links, strict=True):
             twin.deliver(index, receiver, frame)
-        answers.append((index, actuation.torque))
-    for index, torque in reversed(answers):
+        replies.append((index, actuation.torque))
+    for index, torque in reversed(replies):
         twin.lockstep.answer(index, torque)
-        twin.lockstep.answer(index, torque)  # Answers are a set: twice is no more than once.
+        twin.lockstep.answer(index, torque)  # A duplicate reply has no effect.
     return twin.lockstep.close()
 
 
@@ -43,8 +43,8 @@ def test_the_same_scenario_and_seed_give_the_same_bytes(elects: str) -> None:
     assert outcome._replace(wall_s=0.0) == other._replace(wall_s=0.0)
 
 
-def test_another_seed_is_another_run_of_the_same_motion() -> None:
-    """Without faults there is no chance in it: only the name of the run changes in the frames."""
+def test_seed_changes_the_frames_but_not_the_motion() -> None:
+    """Without faults nothing is random, so only the run ID in the frames changes."""
     (records, _), (others, _) = run_twin(short()), run_twin(short("run.seed=2"))
     assert [record.angles_rad for record in records] == [other.angles_rad for other in others]
     assert all(a.answers != b.answers for a, b in zip(records, others, strict=True))
@@ -52,10 +52,10 @@ def test_another_seed_is_another_run_of_the_same_motion() -> None:
 
 @pytest.mark.parametrize("seed", range(5))
 def test_s4_the_order_in_which_boards_tick_does_not_matter(seed: int) -> None:
-    scenario, chance = short(), random.Random(seed)
+    scenario, rng = short(), random.Random(seed)
     expected, _ = run_twin(scenario)
     twin = Twin(scenario)
-    orders = [chance.sample(range(3), 3) for _ in expected]
+    orders = [rng.sample(range(3), 3) for _ in expected]
     assert [tick_in_order(twin, order) for order in orders] == expected
 
 

@@ -1,4 +1,4 @@
-"""Work on all cores: the same results as on one, none lost in silence, nothing left behind."""
+"""Tests that the worker pool runs every task, reports lost ones and leaves no process behind."""
 
 import os
 import signal
@@ -32,16 +32,16 @@ if __name__ == "__main__":
 """
 
 
-def work_off(work, pieces, on_result):
-    with LocalPool(work) as crew:
-        return crew.do(pieces, on_result)
+def work_off(work, tasks, on_result):
+    with LocalPool(work) as pool:
+        return pool.do(tasks, on_result)
 
 
-def test_every_piece_is_done_once() -> None:
-    told: list[int] = []
-    results, complete = work_off(square, range(50), told.append)
+def test_every_task_runs_once() -> None:
+    reported: list[int] = []
+    results, complete = work_off(square, range(50), reported.append)
     assert complete
-    assert results == told
+    assert results == reported
     assert sorted(results) == [number * number for number in range(50)]
 
 
@@ -50,18 +50,18 @@ def test_no_work_needs_no_workers() -> None:
 
 
 @pytest.mark.slow
-def test_what_is_done_when_it_is_stopped_is_kept_and_no_worker_stays() -> None:
-    told: list[int] = []
+def test_stop_keeps_finished_results_and_leaves_no_worker() -> None:
+    reported: list[int] = []
 
     def stop_after_two(result: int) -> None:
-        told.append(result)
-        if len(told) == 2:
+        reported.append(result)
+        if len(reported) == 2:
             raise StoppedError
 
     results, complete = work_off(square, range(50), stop_after_two)
     assert not complete
-    assert results == told
-    assert len(told) == 2
+    assert results == reported
+    assert len(reported) == 2
     assert active_children() == []
 
 
@@ -71,26 +71,26 @@ def test_a_worker_that_is_killed_is_replaced_and_nothing_is_lost(tmp_path: Path)
     assert sorted(results) == list(range(10))
 
 
-def test_what_every_worker_dies_of_is_given_up() -> None:
+def test_task_that_kills_every_worker_is_abandoned() -> None:
     with pytest.raises(FailedError, match="a worker ended with code -9"):
         work_off(die, range(10), lambda _: None)
     assert active_children() == []
-    with LocalPool(die) as crew:
-        results, complete = crew.do(range(10), print, lambda piece, _error: -piece)
+    with LocalPool(die) as pool:
+        results, complete = pool.do(range(10), print, lambda task, _error: -task)
     assert complete
     assert sorted(results) == [-3, 0, 1, 2, 4, 5, 6, 7, 8, 9]
 
 
-def test_pieces_are_taken_when_there_is_somebody_to_do_them() -> None:
+def test_tasks_are_consumed_only_when_a_worker_is_free() -> None:
     taken: list[int] = []
     waiting: list[int] = []
 
-    def pieces() -> Iterator[int]:
+    def tasks() -> Iterator[int]:
         for number in range(20):
             taken.append(number)
             yield number
 
-    results, _ = work_off(square, pieces(), lambda _: waiting.append(len(taken) - len(waiting)))
+    results, _ = work_off(square, tasks(), lambda _: waiting.append(len(taken) - len(waiting)))
     assert len(results) == 20
     assert max(waiting) <= cores()
 
@@ -111,8 +111,8 @@ def started(tmp_path: Path) -> "subprocess.Popen[str]":
     return child
 
 
-def test_a_ctrl_c_that_everybody_sees_keeps_what_is_done(tmp_path: Path) -> None:
-    """A terminal sends it to the workers as well; only the parent answers, without a traceback."""
+def test_ctrl_c_to_the_process_group_keeps_finished_results(tmp_path: Path) -> None:
+    """A terminal also signals the workers. Only the parent reacts, and without a traceback."""
     child = started(tmp_path)
     os.killpg(child.pid, signal.SIGINT)
     out, err = child.communicate(timeout=30)
