@@ -1,10 +1,10 @@
-"""Hunts for bugs: `python -m tests.sim --seeds 1000`, and `--seed N` to replay one.
+"""Randomised fault testing: `python -m tests.sim --seeds 1000`, or `--seed N` to replay one.
 
-Each seed that breaks a law is told at once, on a line of its own, also into a file. Ctrl-C and
-SIGTERM end a hunt with what was found so far, and with the options that go on from there.
+Each seed that violates an invariant is printed immediately on its own line, even if the output is
+redirected. Ctrl-C and SIGTERM stop the run, and print the results so far and the options to resume.
 
-`--planted` shows that the hunt can find something: bugs that were put into boards and plant on
-purpose, with the seed that found each and the law that it broke.
+`--planted` shows that the invariants can fail. It runs mutants of the boards and the plant, and
+lists the seed that detects each one and the invariant that it violates.
 """
 
 import argparse
@@ -23,25 +23,28 @@ from tests.sim.workers import find_in_time, hunters
 DETAIL_SHOWN = 160
 CHUNK = 8
 TELL_EVERY = 5000
-"""Seeds, where nobody sees the progress."""
+"""Seeds between summary lines when there is no progress bar."""
 
 
 def main() -> int:
-    """Read the options; 0: no law broken, 1: one was, 130: interrupted before any was.
+    """Run the command line and return the exit code.
 
-    With `--planted` 0: all found, 1: one was not.
+    The code is 0 if no invariant was violated, 1 if one was, and 130 if the run was interrupted
+    before any violation. With `--planted` it is 0 if every mutant was detected, and 1 otherwise.
     """
-    about = argparse.RawDescriptionHelpFormatter
-    options = argparse.ArgumentParser(
-        prog="python -m tests.sim", description=__doc__, formatter_class=about
+    formatter = argparse.RawDescriptionHelpFormatter
+    parser = argparse.ArgumentParser(
+        prog="python -m tests.sim", description=__doc__, formatter_class=formatter
     )
-    options.add_argument("--seeds", type=int, default=1000, help="how many to play")
-    options.add_argument("--first", type=int, default=0, help="the first of them")
-    options.add_argument("--jobs", type=int, default=cpu_count(), help="processes")
-    options.add_argument("--seed", type=int, help="replay this one, with its traceback")
-    options.add_argument("--planted", action="store_true", help="hunt for planted bugs")
-    options.add_argument("--bug", choices=sorted(BUGS), help="with --seed: plant this one")
-    arguments = options.parse_args()
+    parser.add_argument("--seeds", type=int, default=1000, help="number of seeds to run")
+    parser.add_argument("--first", type=int, default=0, help="first seed")
+    parser.add_argument("--jobs", type=int, default=cpu_count(), help="number of processes")
+    parser.add_argument("--seed", type=int, help="run only this seed, with a traceback")
+    parser.add_argument(
+        "--planted", action="store_true", help="check that every mutant is detected"
+    )
+    parser.add_argument("--bug", choices=sorted(BUGS), help="with --seed: apply this mutant")
+    arguments = parser.parse_args()
     if arguments.seed is not None:
         return replay(arguments.seed, arguments.bug)
     if arguments.planted:
@@ -50,29 +53,29 @@ def main() -> int:
 
 
 class Hunt:
-    """Many seeds, in no order, and what became of them."""
+    """A range of seeds that run in any order, and their results."""
 
     def __init__(self, first: int, seeds: int) -> None:
         self.seeds = range(first, first + seeds)
         self.ticks = self.claimed_epochs = self.falls = 0
         self.broken: list[Found] = []
         self._next = first
-        """All below have been played."""
+        """All lower seeds have finished."""
         self._ahead: set[int] = set()
-        """Of those above, these have been."""
+        """Finished seeds above `_next`."""
 
     def run(self, jobs: int) -> int:
-        """Play them all, and tell what they found."""
+        """Run all seeds, print the results and return the exit code."""
         interrupted = False
         with hunters(jobs) as pool, _progress() as progress:
             task = progress.add_task("seeds", total=len(self.seeds))
             try:
-                for one in pool.imap_unordered(find_in_time, self.seeds, chunksize=CHUNK):
-                    self._take(one)
+                for result in pool.imap_unordered(find_in_time, self.seeds, chunksize=CHUNK):
+                    self._take(result)
                     progress.advance(task)
-                    if one.broken:
+                    if result.broken:
                         progress.console.print(
-                            _line(one), markup=False, highlight=False, soft_wrap=True
+                            _line(result), markup=False, highlight=False, soft_wrap=True
                         )
                     if progress.disable and self.played % TELL_EVERY == 0:
                         print(self._summary(), flush=True)
@@ -86,44 +89,44 @@ class Hunt:
 
     @property
     def played(self) -> int:
-        """How many seeds have been played."""
+        """The number of finished seeds."""
         return self._next - self.seeds.start + len(self._ahead)
 
-    def _take(self, one: Found) -> None:
-        self._ahead.add(one.seed)
+    def _take(self, result: Found) -> None:
+        self._ahead.add(result.seed)
         while self._next in self._ahead:
             self._ahead.remove(self._next)
             self._next += 1
-        self.ticks += one.ticks
-        self.claimed_epochs += one.claimed_epochs
-        self.falls += one.fell
-        if one.broken:
-            self.broken.append(one)
+        self.ticks += result.ticks
+        self.claimed_epochs += result.claimed_epochs
+        self.falls += result.fell
+        if result.broken:
+            self.broken.append(result)
 
     def _summary(self) -> str:
         return (
             f"{self.played} seeds, {self.ticks} ticks, {self.claimed_epochs} epochs in which S13 is"
-            f" claimed, {self.falls} falls, {len(self.broken)} broken laws"
+            f" claimed, {self.falls} falls, {len(self.broken)} violations"
         )
 
     def _tell(self, *, interrupted: bool) -> None:
         print(self._summary())
-        for law, times in Counter(one.law for one in self.broken).most_common():
-            seeds = sorted(one.seed for one in self.broken if one.law == law)
-            print(f"  {times} times: {law}; first by seed {seeds[0]}")
+        for invariant_name, count in Counter(result.law for result in self.broken).most_common():
+            seeds = sorted(result.seed for result in self.broken if result.law == invariant_name)
+            print(f"  {count} times: {invariant_name}; first by seed {seeds[0]}")
         if interrupted:
-            left = self.seeds.stop - self._next
-            print(f"interrupted; go on with --first {self._next} --seeds {left}")
+            remaining = self.seeds.stop - self._next
+            print(f"interrupted; resume with --first {self._next} --seeds {remaining}")
 
 
 def hunt_planted(jobs: int) -> int:
-    """Look for each planted bug, and show which seed finds it and by which law."""
-    caught: list[Caught] = []
+    """Run every mutant, and print the seed and the invariant that detect it."""
+    detections: list[Caught] = []
     with hunters(jobs) as pool, _progress() as progress:
-        task = progress.add_task("bugs", total=len(BUGS))
+        task = progress.add_task("mutants", total=len(BUGS))
         try:
-            for one in pool.imap_unordered(catch, BUGS):
-                caught.append(one)
+            for result in pool.imap_unordered(catch, BUGS):
+                detections.append(result)
                 progress.advance(task)
         except KeyboardInterrupt:
             pool.terminate()
@@ -131,10 +134,14 @@ def hunt_planted(jobs: int) -> int:
             return 130
     order = list(BUGS)
     width = max(map(len, BUGS))
-    print(f"{'planted bug':{width}}  seed  the law that it broke")
-    for name, seed, law in sorted(caught, key=lambda one: order.index(one.name)):
-        print(f"{name:{width}}  {'-' if seed is None else seed:>4}  {law or 'NOT FOUND'}")
-    missed = sum(one.seed is None for one in caught)
+    print(f"{'mutant':{width}}  seed  violated invariant")
+    for name, seed, invariant_name in sorted(
+        detections, key=lambda result: order.index(result.name)
+    ):
+        print(
+            f"{name:{width}}  {'-' if seed is None else seed:>4}  {invariant_name or 'NOT FOUND'}"
+        )
+    missed = sum(result.seed is None for result in detections)
     print(f"{len(BUGS) - missed} of {len(BUGS)} found within {FOUND_WITHIN} seeds")
     return int(missed > 0)
 
@@ -144,24 +151,28 @@ def _progress() -> Progress:
     return Progress(*columns, TimeRemainingColumn(), disable=not sys.stdout.isatty())
 
 
-def replay(seed: int, bug: str | None = None) -> int:
-    """Play one seed, and show where it breaks."""
-    planted = BUGS[bug] if bug else None
-    one = find(seed, planted)
-    if not one.broken:
-        print(f"seed {seed}: {one.ticks} ticks, no law broken")
+def replay(seed: int, mutant_name: str | None = None) -> int:
+    """Run one seed, and print the traceback of any violation."""
+    mutant = BUGS[mutant_name] if mutant_name else None
+    result = find(seed, mutant)
+    if not result.broken:
+        print(f"seed {seed}: {result.ticks} ticks, no violation")
         return 0
-    print(f"seed {seed}, {one.broken}")
+    print(f"seed {seed}, {result.broken}")
     try:
-        Game(plan(seed), bug=planted).play()
-    except Exception:  # noqa: BLE001 - shown for whoever looks for the cause.
+        Game(plan(seed), bug=mutant).play()
+    except Exception:  # noqa: BLE001 - print any failure for debugging.
         traceback.print_exc()
     return 1
 
 
-def _line(one: Found) -> str:
-    shown = one.broken if len(one.broken) <= DETAIL_SHOWN else f"{one.broken[:DETAIL_SHOWN]}..."
-    return f"seed {one.seed}, {shown}"
+def _line(result: Found) -> str:
+    shown = (
+        result.broken
+        if len(result.broken) <= DETAIL_SHOWN
+        else f"{result.broken[:DETAIL_SHOWN]}..."
+    )
+    return f"seed {result.seed}, {shown}"
 
 
 if __name__ == "__main__":

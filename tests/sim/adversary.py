@@ -1,4 +1,4 @@
-"""What goes wrong, drawn tick by tick from the seed: commands, deaths, frozen boards, blindness."""
+"""Random faults, drawn per tick from the seed: commands, crashes, freezes and bad readings."""
 
 import json
 from enum import Enum, auto
@@ -27,21 +27,21 @@ from tests.sim.plans import Plan, link_changes
 
 
 class Fate(Enum):
-    """What becomes of a board in a tick."""
+    """The outcome of a tick for one board."""
 
     LIVES = auto()
     DIES_BEFORE = auto()
-    """It says nothing in this tick."""
+    """The board sends nothing in this tick."""
     DIES_SPEAKING = auto()
-    """Some link frames have left it, its torque has not."""
+    """The board has sent link frames but not its torque."""
     DIES_AFTER = auto()
-    """The plant has its answer, and still waits for others."""
+    """The plant has the board's torque and is still waiting for other boards."""
     FREEZES = auto()
-    """It says nothing until it wakes up; by then the plant has gone on without it."""
+    """The board sends nothing until it resumes, and by then the plant has evicted it."""
 
 
 class Adversary:
-    """Draws faults; `healed` ends them."""
+    """The source of random faults, until `healed` is set."""
 
     def __init__(self, plan: Plan) -> None:
         self.rates = plan.rates
@@ -54,23 +54,23 @@ class Adversary:
         self._blind: dict[int, tuple[int, float]] = {}
 
     def command(self, lockstep: Lockstep) -> None:
-        """Now and then, put a command on the agenda as a scenario or a terminal would."""
-        chance = self.chance
-        if self.healed or chance.random() >= self.rates.command:
+        """Randomly queue a command, as a scenario or a control client would."""
+        rng = self.chance
+        if self.healed or rng.random() >= self.rates.command:
             return
-        command, undone = self._drawn()
+        command, undo = self._drawn()
         tick = lockstep.plant.tick
-        if chance.random() < 0.5:
+        if rng.random() < 0.5:
             control = Control(lockstep, PlantWatch(self.joints))
             control.answer(encode_terminal_request(json.dumps(values_of(command)), abs(tick)))
             control.answer(encode_terminal_request(STATUS, abs(tick)))
         else:
-            lockstep.plant.agenda.add(min(tick + chance.randint(0, 5), self.until), command)
-        if undone:
-            lockstep.plant.agenda.add(min(tick + chance.randint(2, 30), self.until), undone)
+            lockstep.plant.agenda.add(min(tick + rng.randint(0, 5), self.until), command)
+        if undo:
+            lockstep.plant.agenda.add(min(tick + rng.randint(2, 30), self.until), undo)
 
     def fate(self) -> Fate:
-        """What becomes of one board in this tick."""
+        """Draw the outcome of this tick for one board."""
         if self.healed:
             return Fate.LIVES
         draw = self.chance.random()
@@ -81,33 +81,33 @@ class Adversary:
         return Fate.LIVES
 
     def excuses(self, senders: tuple[int, ...]) -> int | None:
-        """Now and then, a neighbour whose frame the plant stops waiting for."""
+        """Randomly return a neighbour whose frame the plant stops waiting for, or else None."""
         if self.healed or not senders or self.rates.blindness:
             return None
         return self.chance.choice(senders) if self.chance.random() < self.rates.silence else None
 
     def wakes(self) -> bool:
-        """Whether a frozen board wakes up now."""
+        """Return whether a frozen board resumes now."""
         return self.healed or self.chance.random() < self.rates.wake
 
     def enrols(self) -> int | None:
-        """If a new board comes now: in how many ticks it has its links up."""
+        """Return the ticks until a newly enrolled board has its links up; None if none enrols."""
         if self.chance.random() < self.rates.enrol:
             return self.chance.choice((0, 0, 1, 3, 9))
         return None
 
     def sensed(self, board: int, payload: bytes) -> bytes:
-        """The observation as a board gets it whose sensors may be broken."""
+        """Return a board's observation, randomly with implausible readings."""
         if self.healed or not self.rates.blindness:
             return payload
         observation = decode(Observation, payload)
         until, value = self._blind.get(board, (observation.tick, 0.0))
         if until > observation.tick:
-            true = observation.readings
-            shown = self.chance.choice(
-                (true._replace(imu_rad_s=value), true._replace(joint_rad=value))
+            readings = observation.readings
+            corrupted = self.chance.choice(
+                (readings._replace(imu_rad_s=value), readings._replace(joint_rad=value))
             )
-            return encode(observation._replace(readings=shown))
+            return encode(observation._replace(readings=corrupted))
         if self.chance.random() < self.rates.blindness:
             ticks = self.chance.randint(1, 25)
             value = self.chance.choice((nan, inf, -inf, 1e9, -1e300))
@@ -115,44 +115,44 @@ class Adversary:
         return payload
 
     def _drawn(self) -> tuple[Command, Command | None]:
-        """A command, and perhaps one that undoes it later."""
-        chance, board = self.chance, self.chance.randrange(self.size)
-        match chance.randrange(10):
+        """Draw a command, and optionally one that undoes it later."""
+        rng, board = self.chance, self.chance.randrange(self.size)
+        match rng.randrange(10):
             case 0 | 1 | 2:
                 pairs = self._pairs(board)
-                changes = link_changes(chance) or {"cut": 0.0}
+                changes = link_changes(rng) or {"cut": 0.0}
                 return LinkChange(pairs, changes), LinkRepair(pairs)
             case 3:
                 return LinkRepair(self._pairs(board)), None
             case 4:
-                return ReferenceChange(board, chance.uniform(-0.2, 0.2)), None
+                return ReferenceChange(board, rng.uniform(-0.2, 0.2)), None
             case 5:
-                return Push(board, chance.uniform(-60.0, 60.0), chance.randint(1, 20)), None
+                return Push(board, rng.uniform(-60.0, 60.0), rng.randint(1, 20)), None
             case 6 | 7:
                 return self._sensor_fault(board), SensorFault(
                     board, sensors.ALL, sensors.OK, 0.0, 0
                 )
             case _:
                 plug = Plug(board)
-                unplug = (Unplug(board), chance.choice((plug, None)))
-                return chance.choice((unplug, (plug, None)))
+                unplug = (Unplug(board), rng.choice((plug, None)))
+                return rng.choice((unplug, (plug, None)))
 
     def _sensor_fault(self, board: int) -> Command:
-        """Of a sensor that every board has."""
-        chance = self.chance
-        sensor: sensors.Faultable = chance.choice(("encoder", "gyroscope", "torque", sensors.ALL))
-        fault = chance.choice(sensors.FAULTS)
+        """Draw a fault of a sensor that every board has."""
+        rng = self.chance
+        sensor: sensors.Faultable = rng.choice(("encoder", "gyroscope", "torque", sensors.ALL))
+        fault = rng.choice(sensors.FAULTS)
         amount = 0.0
         if fault in ("slow", "delayed"):
-            amount = float(chance.randint(1, 30))
+            amount = float(rng.randint(1, 30))
         elif fault == "intermittent":
-            amount = chance.random()
-        return SensorFault(board, sensor, fault, amount, chance.choice((0, 1, 15, 60)))
+            amount = rng.random()
+        return SensorFault(board, sensor, fault, amount, rng.choice((0, 1, 15, 60)))
 
     def _pairs(self, board: int) -> Pairs:
-        near = self.near[board]
-        if not near or self.chance.random() < 0.3:
+        neighbours = self.near[board]
+        if not neighbours or self.chance.random() < 0.3:
             return ()
-        other = self.chance.choice(near)
-        there, back = (board, other), (other, board)
-        return self.chance.choice(((there,), (there, back)))
+        other = self.chance.choice(neighbours)
+        forward, backward = (board, other), (other, board)
+        return self.chance.choice(((forward,), (forward, backward)))

@@ -1,6 +1,8 @@
-"""The laws of sensors: they show the body as it is, unless they were told to fail; nonsense is held
-out for 10 ticks and no longer, and counted; who says the truth is believed, and who was given up is
-so again after 50 good readings and no earlier.
+"""The sensor invariants.
+
+Sensors report the true state unless a fault was injected. Implausible readings are counted, and are
+bridged for at most 10 ticks. A board with correct readings does not enter the safe state, and a
+board in that state recovers after 50 good readings and no earlier.
 """
 
 from math import fabs
@@ -15,34 +17,34 @@ HELD_OUT_TICKS = 10
 BACK_TICKS = 50
 RAD_MAX = 100.0
 RAD_S_MAX = 1000.0
-"""What is beyond is nonsense, as is what is no number."""
+"""Readings beyond these limits are implausible, as are non-finite ones."""
 
 
-def nonsense(now: Readings, *, imu: bool) -> bool:
-    """Whether an angle or a rate is one that no body can have."""
-    angles, rates = [now.joint_rad], [now.joint_rad_s]
+def nonsense(readings: Readings, *, imu: bool) -> bool:
+    """Return whether an angle or a rate is physically impossible."""
+    angles, rates = [readings.joint_rad], [readings.joint_rad_s]
     if imu:
-        angles, rates = [*angles, now.imu_rad], [*rates, now.imu_rad_s]
+        angles, rates = [*angles, readings.imu_rad], [*rates, readings.imu_rad_s]
     sane = all(fabs(rad) <= RAD_MAX for rad in angles)
     return not (sane and all(fabs(rad_s) <= RAD_S_MAX for rad_s in rates))
 
 
 class Doubt:
-    """What one life has been told that cannot be."""
+    """The implausible readings that one incarnation of a board has received."""
 
-    def __init__(self, life: Life) -> None:
-        self.life = life
+    def __init__(self, instance: Life) -> None:
+        self.life = instance
         self.nonsense = 0
         self.in_a_row = 0
         self.was_trusted = True
-        """Before the nonsense that goes on."""
+        """Whether the sensors were trusted before the current run of implausible readings."""
         self.good_in_a_row = BACK_TICKS
-        """Readings since sensors were last given up for nonsense."""
+        """Good readings since the board last rejected its sensors as implausible."""
 
-    def check(self, now: Readings, frame: TorqueFrame) -> None:
-        """Judge a tick."""
-        life, config = self.life, self.life.firmware.config
-        if nonsense(now, imu=config.has_imu):
+    def check(self, readings: Readings, frame: TorqueFrame) -> None:
+        """Check one tick."""
+        instance, config = self.life, self.life.firmware.config
+        if nonsense(readings, imu=config.has_imu):
             self.nonsense += 1
             self.in_a_row += 1
             if self.in_a_row > HELD_OUT_TICKS or self.good_in_a_row < BACK_TICKS:
@@ -50,35 +52,35 @@ class Doubt:
         else:
             self.in_a_row = 0
             self.good_in_a_row += 1
-            # The sample of one lumped delay ago has to be there as well.
-            self.was_trusted = life.trusts_since(frame.tick - config.lumped_delay_ticks)
+            # The sample from one lumped delay ago must be valid too.
+            self.was_trusted = instance.trusts_since(frame.tick - config.lumped_delay_ticks)
         if COUNTERS[frame.counter] == "implausible_samples":
             same = frame.counted == self.nonsense
             law(same, "S9 implausible samples are counted", (self.nonsense, frame))
         if frame.state == State.SYNCING:
             return
         if self.in_a_row > HELD_OUT_TICKS:
-            law(frame.state == State.SAFE, "nonsense is held out for 10 ticks", frame)
+            law(frame.state == State.SAFE, "bad readings are bridged for 10 ticks", frame)
         elif self.good_in_a_row < BACK_TICKS:
-            law(frame.state == State.SAFE, "sensors are back after 50 good readings", frame)
+            law(frame.state == State.SAFE, "sensors recover after 50 good readings", frame)
         elif self.was_trusted:
-            law(frame.state != State.SAFE, "who says the truth is believed", frame)
+            law(frame.state != State.SAFE, "correct sensors are trusted", frame)
 
 
 class Believing:
-    """The sensors of all boards."""
+    """The checker of the sensor invariants for all boards."""
 
-    def __init__(self, witness: Observer) -> None:
-        self.witness = witness
+    def __init__(self, observer: Observer) -> None:
+        self.witness = observer
         self._doubts: dict[int, Doubt] = {}
 
     def check(self) -> None:
-        """Judge the last tick."""
+        """Check the last tick."""
         for board, frame in self.witness.said.items():
-            life = self.witness.lives[board]
+            instance = self.witness.lives[board]
             if not self.witness.may_lie(board):
-                law(self.witness.sees_truly(board), "sensors show the body as it is", frame)
-            doubt = self._doubts.get(board)
-            if doubt is None or doubt.life is not life:
-                doubt = self._doubts[board] = Doubt(life)
-            doubt.check(self.witness.robot.readings[board], frame)
+                law(self.witness.sees_truly(board), "sensors report the true state", frame)
+            history = self._doubts.get(board)
+            if history is None or history.life is not instance:
+                history = self._doubts[board] = Doubt(instance)
+            history.check(self.witness.robot.readings[board], frame)

@@ -1,7 +1,7 @@
-"""What a board can at best know of the body, worked out from where the body truly was (S9).
+"""The best estimate of the body that a board can have, computed from the true motion (S9).
 
-Nothing here is the product's: every link is placed from the ground up, where boards lump from the
-top down.
+This is independent of the product's code: it places every segment from the ground up, whereas
+boards accumulate masses from the top down.
 """
 
 from collections.abc import Sequence
@@ -19,7 +19,7 @@ class Turn(NamedTuple):
 
 
 class Carried(NamedTuple):
-    """A mass seen from the joint that carries it, in space; velocity relative to that joint."""
+    """A supported mass, with position and velocity relative to its joint, in world axes."""
 
     mass_kg: float
     x_m: float
@@ -29,7 +29,7 @@ class Carried(NamedTuple):
 
 
 class Belief(NamedTuple):
-    """The sample that a board drives on."""
+    """The sample from which a board computes its torque."""
 
     joint: Turn
     link: Turn
@@ -37,42 +37,41 @@ class Belief(NamedTuple):
 
     @property
     def sway(self) -> Turn:
-        """Of the carried centre of mass about the joint."""
+        """The angle and rate of the supported centre of mass about the joint."""
         _, x, y, x_m_s, y_m_s = self.carried
         return Turn(atan2(x, y), (x_m_s * y - x * y_m_s) / (x * x + y * y))
 
     @property
     def sway_slack_rad(self) -> float:
-        """How far two ways to reckon the sway may differ: a centre of mass that is on the joint has
-        no direction."""
+        """The tolerance for the sway, which grows as the centre of mass approaches the joint."""
         return SAME * (1.0 + 1.0 / max(1e-12, hypot(self.carried.x_m, self.carried.y_m)))
 
 
-def joint_at(witness: Observer, board: int, tick: int) -> Turn:
-    """The joint of a board."""
-    motion = witness.motions[tick]
+def joint_at(observer: Observer, board: int, tick: int) -> Turn:
+    """Return the angle and rate of a board's joint."""
+    motion = observer.motions[tick]
     return Turn(motion.joints_rad[board], motion.joint_rates_rad_s[board])
 
 
-def link_at(witness: Observer, board: int, tick: int) -> Turn:
-    """The link above the joint of a board, in space; below the lowest is the ground."""
-    motion = witness.motions[tick]
+def link_at(observer: Observer, board: int, tick: int) -> Turn:
+    """Return the orientation in space of a board's segment. Index -1 is the ground."""
+    motion = observer.motions[tick]
     return Turn(motion.links_rad[board], motion.link_rates_rad_s[board]) if board >= 0 else GROUND
 
 
-def carried_at(witness: Observer, board: int, tick: int) -> Carried:
-    """All that the joint of a board carries."""
-    return standing_at(witness, [board], tick)
+def carried_at(observer: Observer, board: int, tick: int) -> Carried:
+    """Return the mass that a board's joint supports."""
+    return standing_at(observer, [board], tick)
 
 
-def standing_at(witness: Observer, joints: Sequence[int], tick: int) -> Carried:
-    """All that some joints carry which are at one place, seen from there."""
-    motion, structure = witness.motions[tick], witness.structure
+def standing_at(observer: Observer, joints: Sequence[int], tick: int) -> Carried:
+    """Return the mass supported by several joints at the same point, relative to that point."""
+    motion, structure = observer.motions[tick], observer.structure
     mass = x = y = x_m_s = y_m_s = 0.0
     ends: dict[int, tuple[float, float, float, float]] = {}
     for board in sorted(other for joint in joints for other in structure.carried(joint)):
         link, rad, rad_s = (
-            witness.links[board],
+            observer.links[board],
             motion.links_rad[board],
             motion.link_rates_rad_s[board],
         )
@@ -94,37 +93,41 @@ def standing_at(witness: Observer, joints: Sequence[int], tick: int) -> Carried:
     return Carried(mass, x / mass, y / mass, x_m_s / mass, y_m_s / mass)
 
 
-def sampled(witness: Observer, board: int, tick: int, *, joint_tick: int) -> Belief:
-    """The body as of one tick, with a newer joint."""
-    link, carried = link_at(witness, board, tick), carried_at(witness, board, tick)
-    return Belief(joint_at(witness, board, joint_tick), link, carried)
+def sampled(observer: Observer, board: int, tick: int, *, joint_tick: int) -> Belief:
+    """Return the sample of `tick`, with the joint state of the newer `joint_tick`."""
+    link, carried = link_at(observer, board, tick), carried_at(observer, board, tick)
+    return Belief(joint_at(observer, board, joint_tick), link, carried)
 
 
-def extrapolated(belief: Belief, ahead_s: float) -> Belief:
-    """Moved on by its rates."""
-    mass, x, y, x_m_s, y_m_s = belief.carried
+def extrapolated(sample: Belief, ahead_s: float) -> Belief:
+    """Return a sample extrapolated linearly by `ahead_s`."""
+    mass, x, y, x_m_s, y_m_s = sample.carried
     return Belief(
-        belief.joint,
-        Turn(belief.link.rad + ahead_s * belief.link.rad_s, belief.link.rad_s),
+        sample.joint,
+        Turn(sample.link.rad + ahead_s * sample.link.rad_s, sample.link.rad_s),
         Carried(mass, x + ahead_s * x_m_s, y + ahead_s * y_m_s, x_m_s, y_m_s),
     )
 
 
 def reckoned(
-    witness: Observer, board: int, joint: Turn, link: Turn, shape_tick: int | None
+    observer: Observer, board: int, joint: Turn, link: Turn, shape_tick: int | None
 ) -> Belief:
-    """Everything above is bolted to the link as it was in `shape_tick`; None: there is nothing."""
-    own = witness.links[board]
+    """Return the dead-reckoning sample, in which all supported segments are rigid.
+
+    They keep the shape that they had in `shape_tick`. With None, only the board's own segment
+    counts.
+    """
+    segment = observer.links[board]
     above = NOTHING
-    standing = witness.structure.children[board]
-    if shape_tick is not None and standing:
-        mass, x, y, _, _ = standing_at(witness, standing, shape_tick)
-        turned = link.rad - link_at(witness, board, shape_tick).rad
+    children = observer.structure.children[board]
+    if shape_tick is not None and children:
+        mass, x, y, _, _ = standing_at(observer, children, shape_tick)
+        turned = link.rad - link_at(observer, board, shape_tick).rad
         x, y = x * cos(turned) + y * sin(turned), y * cos(turned) - x * sin(turned)
         above = Carried(mass, x, y, y * link.rad_s, -x * link.rad_s)
     sine, cosine = sin(link.rad), cos(link.rad)
-    total = own.mass_kg + above.mass_kg
-    lever = (own.mass_kg * own.com_m + above.mass_kg * own.length_m) / total
+    total = segment.mass_kg + above.mass_kg
+    lever = (segment.mass_kg * segment.com_m + above.mass_kg * segment.length_m) / total
     share = above.mass_kg / total
     return Belief(
         joint,
@@ -139,9 +142,9 @@ def reckoned(
     )
 
 
-def apart_rad(one: float, other: float) -> float:
-    """How far two directions are apart."""
-    return fabs((one - other + pi) % (2.0 * pi) - pi)
+def apart_rad(first: float, second: float) -> float:
+    """Return the absolute angle between two directions."""
+    return fabs((first - second + pi) % (2.0 * pi) - pi)
 
 
 GROUND = Turn(0.0, 0.0)

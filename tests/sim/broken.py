@@ -1,16 +1,16 @@
-"""What the hunt is for."""
+"""The error for a violated invariant, and the function that raises it."""
 
 
 class InvariantError(Exception):
-    """The product did what a law forbids."""
+    """The product violated an invariant."""
 
-    def __init__(self, law: str, detail: str) -> None:
-        super().__init__(f"{law}: {detail}")
-        self.law = law
+    def __init__(self, name: str, detail: str) -> None:
+        super().__init__(f"{name}: {detail}")
+        self.law = name
         self.detail = detail
 
 
 def law(holds: bool, name: str, detail: object = "") -> None:
-    """Raise `InvariantError` unless it holds."""
+    """Raise `InvariantError` for the invariant `name` unless `holds` is true."""
     if not holds:
         raise InvariantError(name, str(detail))

@@ -10,22 +10,22 @@ from tests.sim.observer import Observer
 class BusInvariants:
     """Every frame is settled once and in time, and is delivered only after its full bus time."""
 
-    def __init__(self, witness: Observer) -> None:
-        self.witness, self.bus = witness, witness.robot.twin.lockstep.plant.bus
+    def __init__(self, observer: Observer) -> None:
+        self.witness, self.bus = observer, observer.robot.twin.lockstep.plant.bus
         self._sizes: dict[tuple[tuple[int, int], int], int] = {}
-        """Of the unsettled frames, by link and sending tick."""
+        """Sizes of the unsettled frames, by link and sending tick."""
         self._carried_ns: dict[tuple[tuple[int, int], int], int] = {}
         self._free_ns: dict[int, int] = {}
 
     def check(self) -> None:
         """Check the last tick."""
-        bus, witness = self.bus, self.witness
+        bus, observer = self.bus, self.witness
         if bus is None or bus.last is None:
             return
-        for said in witness.robot.said:
-            answer = witness.said.get(said.sender)
-            if answer and answer.incarnation == said.incarnation and said.receiver in witness.said:
-                self._sizes[said[:2], witness.tick] = len(said.payload)
+        for sent in observer.robot.said:
+            reply = observer.said.get(sent.sender)
+            if reply and reply.incarnation == sent.incarnation and sent.receiver in observer.said:
+                self._sizes[sent[:2], observer.tick] = len(sent.payload)
         for line, start_ns, end_ns, frame in sorted(bus.last.transmissions, key=lambda t: t[:2]):
             law(start_ns >= self._free_ns.get(line, 0), "S25 transmissions never overlap", frame)
             self._free_ns[line] = end_ns
@@ -39,5 +39,5 @@ class BusInvariants:
             carried_ns = self._carried_ns.pop(key, 0)
             if status is BusStatus.DELIVERED:
                 law(carried_ns == needed_ns, "S25 a frame takes the time of its size", key)
-        overdue = [key for key in self._sizes if witness.tick - key[1] >= AGE_TICKS_MAX]
+        overdue = [key for key in self._sizes if observer.tick - key[1] >= AGE_TICKS_MAX]
         law(not overdue, "S25 a frame is delivered or dropped within its lifetime", overdue)

@@ -1,6 +1,6 @@
-"""One seed: safety while everything goes wrong, then everything heals and liveness is asked for.
+"""Runs one seed: checks safety under faults, then heals all faults and checks liveness.
 
-find(seed)      plays it and returns what was seen, or the law that was broken
+`find` runs a seed and returns its statistics and any violated invariant.
 """
 
 import hashlib
@@ -21,35 +21,35 @@ from tests.sim.plans import Plan, has_quorum, plan
 from tests.sim.robot import Robot
 
 SENSORS_BACK_TICKS = HOLD_TICKS_MAX + 1 + BACK_TICKS
-"""A sensor that is whole again may jump to the truth: it is not believed, and given up first."""
+"""Time for a repaired sensor to recover. Its jump to the true value may first be rejected."""
 FLAILS_RAD_S = 40.0
-"""Up to here `module_agent.firmware.plausibility` accuses no sensor that works."""
+"""Up to this rate, `module_agent.firmware.plausibility` rejects no working sensor."""
 ACQUITTED_TICKS = 2 * WINDOW_TICKS
-"""An angle that was called stuck by a rate that lied is believed again after so long."""
+"""Time after which an angle is trusted again that a faulty rate made appear stuck."""
 DRAIN_TICKS_MAX = 1000
-"""Within so many ticks all commands are carried out that a run can have left."""
+"""Time within which all remaining commands of a run are carried out."""
 COMPARED_EVERY = 8
-"""One seed of so many is played again without noise."""
+"""One seed in this many is run again without noise, for comparison."""
 
 
 class Found(NamedTuple):
-    """What became of a seed."""
+    """The result of running one seed."""
 
     seed: int
     ticks: int
     digest: str
-    """Of everything recorded."""
+    """Hash of all tick records."""
     fell: bool
     claimed_epochs: int
-    """How often S13 was claimed."""
+    """Number of epochs for which S13 was asserted."""
     broken: str = ""
-    """The tick and the law, if one was broken, and what broke it."""
+    """The tick, name and details of the violated invariant; empty if there is none."""
     law: str = ""
-    """The law alone."""
+    """The name of the violated invariant."""
 
 
 class Broken(NamedTuple):
-    """A broken law: the tick in which it was seen, and what broke it."""
+    """A violated invariant, with its tick and details."""
 
     tick: object
     law: str
@@ -67,14 +67,14 @@ class Game:
         self.said: dict[int, TorqueFrame] = {}
 
     def play(self) -> None:
-        """Play it to the end, or until the body falls."""
+        """Run the plan to its end, or until the body falls."""
         lockstep, until = self.robot.twin.lockstep, self.plan.faulty_ticks
         while lockstep.plant.tick < until and not lockstep.plant.over:
             self._tick()
         self.robot.heal()
-        drained = lockstep.plant.tick + DRAIN_TICKS_MAX
+        deadline_tick = lockstep.plant.tick + DRAIN_TICKS_MAX
         while not self.robot.healed and not lockstep.plant.over:
-            law(lockstep.plant.tick < drained, "commands are carried out in the end")
+            law(lockstep.plant.tick < deadline_tick, "commands are carried out in the end")
             self._tick()
         self._acquit()
         forecast = bus_forecast(self.plan.scenario)
@@ -82,25 +82,28 @@ class Game:
             self._live()
 
     def _acquit(self) -> None:
-        """Wait until each encoder has shown another angle, or evidence against it has lapsed.
+        """Run until each encoder's angle has changed, or the evidence against it has expired.
 
-        One that was called stuck by a rate that lied is so until then, and on a body that stands
-        still it shows no other.
+        An encoder that a faulty rate made appear stuck is rejected until then, and on a body at
+        rest its angle does not change.
         """
-        lockstep, still = self.robot.twin.lockstep, set(range(self.robot.twin.lockstep.plant.size))
+        lockstep, unchanged = (
+            self.robot.twin.lockstep,
+            set(range(self.robot.twin.lockstep.plant.size)),
+        )
         before: dict[int, float] = {}
         for _ in range(ACQUITTED_TICKS):
-            if lockstep.plant.over or not still:
+            if lockstep.plant.over or not unchanged:
                 return
             self._tick()
-            for board, now in self.robot.readings.items():
-                if before.setdefault(board, now.joint_rad) != now.joint_rad:
-                    still.discard(board)
+            for board, readings in self.robot.readings.items():
+                if before.setdefault(board, readings.joint_rad) != readings.joint_rad:
+                    unchanged.discard(board)
 
     def _live(self) -> None:
-        """One epoch after the delay lines are full, one board is enabled and all are running.
+        """Check that one epoch after the delay lines refill, one board is enabled and all run.
 
-        They are filled by sensors that are back.
+        The delay lines start to refill once the sensors have recovered.
         """
         scenario, agreement = self.plan.scenario, self.laws.agreement
         lockstep = self.robot.twin.lockstep
@@ -109,19 +112,19 @@ class Game:
         period_ticks = agreement.period_ticks
         begins_tick = -(-full_tick // period_ticks) * period_ticks
         latch_tick = begins_tick + agreement.rounds
-        # A board that reckons no longer passes over samples (`BodyView.for_below`); the gap goes
-        # through the delay line of the boards below, which may be longer than an epoch.
+        # A board that leaves dead reckoning skips samples (`BodyView.for_below`). The gap passes
+        # through the delay lines of the boards below, which may be longer than an epoch.
         settled_tick = full_tick + max(period_ticks, delay_ticks)
         last_tick = max(latch_tick, settled_tick) + period_ticks
         # Samples that a bus skips never arrive, so the boards below hold the previous one.
         skips = scenario.bus is not None and scenario.bus.every_ticks > 1
-        healthy, flailed = {"RUNNING", "HOLDING"} if skips else {"RUNNING"}, False
+        healthy, too_fast = {"RUNNING", "HOLDING"} if skips else {"RUNNING"}, False
         while lockstep.plant.tick <= last_tick and not lockstep.plant.over:
             self._tick()
             tick = lockstep.plant.tick - 1
-            flailed |= self._flails()
+            too_fast |= self._flails()
             states = {board: State(frame.state).name for board, frame in self.said.items()}
-            if lockstep.plant.over or (flailed and State.SAFE.name in states.values()):
+            if lockstep.plant.over or (too_fast and State.SAFE.name in states.values()):
                 return
             if tick >= latch_tick:
                 enabled = [board for board, frame in self.said.items() if frame.enabled]
@@ -135,7 +138,7 @@ class Game:
                 law(running and len(states) == lockstep.plant.size, "all are running", states)
 
     def _flails(self) -> bool:
-        """Whether a joint turns so fast that its sensors are accused though they work."""
+        """Return whether a joint turns so fast that working sensors may be rejected."""
         return any(
             fabs(rate) > FLAILS_RAD_S for rate in self.robot.twin.lockstep.plant.body.rates_rad_s
         )
@@ -146,7 +149,7 @@ class Game:
         self.said = self.laws.check(record)
 
     def motion(self) -> list[tuple[object, ...]]:
-        """What noise must not change: the motion, and what moved it."""
+        """Return the motion and its causes, which noise must not change."""
         return [
             (
                 record.tick,
@@ -154,45 +157,47 @@ class Game:
                 record.rates_rad_s,
                 record.torques_nm,
                 record.events,
-                [decode(TorqueFrame, said)[3:11] if said else None for said in record.answers],
+                [decode(TorqueFrame, reply)[3:11] if reply else None for reply in record.answers],
             )
             for record in self.records
         ]
 
 
-def find(seed: int, bug: Bug | None = None) -> Found:
-    """Play a seed, perhaps with a planted bug; never raises."""
-    game = Game(plan(seed), bug=bug)
-    broken = _broken(game)
-    if broken is None and seed % COMPARED_EVERY == 0:
-        quiet = Game(game.plan, quiet=True, bug=bug)
-        broken = _broken(quiet)
-        if broken is None and repr(quiet.motion()) != repr(game.motion()):
-            broken = _difference(game, quiet)
+def find(seed: int, mutant: Bug | None = None) -> Found:
+    """Run a seed, optionally with a mutant. Never raises."""
+    simulation = Game(plan(seed), bug=mutant)
+    violation = _broken(simulation)
+    if violation is None and seed % COMPARED_EVERY == 0:
+        quiet = Game(simulation.plan, quiet=True, bug=mutant)
+        violation = _broken(quiet)
+        if violation is None and repr(quiet.motion()) != repr(simulation.motion()):
+            violation = _difference(simulation, quiet)
     return Found(
         seed=seed,
-        ticks=len(game.records),
-        digest=hashlib.sha256(repr(game.records).encode()).hexdigest(),
-        fell=game.robot.twin.lockstep.plant.body.fallen,
-        claimed_epochs=game.laws.agreement.claimed_epochs,
-        broken="" if broken is None else f"tick {broken.tick}: {broken.law}: {broken.detail}",
-        law="" if broken is None else broken.law,
+        ticks=len(simulation.records),
+        digest=hashlib.sha256(repr(simulation.records).encode()).hexdigest(),
+        fell=simulation.robot.twin.lockstep.plant.body.fallen,
+        claimed_epochs=simulation.laws.agreement.claimed_epochs,
+        broken=""
+        if violation is None
+        else f"tick {violation.tick}: {violation.law}: {violation.detail}",
+        law="" if violation is None else violation.law,
     )
 
 
-def _broken(game: Game) -> Broken | None:
+def _broken(simulation: Game) -> Broken | None:
     try:
         with no_collector():
-            game.play()
+            simulation.play()
     except InvariantError as error:
-        return Broken(game.robot.twin.lockstep.plant.tick, error.law, error.detail)
-    except Exception as error:  # noqa: BLE001 - whatever it is, it should not have happened.
-        tick = game.robot.twin.lockstep.plant.tick
+        return Broken(simulation.robot.twin.lockstep.plant.tick, error.law, error.detail)
+    except Exception as error:  # noqa: BLE001 - any exception counts as a violation.
+        tick = simulation.robot.twin.lockstep.plant.tick
         return Broken(tick, "nothing is raised", repr(error))
     return None
 
 
-def _difference(game: Game, quiet: Game) -> Broken:
-    pairs = zip(game.motion(), quiet.motion(), strict=False)
+def _difference(simulation: Game, quiet: Game) -> Broken:
+    pairs = zip(simulation.motion(), quiet.motion(), strict=False)
     tick = next((a[0] for a, b in pairs if repr(a) != repr(b)), None)
     return Broken(tick, "noise changes nothing", "another motion than without it")

@@ -1,12 +1,12 @@
-"""The laws of driving (S10, S11, S17): which torque follows from a belief, and what a joint does
-that nobody drives.
+"""The servo invariants (S10, S11, S17): the torque for each sample, and undriven joints.
 
     tau = -[ G_g alpha_CoM + G_servo (K_p eps + K_d rate + K_i integral) ]
 
-The integral grows by eps dt before it is used, from 0; switching neither resets nor stops it; it
-stands still while the torque is at its limit and the error points outwards. A disabled board holds
-what it controls, or the orientation of its link, as it was in the sample of the tick in which it
-was disabled. Where a belief is uncertain the integral is found again from the next torque that is.
+The integral starts at 0 and grows by eps dt before it is used. A change of y neither resets nor
+stops it. Anti-windup stops it while the torque is saturated and the error would increase it
+further. A disabled board holds its controlled variable, or its segment's orientation, at the value
+sampled in the tick in which it was disabled. After an uncertain sample, the checker recovers the
+integral from the next unsaturated torque.
 """
 
 from math import fabs
@@ -20,55 +20,55 @@ from tests.sim.broken import law
 from tests.sim.observer import Life, Observer
 
 TORQUE_NM = 1e-6
-"""Rounding of an angle, times a gain."""
+"""Tolerance of a torque: the rounding error of an angle times a gain."""
 NEAR_RAD = 1e-6
-"""A sway that is less certain says nothing of the torque."""
+"""The torque is not checked if the tolerance of the sway exceeds this."""
 
 
 class Drive:
-    """What the servo of one life must remember."""
+    """The expected servo state of one incarnation of a board."""
 
-    def __init__(self, life: Life) -> None:
-        self.life = life
-        self.config = life.firmware.config
+    def __init__(self, instance: Life) -> None:
+        self.life = instance
+        self.config = instance.firmware.config
         self.integral_rad_s: float | None = 0.0
-        """None: it has gone through what is uncertain."""
+        """None if it is unknown after an uncertain sample."""
         self.held_rad: float | None = None
         self.holds = False
-        """Whether a value is held, be it known or not."""
+        """Whether the servo holds a value, even if that value is unknown."""
 
-    def check(self, frame: TorqueFrame, belief: Belief | None) -> None:
-        """Judge the torque of a tick."""
+    def check(self, frame: TorqueFrame, sample: Belief | None) -> None:
+        """Check the torque of one tick."""
         if frame.state not in DRIVING:
-            law(frame.torque_nm == 0.0, "S17 who does not drive sends 0 N m", frame)
+            law(frame.torque_nm == 0.0, "S17 a board that does not drive sends 0 N m", frame)
             return
-        if belief is None or belief.sway_slack_rad > NEAR_RAD:
+        if sample is None or sample.sway_slack_rad > NEAR_RAD:
             self.integral_rad_s = None
             if frame.enabled:
                 self.holds = False
             elif not self.holds:
                 self.holds, self.held_rad = True, None
             return
-        error_rad, rate_rad_s = self._error(frame, belief)
+        error_rad, rate_rad_s = self._error(frame, sample)
         if error_rad is None:
             self.integral_rad_s = None
             return
-        self._torque(frame.torque_nm, error_rad, rate_rad_s, belief)
+        self._torque(frame.torque_nm, error_rad, rate_rad_s, sample)
 
-    def _error(self, frame: TorqueFrame, belief: Belief) -> tuple[float | None, float]:
-        """The error that the servo has to see, and its rate; None: the value held is unknown."""
+    def _error(self, frame: TorqueFrame, sample: Belief) -> tuple[float | None, float]:
+        """Return the expected error, or None if the held value is unknown, and its rate."""
         match self.config.controls:
             case Controls.BODY_SWAY:
-                target = belief.sway
+                target = sample.sway
             case Controls.JOINT_ANGLE:
-                target = belief.joint
+                target = sample.joint
             case Controls.LINK_ORIENTATION:
-                target = belief.link
+                target = sample.link
         if frame.enabled:
             self.holds = False
             return target.rad - self.life.firmware.reference_rad, target.rad_s
         if self.config.holds_orientation:
-            target = Turn(*belief.link)
+            target = Turn(*sample.link)
         if not self.holds:
             self.holds, self.held_rad = True, target.rad
         if self.held_rad is None:
@@ -76,10 +76,10 @@ class Drive:
         return target.rad - self.held_rad, target.rad_s
 
     def _torque(
-        self, torque_nm: float, error_rad: float, rate_rad_s: float, belief: Belief
+        self, torque_nm: float, error_rad: float, rate_rad_s: float, sample: Belief
     ) -> None:
         gains, limit_nm = self.config.gains, self.config.gains.torque_limit_nm
-        gravity_nm = gains.gravity_weight * gains.kp_nm_rad * belief.sway.rad
+        gravity_nm = gains.gravity_weight * gains.kp_nm_rad * sample.sway.rad
         servo_nm = gains.kp_nm_rad * error_rad + gains.kd_nm_s_rad * rate_rad_s
         rest_nm = gravity_nm + gains.g_servo * servo_nm
         integral_gain = gains.g_servo * gains.ki_nm_rad_s
@@ -88,36 +88,36 @@ class Drive:
                 self.integral_rad_s = -(torque_nm + rest_nm) / integral_gain
             return
         integral_rad_s = self.integral_rad_s + error_rad * self.config.tick_s
-        wanted_nm = -(rest_nm + integral_gain * integral_rad_s)
-        expected_nm = max(-limit_nm, min(limit_nm, wanted_nm))
-        same = fabs(torque_nm - expected_nm) <= TORQUE_NM * (1.0 + fabs(wanted_nm))
+        unlimited_nm = -(rest_nm + integral_gain * integral_rad_s)
+        expected_nm = max(-limit_nm, min(limit_nm, unlimited_nm))
+        same = fabs(torque_nm - expected_nm) <= TORQUE_NM * (1.0 + fabs(unlimited_nm))
         law(same, "S10 the torque is that of the control law", (torque_nm, expected_nm, self.life))
-        if fabs(fabs(wanted_nm) - limit_nm) <= TORQUE_NM * (1.0 + limit_nm):
-            self.integral_rad_s = None  # Too close to say whether it is at its limit.
-        elif fabs(wanted_nm) < limit_nm or error_rad * wanted_nm > 0.0:
+        if fabs(fabs(unlimited_nm) - limit_nm) <= TORQUE_NM * (1.0 + limit_nm):
+            self.integral_rad_s = None  # Too close to the limit to know if it is saturated.
+        elif fabs(unlimited_nm) < limit_nm or error_rad * unlimited_nm > 0.0:
             self.integral_rad_s = integral_rad_s
 
 
 class Driving:
-    """The servos of all boards, and the joints without one."""
+    """The checker of all servos and undriven joints."""
 
-    def __init__(self, witness: Observer) -> None:
-        self.witness = witness
-        boards = witness.robot.twin.scenario.boards
+    def __init__(self, observer: Observer) -> None:
+        self.witness = observer
+        boards = observer.robot.twin.scenario.boards
         self._brakes = [board.unattended.how == "braked" for board in boards]
         self._drives: dict[int, Drive] = {}
         self._undriven = [False] * len(boards)
         self._stopped_rad: list[float | None] = [None] * len(boards)
-        """Of joints that brakes hold since the last tick."""
+        """The angle of each joint that has been braked since the last tick."""
 
-    def check(self, record: TickRecord, beliefs: dict[int, Belief]) -> None:
-        """Judge the last tick."""
+    def check(self, record: TickRecord, samples: dict[int, Belief]) -> None:
+        """Check the last tick."""
         for board, frame in self.witness.said.items():
-            life = self.witness.lives[board]
-            drive = self._drives.get(board)
-            if drive is None or drive.life is not life:
-                drive = self._drives[board] = Drive(life)
-            drive.check(frame, beliefs.get(board))
+            instance = self.witness.lives[board]
+            servo = self._drives.get(board)
+            if servo is None or servo.life is not instance:
+                servo = self._drives[board] = Drive(instance)
+            servo.check(frame, samples.get(board))
         self._brake(record)
 
     def _brake(self, record: TickRecord) -> None:

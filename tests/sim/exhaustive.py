@@ -54,7 +54,7 @@ class Result(NamedTuple):
 
     states: int
     transitions: int
-    """Those of single boards, each of which ran on the firmware."""
+    """Transitions of single boards, each of which ran on the firmware."""
     winners: set[int]
     """The boards that were enabled in some state."""
     violation: str = ""
@@ -92,12 +92,12 @@ class Search:
         level: set[tuple[Node, ...]] = {((0, None),) * len(self.models)}
         states, winners, violation = 0, set[int](), ""
         for tick in range(EPOCHS * (self.case.rounds + 1)):
-            options = {one for nodes in level for one in self._options(tick, nodes)}
-            level = {nodes for one in options for nodes in product(*one)}
+            options = {option for nodes in level for option in self._options(tick, nodes)}
+            level = {nodes for option in options for nodes in product(*option)}
             states += len(level)
             for nodes in level:
                 local = [m.states[state] for m, (state, _) in zip(self.models, nodes, strict=True)]
-                enabled = [board for board, one in enumerate(local) if one.enabled]
+                enabled = [board for board, state in enumerate(local) if state.enabled]
                 winners.update(enabled)
                 if len(enabled) > 1:
                     violation = f"tick {tick}: boards {enabled} are enabled: {local}"
@@ -144,20 +144,20 @@ class Search:
 
 def main() -> int:
     """Run the cases; return 1 if one has a violation."""
-    about = argparse.RawDescriptionHelpFormatter
-    options = argparse.ArgumentParser(
-        prog="python -m tests.sim.exhaustive", description=__doc__, formatter_class=about
+    formatter = argparse.RawDescriptionHelpFormatter
+    parser = argparse.ArgumentParser(
+        prog="python -m tests.sim.exhaustive", description=__doc__, formatter_class=formatter
     )
-    options.add_argument("cases", nargs="*", metavar="CASE", help=f"default: {' '.join(CASES)}")
-    names = options.parse_args().cases or CASES
+    parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: {' '.join(CASES)}")
+    names = parser.parse_args().cases or CASES
     if unknown := [name for name in names if name not in CASES]:
-        options.error(f"unknown case {unknown[0]!r}; choose from {', '.join(CASES)}")
+        parser.error(f"unknown case {unknown[0]!r}; choose from {', '.join(CASES)}")
     failed = False
     for name in names:
-        found = Search(CASES[name]).run()
-        sizes = f"{found.states:,} states, {found.transitions:,} firmware transitions"
-        print(f"{name}: {sizes}: {found.violation or 'no violation'}", flush=True)
-        failed |= bool(found.violation)
+        result = Search(CASES[name]).run()
+        sizes = f"{result.states:,} states, {result.transitions:,} firmware transitions"
+        print(f"{name}: {sizes}: {result.violation or 'no violation'}", flush=True)
+        failed |= bool(result.violation)
     return int(failed)
 
 

@@ -1,7 +1,7 @@
-"""Safety: what must hold in every tick, whatever goes wrong (S1 to S21).
+"""The safety invariants, which must hold in every tick under any fault (S1 to S21).
 
-Each law is checked on what the plant records and the boards say, against what the simulator itself
-knows to have happened, never against what the product believes of itself.
+Each compares the plant's records and the boards' frames with the simulator's own knowledge of the
+run, not with the product's view of itself.
 """
 
 from math import copysign, fabs, isfinite
@@ -30,7 +30,7 @@ LATE_FRAMES_MAX = 2 * (2 * DELAY_TICKS_MAX + 2)
 """Two copies of every frame of the last 64 ticks."""
 COMMANDS = get_args(Command)
 OUTBOX_MAX = 400
-"""A simulated run has fewer commands than half of this; what has no bound grows beyond it."""
+"""A simulated run has fewer than half this many commands, so only a leak can exceed it."""
 
 
 class InvariantChecker:
@@ -50,54 +50,54 @@ class InvariantChecker:
         self.limits_nm = robot.twin.lockstep.plant.config.torque_limits_nm
         self.next_tick = robot.twin.lockstep.plant.tick
         self.completed: dict[tuple[int, int], int] = {}
-        """By board and tick: the incarnation that answered."""
+        """The incarnation that replied, by board and tick."""
         self.last_incarnation = [0] * robot.twin.lockstep.plant.size
         self.held_nm = [0.0] * robot.twin.lockstep.plant.size
         self.nan_ticks = [0] * robot.twin.lockstep.plant.size
 
     def check(self, record: TickRecord) -> dict[int, TorqueFrame]:
-        """Judge one tick; return what the boards said in it."""
+        """Check one tick and return its torque frames."""
         law(record.tick == self.next_tick, "ticks are gap-free", record.tick)
         self.next_tick += 1
-        said = self._answers(record)
+        frames = self._answers(record)
         for board, applied_nm in enumerate(record.torques_nm):
-            self._torque(board, applied_nm, said.get(board))
+            self._torque(board, applied_nm, frames.get(board))
         if not self.lockstep.plant.body.ended:
             numbers = (*record.angles_rad, *record.rates_rad_s, *record.torques_nm)
             law(all(map(isfinite, numbers)), "no NaN in state or torques", numbers)
-        for board, frame in said.items():
+        for board, frame in frames.items():
             self._board(self.robot.ticked[board], frame)
             self._heard(self.robot.ticked[board], frame)
             self.completed[board, record.tick] = frame.incarnation
-        for board, frame in said.items():
+        for board, frame in frames.items():
             self.last_incarnation[board] = frame.incarnation
         self._plant(record)
-        self.witness.see(record, said)
-        self.agreement.check(record.tick, said)
+        self.witness.see(record, frames)
+        self.agreement.check(record.tick, frames)
         if not self.lockstep.plant.body.ended:
             self.bus.check()
             self.receipts.check()
             self.believing.check()
             self.samples.check()
             self.driving.check(record, self.samples.beliefs)
-        return said
+        return frames
 
     def _answers(self, record: TickRecord) -> dict[int, TorqueFrame]:
-        """S2, S5: recorded is what living boards said in this tick, and nothing else."""
-        said = {}
+        """S2, S5: the record contains exactly the replies that live boards sent in this tick."""
+        frames = {}
         for board, payload in enumerate(record.answers):
-            truth = self.robot.answered.get(board, b"")
-            law(payload == truth, "S5 an answer is what its living board said", board)
+            sent = self.robot.answered.get(board, b"")
+            law(payload == sent, "S5 the recorded reply is the one that was sent", board)
             if payload:
                 frame = decode(TorqueFrame, payload)
                 living = self.robot.ticked[board].incarnation
-                law(frame.tick == record.tick, "an answer is of its tick", frame)
-                law(frame.incarnation == living, "an answer is of the living incarnation", frame)
-                said[board] = frame
-        return said
+                law(frame.tick == record.tick, "a reply belongs to its tick", frame)
+                law(frame.incarnation == living, "a reply is from the live incarnation", frame)
+                frames[board] = frame
+        return frames
 
     def _torque(self, board: int, applied_nm: float, frame: TorqueFrame | None) -> None:
-        """No torque is applied but what a living board said, within its limit."""
+        """Check that the applied torque is the one that a live board sent, within its limit."""
         if frame is None:
             self.held_nm[board] = 0.0
             law(applied_nm == 0.0, "a joint without an answer gets no torque", board)
@@ -114,10 +114,10 @@ class InvariantChecker:
         expected = self.held_nm[board] if frame.tick >= 0 else 0.0
         syncing = frame.state == State.SYNCING
         law(not syncing or frame.torque_nm == 0.0, "S17 a syncing board sends 0 N m", frame)
-        law(applied_nm == expected, "the torque applied is the torque said", (board, applied_nm))
+        law(applied_nm == expected, "the torque applied is the torque sent", (board, applied_nm))
 
     def _board(self, firmware: Board, frame: TorqueFrame) -> None:
-        """What a board says and keeps by itself."""
+        """Check a board's torque frame and internal state."""
         numbers = (frame.controlled_rad, frame.urgency)
         if not self.lockstep.plant.body.ended:
             law(all(map(isfinite, (frame.torque_nm, *numbers))), "no NaN in torque frames", frame)
@@ -129,43 +129,51 @@ class InvariantChecker:
         for stored in (view._joint, view._imu, view._lower, view._complete):
             law(len(stored) <= bound, "S9 stores are bounded", len(stored))
         index = firmware.config.index
-        told = self.lockstep.plant.roster
-        if told.incarnations[index] == firmware.incarnation and not told._outboxes[index]:
-            same = firmware.reference_rad == told.references_rad[index]
+        roster = self.lockstep.plant.roster
+        if roster.incarnations[index] == firmware.incarnation and not roster._outboxes[index]:
+            same = firmware.reference_rad == roster.references_rad[index]
             law(same, "S15 a board has the reference that the plant knows", frame)
-            for sender, hearing in zip(firmware.config.neighbours, firmware.hearings, strict=True):
-                same = hearing.link.parameters == told.links[sender, index]
+            for sender, link_end in zip(firmware.config.neighbours, firmware.hearings, strict=True):
+                same = link_end.link.parameters == roster.links[sender, index]
                 law(same, "S15 a link is as the plant knows it", (sender, index))
 
     def _heard(self, firmware: Board, frame: TorqueFrame) -> None:
-        """S4, S5, S14: used are frames of completed ticks of the last incarnation; none is lost."""
+        """S4, S5, S14: consumed frames are from completed ticks of the latest incarnation.
+
+        A perfect link must also deliver every frame.
+        """
         index, tick, ideal = firmware.config.index, frame.tick, not firmware.config.on_bus
         law(len(frame.links) == len(firmware.hearings), "a receipt for every link", frame)
         ends = zip(firmware.config.neighbours, firmware.hearings, frame.links, strict=True)
-        for sender, hearing, use in ends:
+        for sender, link_end, use in ends:
             for age in range(use.heard_mask.bit_length()):
                 if use.heard_mask >> age & 1:
-                    said_by = self.completed.get((sender, tick - 1 - age))
-                    used = said_by is not None and said_by == self.last_incarnation[sender]
+                    incarnation = self.completed.get((sender, tick - 1 - age))
+                    used = incarnation is not None and incarnation == self.last_incarnation[sender]
                     law(used, "S5 only frames of completed ticks are used", (sender, index, age))
             completed = self.completed.get((sender, tick - 1))
-            there = completed is not None and completed == self.robot.rostered[sender]
-            was_there = self.completed.get((index, tick - 1)) == frame.incarnation
+            sender_present = completed is not None and completed == self.robot.rostered[sender]
+            receiver_present = self.completed.get((index, tick - 1)) == frame.incarnation
             if (sender, index) in self.robot.excused:
-                law(not use.heard_mask & 1, "S6 an excused frame is not used", (sender, index))
-            elif there and was_there and ideal and hearing.link.parameters == PERFECT:
+                law(not use.heard_mask & 1, "S6 a waived frame is not used", (sender, index))
+            elif (
+                sender_present
+                and receiver_present
+                and ideal
+                and link_end.link.parameters == PERFECT
+            ):
                 law(bool(use.heard_mask & 1), "S14 a good link loses nothing", (sender, index))
-            self._bounded(hearing)
+            self._bounded(link_end)
 
-    def _bounded(self, hearing: LinkEnd) -> None:
-        assert isinstance(hearing, LinkReceiver), "the robot is one in lockstep"
-        law(len(hearing._waiting) <= EARLY_FRAMES_MAX, "mailboxes are bounded", hearing._waiting)
-        late = sum(map(len, hearing._late.values()))
+    def _bounded(self, link_end: LinkEnd) -> None:
+        assert isinstance(link_end, LinkReceiver), "the robot runs in lockstep"
+        law(len(link_end._waiting) <= EARLY_FRAMES_MAX, "mailboxes are bounded", link_end._waiting)
+        late = sum(map(len, link_end._late.values()))
         law(late <= LATE_FRAMES_MAX, "frames on the way are bounded", late)
 
     def _plant(self, record: TickRecord) -> None:
         commands = [event for event in record.events if isinstance(event, COMMANDS)]
-        law(len(commands) <= 1, "S15 at most one command is obeyed in a tick", commands)
+        law(len(commands) <= 1, "S15 at most one command is applied in a tick", commands)
         if record.tick <= 0:
             initial = self.lockstep.plant.config.initial_angles_rad
             law(record.angles_rad == tuple(initial), "S8 the body stays as it is in warm-up")

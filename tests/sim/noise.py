@@ -1,6 +1,6 @@
-"""What a network may do that must change nothing: order, doubles, old frames, bytes from nobody.
+"""Network effects that must not change a run: reordering, duplicates, stale frames and garbage.
 
-It draws from a seed of its own, so that a run with and one without it can be compared to the bit.
+They have their own random generator, so runs with and without them can be compared bit for bit.
 """
 
 from collections import defaultdict, deque
@@ -28,7 +28,7 @@ FORGED_AHEAD_TICKS = (2, 3, 7, 2**31 - 1)
 
 
 class Noise:
-    """Harmless mischief; a quiet one does nothing."""
+    """A source of harmless network disturbances. If `quiet`, it does nothing."""
 
     def __init__(self, seed: int, rate: float, *, quiet: bool) -> None:
         self.chance = Random(f"noise {seed}")
@@ -37,23 +37,23 @@ class Noise:
         self._past: dict[tuple[int, int], deque[bytes]] = defaultdict(
             lambda: deque(maxlen=KEPT_FRAMES)
         )
-        """By key: a frame says who sent it by the key that it comes on, and on no other."""
+        """Recent frames by sender and receiver. A frame's key is its only sender identification."""
 
     def shuffled(self, items: list[Item]) -> list[Item]:
-        """The same in another order."""
+        """Return the items in random order."""
         return items if self.quiet else self.chance.sample(items, len(items))
 
     def happens(self) -> bool:
-        """Toss a coin; a quiet one never falls on heads."""
+        """Return True with probability 0.5, or always False if quiet."""
         return not self.quiet and self.chance.random() < 0.5
 
     def remember(self, sender: int, receiver: int, payload: bytes) -> None:
-        """Keep a frame, to say it again when it is stale."""
+        """Keep a frame, to send it again when it is stale."""
         if self._rate:
             self._past[sender, receiver].append(payload)
 
     def disturb_board(self, board: Board) -> None:
-        """Bytes from nobody arrive at a board's links."""
+        """Randomly send stale or invalid frames to a board's links."""
         for link, sender in enumerate(board.config.neighbours):
             if self._rate and self.chance.random() < self._rate:
                 past = self._past[sender, board.config.index]
@@ -61,7 +61,7 @@ class Noise:
                     board.hear(link, self._garbage(past, self._forged_link))
 
     def disturb_plant(self, lockstep: Lockstep) -> None:
-        """Bytes from nobody arrive at the plant's keys."""
+        """Randomly send stale or invalid frames to the plant."""
         for board in range(lockstep.plant.size):
             if self._rate and self.chance.random() < self._rate:
                 past = self._past[board, PLANT]
@@ -70,24 +70,24 @@ class Noise:
     def _garbage(
         self, past: deque[bytes], forged: Callable[[LinkFrame | TorqueFrame], AnyFrame]
     ) -> bytes:
-        chance = self.chance
-        if not past or chance.random() < 0.1:
-            return chance.randbytes(chance.choice((0, 1, 4, 40, 256, 257)))
-        payload = chance.choice(past)
-        match chance.randrange(4):
+        rng = self.chance
+        if not past or rng.random() < 0.1:
+            return rng.randbytes(rng.choice((0, 1, 4, 40, 256, 257)))
+        payload = rng.choice(past)
+        match rng.randrange(4):
             case 0:
                 return payload
             case 1:
-                return payload[: chance.randrange(len(payload))]
+                return payload[: rng.randrange(len(payload))]
             case 2:
                 damaged = bytearray(payload)
-                damaged[chance.randrange(len(damaged))] ^= 1 << chance.randrange(8)
+                damaged[rng.randrange(len(damaged))] ^= 1 << rng.randrange(8)
                 return bytes(damaged)
             case _:
                 return encode(forged(_decoded(payload)))
 
     def _forged_link(self, frame: LinkFrame | TorqueFrame) -> AnyFrame:
-        """Well-formed, and wrong in one thing that a receiver can see."""
+        """Return a well-formed frame with one error that a receiver can detect."""
         if not isinstance(frame, LinkFrame):
             return frame
         return self.chance.choice(

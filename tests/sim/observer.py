@@ -1,9 +1,8 @@
-"""The witness: what the simulator knows of a run, for laws to compare with what the product says.
+"""The simulator's own record of a run, which the invariants compare with the product's frames.
 
-Rule 1: it believes receipts, which laws of their own check, and the body's recorded state. It asks
-        no part of a board what it remembers.
-Rule 2: a *life* is one incarnation of a board. What a life must know follows from what it has
-        sensed and heard since its first tick.
+The observer relies on the body's recorded state and on receipts, which have their own invariants.
+It does not read a board's memory. The expected knowledge of each incarnation follows from its
+readings and the frames that it has consumed since its first tick.
 """
 
 from collections.abc import Iterator, Sequence
@@ -20,17 +19,17 @@ from protocol.wire.frames import LinkFrame, TorqueFrame, decode
 from tests.sim.robot import Robot
 
 REMEMBERED_TICKS = 400
-"""A sample has come down a whole chain by then, whatever its links are like, or is of no use."""
+"""Within this time a sample has crossed the whole chain under any link faults, or is useless."""
 TRUSTED_TICKS = 10 + 1 + 50
-"""Sensors that have lied are held for 10 ticks, given up, and back after 50 good readings."""
+"""Faulty sensors are bridged for 10 ticks, then rejected, and recover after 50 good readings."""
 FLAILS_RAD_S, FLAILS_WHEN_BRAKED_RAD_S = 40.0, 10.0
-"""Up to here no sensor that works is accused; in a tick in which a joint is braked, up to there."""
+"""Joint rates up to which no working sensor is rejected: normally, and when a brake engages."""
 SAME = 1e-9
-"""Angles, positions and rates are sums of a few numbers of order 1 to 100: rounding is 1e-13."""
+"""Tolerance for sums of a few numbers of order 1 to 100, whose rounding error is about 1e-13."""
 
 
 class Motion(NamedTuple):
-    """The body at the start of a tick; angles of links are in space."""
+    """The body's state at the start of a tick. Segment angles are orientations in space."""
 
     joints_rad: tuple[float, ...]
     joint_rates_rad_s: tuple[float, ...]
@@ -39,7 +38,7 @@ class Motion(NamedTuple):
 
 
 class HeardFrame(NamedTuple):
-    """A link frame that a board has used."""
+    """A link frame that a board has consumed."""
 
     sender: int
     frame: LinkFrame
@@ -52,26 +51,25 @@ class Life:
         self.firmware = firmware
         self.began_tick = tick
         self.true_ticks = 0
-        """For how many ticks in a row the sensors have said the truth, on a body that any sensor
-        can follow."""
+        """Consecutive ticks with correct readings, at rates that the sensor checks accept."""
         self.never_lied = True
         self.excused_ticks = 0
-        """For how long its angle may yet be called stuck, if it does not change."""
+        """Remaining ticks for which an unchanged angle may still be rejected as stuck."""
         self.trusted_since = tick
-        """Since which tick the board has every reason to believe its sensors."""
+        """The tick from which the board must trust its sensors."""
 
     def trusts_since(self, tick: int) -> bool:
-        """Whether it has trusted its sensors from that tick on."""
+        """Return whether the board has trusted its sensors since `tick` or earlier."""
         return self.never_lied or (self.trusted and self.trusted_since <= tick)
 
     @property
     def trusted(self) -> bool:
-        """Whether the board has every reason to believe its sensors, and they are right."""
+        """Whether the sensors are correct and the board must trust them."""
         return self.never_lied or self.true_ticks > TRUSTED_TICKS
 
 
 class Observer:
-    """What has happened up to the last tick."""
+    """The history of a run up to the last tick."""
 
     def __init__(self, robot: Robot) -> None:
         self.robot = robot
@@ -79,48 +77,48 @@ class Observer:
         self.structure = robot.twin.scenario.structure
         self.tick = 0
         self.said: dict[int, TorqueFrame] = {}
-        """What the boards answered in the last tick."""
+        """The boards' torque frames of the last tick."""
         self.lives: dict[int, Life] = {}
-        """The boards that did."""
+        """The incarnations that sent them."""
         self._braked = False
-        """Whether a brake has stopped a joint in it."""
+        """Whether a brake stopped a joint in the last tick."""
         self.motions: dict[int, Motion] = {}
         self._frames: dict[int, dict[tuple[int, int], LinkFrame]] = {}
-        """By tick, sender and receiver: what boards said who completed that tick."""
+        """The link frames of boards that completed their tick, by tick, sender and receiver."""
 
-    def see(self, record: TickRecord, said: dict[int, TorqueFrame]) -> None:
-        """Take in a tick."""
-        self.tick, self.said = record.tick, said
+    def see(self, record: TickRecord, torque_frames: dict[int, TorqueFrame]) -> None:
+        """Record one tick."""
+        self.tick, self.said = record.tick, torque_frames
         self._braked = any(isinstance(event, EnergyLoss) for event in record.events)
         links = self.structure.in_space(record.angles_rad)
         rates = self.structure.in_space(record.rates_rad_s)
-        about = record.angles_rad, record.rates_rad_s, tuple(links), tuple(rates)
-        self.motions[record.tick] = Motion(*about)
+        state = record.angles_rad, record.rates_rad_s, tuple(links), tuple(rates)
+        self.motions[record.tick] = Motion(*state)
         self.motions.pop(record.tick - REMEMBERED_TICKS, None)
         frames = self._frames[record.tick] = {}
         self._frames.pop(record.tick - REMEMBERED_TICKS, None)
         for sender, receiver, _, payload in self.robot.said:
             frame = decode(LinkFrame, payload)
-            answer = said.get(sender)
-            same = answer is not None and frame[:3] == answer[:3]
+            reply = torque_frames.get(sender)
+            same = reply is not None and frame[:3] == reply[:3]
             if same:
                 frames[sender, receiver] = frame
         before, self.lives = self.lives, {}
-        for board in said:
-            life, firmware = before.get(board), self.robot.ticked[board]
-            if life is None or life.firmware is not firmware:
-                life = Life(firmware, record.tick)
-            self.lives[board] = life
-            self._sensed(life, board)
+        for board in torque_frames:
+            instance, firmware = before.get(board), self.robot.ticked[board]
+            if instance is None or instance.firmware is not firmware:
+                instance = Life(firmware, record.tick)
+            self.lives[board] = instance
+            self._sensed(instance, board)
 
     def frame(self, sender: int, receiver: int, tick: int) -> LinkFrame | None:
-        """What a board said in a tick that it completed."""
+        """Return the link frame that a board sent in a tick that it completed, or None."""
         return self._frames.get(tick, {}).get((sender, receiver))
 
     def heard(self, board: int) -> Iterator[HeardFrame]:
-        """What a board has used in the last tick, by its receipts."""
-        near = self.lives[board].firmware.config.neighbours
-        for sender, use in zip(near, self.said[board].links, strict=True):
+        """Yield the frames that a board consumed in the last tick, according to its receipts."""
+        neighbours = self.lives[board].firmware.config.neighbours
+        for sender, use in zip(neighbours, self.said[board].links, strict=True):
             for age in range(use.heard_mask.bit_length()):
                 if use.heard_mask >> age & 1:
                     frame = self.frame(sender, board, self.tick - 1 - age)
@@ -128,37 +126,37 @@ class Observer:
                         yield HeardFrame(sender, frame)
 
     def may_lie(self, board: int) -> bool:
-        """Whether a sensor of a board was told to fail, or is none that is exact."""
+        """Return whether a board has an injected sensor fault or inexact sensors."""
         if self.robot.twin.scenario.boards[board].sensors != EXACT:
             return True
         faults = self.robot.twin.lockstep.plant.sensors.faults(board, self.tick)
         return bool(faults) or board in self.robot.blinded
 
     def sees_truly(self, board: int) -> bool:
-        """Whether a board was shown the joint and the link that are there."""
-        now, motion = self.robot.readings[board], self.motions[self.tick]
-        true = now.joint_rad == motion.joints_rad[board]
-        true = true and now.joint_rad_s == motion.joint_rates_rad_s[board]
+        """Return whether a board's readings match the true joint and segment state."""
+        readings, motion = self.robot.readings[board], self.motions[self.tick]
+        correct = readings.joint_rad == motion.joints_rad[board]
+        correct = correct and readings.joint_rad_s == motion.joint_rates_rad_s[board]
         if self.lives[board].firmware.config.has_imu:
-            true = true and close(now.imu_rad, motion.links_rad[board])
-            true = true and close(now.imu_rad_s, motion.link_rates_rad_s[board])
-        return true
+            correct = correct and close(readings.imu_rad, motion.links_rad[board])
+            correct = correct and close(readings.imu_rad_s, motion.link_rates_rad_s[board])
+        return correct
 
-    def _sensed(self, life: Life, board: int) -> None:
+    def _sensed(self, instance: Life, board: int) -> None:
         rates_rad_s = self.motions[self.tick].joint_rates_rad_s
-        lies = self.may_lie(board) or not self.sees_truly(board)
-        if lies or self._flails(rates_rad_s):
-            life.true_ticks, life.never_lied = 0, False
-            life.trusted_since = self.tick + TRUSTED_TICKS + 1
-            life.excused_ticks = 2 * WINDOW_TICKS
-        elif life.never_lied or life.excused_ticks == 0 or self._turns(board):
-            life.true_ticks += 1
-        else:  # Called stuck because of a rate that lied, it is so for a while.
-            life.excused_ticks -= 1
-            life.trusted_since += 1
+        faulty = self.may_lie(board) or not self.sees_truly(board)
+        if faulty or self._flails(rates_rad_s):
+            instance.true_ticks, instance.never_lied = 0, False
+            instance.trusted_since = self.tick + TRUSTED_TICKS + 1
+            instance.excused_ticks = 2 * WINDOW_TICKS
+        elif instance.never_lied or instance.excused_ticks == 0 or self._turns(board):
+            instance.true_ticks += 1
+        else:  # A faulty rate made the angle appear stuck, and that takes time to expire.
+            instance.excused_ticks -= 1
+            instance.trusted_since += 1
 
     def _flails(self, rates_rad_s: Sequence[float]) -> bool:
-        """Whether sensors that work may be accused."""
+        """Return whether the body moves so fast that working sensors may be rejected."""
         before = self.motions.get(self.tick - 1)
         fastest_rad_s = max(map(fabs, rates_rad_s))
         if self._braked and before is not None:
@@ -168,13 +166,13 @@ class Observer:
         return fastest_rad_s > FLAILS_RAD_S
 
     def _turns(self, board: int) -> bool:
-        """Whether joint and link of a board have another angle than in the tick before."""
+        """Return whether a board's joint and segment angles both changed in the last tick."""
         before, now = self.motions.get(self.tick - 1), self.motions[self.tick]
         if before is None or before.joints_rad[board] == now.joints_rad[board]:
             return False
         return before.links_rad[board] != now.links_rad[board]
 
 
-def close(said: float, true: float) -> bool:
-    """Whether two numbers are the same but for rounding."""
-    return fabs(said - true) <= SAME * (1.0 + fabs(true))
+def close(actual: float, expected: float) -> bool:
+    """Return whether two numbers are equal except for rounding."""
+    return fabs(actual - expected) <= SAME * (1.0 + fabs(expected))

@@ -1,7 +1,7 @@
-"""What a seed stands for: a body, an election, standing faults, and how often things go wrong.
+"""The plan of a seed: a body, an election, initial link faults and fault rates.
 
-Rates are drawn from few values, zero among them, so that seeds differ in kind and not in degree
-only: some have nothing but deaths, some nothing but noise, some everything.
+Rates are drawn from a few values that include zero, so that seeds differ in kind and not only in
+degree: some have only crashes, some only noise, and some everything.
 """
 
 from functools import cache
@@ -22,13 +22,13 @@ from protocol.robot.sensors import EXACT, SensorSpec
 from protocol.robot.structure import GROUND, NEIGHBOURS_MAX, Structure, in_line
 
 RUN_TICKS = 100_000
-"""The simulator ends a run, never the scenario."""
+"""Long enough that the simulator, not the scenario, ends every run."""
 BOARD_TICKS = 180
-"""How many ticks of a board are played with faults on; a body of more boards gets fewer ticks."""
+"""Board ticks simulated with faults, so a body with more boards runs for fewer ticks."""
 LIMITS_NM = (1000.0, 1000.0, 20.0)
-"""Of motors that are strong enough, and of one that is at its limit for most of the time."""
+"""Torque limits: sufficient ones, and one at which the motor is saturated most of the time."""
 SLOW_TO_START = ClockSpec(start_up_ticks=7, start_up_jitter_ticks=9)
-"""Of a board that is plugged in, and is there a while later."""
+"""The clock of a board that needs several ticks to start after it is plugged in."""
 PROBABILITIES = (
     "loss",
     "burst_start",
@@ -41,19 +41,19 @@ PROBABILITIES = (
 
 
 class Rates(NamedTuple):
-    """Probabilities per tick; those of boards are per board and tick."""
+    """Probabilities per tick. Those that concern a board apply to each board."""
 
     command: float
     death: float
     silence: float
-    """A board freezes, and the plant loses patience with it."""
+    """A board freezes and the plant evicts it."""
     wake: float
     enrol: float
-    """A new board comes for a joint that has none."""
+    """A new board enrols at a joint that has none."""
     blindness: float
-    """Sensors of a board say nothing plausible for a while."""
+    """A board's readings become implausible for some ticks."""
     garbage: float
-    """Per board: bytes from nobody arrive."""
+    """A board receives stale or invalid frames."""
 
 
 class Plan(NamedTuple):
@@ -70,58 +70,57 @@ def _paper() -> Scenario:
     return load("paper")
 
 
-def link_changes(chance: Random) -> dict[str, float]:
-    """Some parameters of a link, of all kinds."""
-    found: dict[str, float] = {}
+def link_changes(rng: Random) -> dict[str, float]:
+    """Draw a random subset of link fault parameters."""
+    changes: dict[str, float] = {}
     for name in PROBABILITIES:
-        if chance.random() < 0.25:
-            found[name] = chance.choice((0.0, 0.05, 0.3, 1.0))
-    if chance.random() < 0.3:
-        found["delay_ticks"] = float(chance.choice((0, 1, 2, 5, DELAY_TICKS_MAX)))
-    if chance.random() < 0.3:
-        found["jitter_ticks"] = float(chance.choice((0, 1, 3, DELAY_TICKS_MAX)))
-    if chance.random() < 0.2:
-        found["cut"] = 1.0
-    return found
+        if rng.random() < 0.25:
+            changes[name] = rng.choice((0.0, 0.05, 0.3, 1.0))
+    if rng.random() < 0.3:
+        changes["delay_ticks"] = float(rng.choice((0, 1, 2, 5, DELAY_TICKS_MAX)))
+    if rng.random() < 0.3:
+        changes["jitter_ticks"] = float(rng.choice((0, 1, 3, DELAY_TICKS_MAX)))
+    if rng.random() < 0.2:
+        changes["cut"] = 1.0
+    return changes
 
 
 def has_quorum(seed: int) -> bool:
-    """Whether the boards of a seed hold quorum elections; every fifth seed does."""
+    """Return whether a seed uses quorum elections, as every fifth seed does."""
     return seed % 5 == 2
 
 
 def has_bus(seed: int) -> bool:
-    """Whether the link frames of a seed travel on a bus; those of every seventh seed do."""
+    """Return whether a seed's link frames travel on a bus, as in every seventh seed."""
     return seed % 7 == 6
 
 
 def plan(seed: int) -> Plan:
     """Draw the plan of a seed."""
-    chance = Random(f"plan {seed}")
-    size = chance.choice((1, 2, 2, 3, 3, 3, 4, 4, 5, 6))
+    rng = Random(f"plan {seed}")
+    size = rng.choice((1, 2, 2, 3, 3, 3, 4, 4, 5, 6))
     paper = _paper()
-    rounds = max(1, size - 1) + chance.choice((0, 0, 1, 3))
+    rounds = max(1, size - 1) + rng.choice((0, 0, 1, 3))
     if has_quorum(seed):
         rounds += max(1, size - 1)
     run = replace(
         paper.run,
-        seed=chance.randrange(2**63),
+        seed=rng.randrange(2**63),
         ticks=RUN_TICKS,
-        tick_s=chance.choice((0.001, 0.001, 0.002, 0.004)),
+        tick_s=rng.choice((0.001, 0.001, 0.002, 0.004)),
     )
     election = replace(
         paper.election,
-        period_ticks=rounds + chance.randint(1, 8),
+        period_ticks=rounds + rng.randint(1, 8),
         rounds=rounds,
-        disabled_holds=chance.choice(("controlled-variable", "link-orientation")),
-        incomplete=chance.choice(("each-side", "keep-last")),
+        disabled_holds=rng.choice(("controlled-variable", "link-orientation")),
+        incomplete=rng.choice(("each-side", "keep-last")),
     )
     if has_quorum(seed):
         election = replace(election, protocol="quorum", incomplete="each-side")
-    posture, structure = _posture(size, chance), _structure(seed, size)
+    posture, structure = _posture(size, rng), _structure(seed, size)
     boards = tuple(
-        _board(paper, index, structure, leans=leans, chance=chance)
-        for index, leans in enumerate(posture)
+        _board(paper, index, structure, pose=pose, rng=rng) for index, pose in enumerate(posture)
     )
     scenario = replace(
         paper,
@@ -131,32 +130,32 @@ def plan(seed: int) -> Plan:
         boards=boards,
         link_names=tuple(f"link{index}" for index in range(size)),
         link_faults=tuple(
-            LinkFaults(sender, receiver, link_changes(chance))
+            LinkFaults(sender, receiver, link_changes(rng))
             for sender in range(size)
             for receiver in structure.near[sender]
-            if chance.random() < 0.1
+            if rng.random() < 0.1
         ),
     )
     if has_bus(seed):
         scenario = _on_bus(scenario, Random(f"bus {seed}"))
-    return Plan(seed, scenario, _rates(chance), BOARD_TICKS // size + 20)
+    return Plan(seed, scenario, _rates(rng), BOARD_TICKS // size + 20)
 
 
-def _on_bus(scenario: Scenario, draw: Random) -> Scenario:
+def _on_bus(scenario: Scenario, rng: Random) -> Scenario:
     """Add a bus. Unless it is overloaded, use the rounds and lumped delays that `check` advises."""
     bus = bus_settings(
-        draw.choice(("can", "can-fd", "can-fd", "rs485", "uart", "uart")),
-        every_ticks=draw.choice((1, 1, 2, 4, 4)),
-        queue_frames=draw.choice((1, 2, 8)),
-        background_load=draw.choice((0.0, 0.0, 0.3)),
-        ready_s=draw.choice((0.0, 0.4, 0.9)) * scenario.run.tick_s,
+        rng.choice(("can", "can-fd", "can-fd", "rs485", "uart", "uart")),
+        every_ticks=rng.choice((1, 1, 2, 4, 4)),
+        queue_frames=rng.choice((1, 2, 8)),
+        background_load=rng.choice((0.0, 0.0, 0.3)),
+        ready_s=rng.choice((0.0, 0.4, 0.9)) * scenario.run.tick_s,
     )
     scenario = replace(scenario, bus=bus)
     if bus_forecast(scenario).overloaded:
         return scenario
     healed = without_bus(replace(scenario, link_faults=()))
-    more = max(rounds_needed(healed, healed.standing_links) - scenario.election.rounds, 0)
-    rounds, period_ticks = scenario.election.rounds + more, scenario.election.period_ticks + more
+    extra = max(rounds_needed(healed, healed.standing_links) - scenario.election.rounds, 0)
+    rounds, period_ticks = scenario.election.rounds + extra, scenario.election.period_ticks + extra
     election = replace(
         scenario.election, rounds=rounds, period_ticks=period_ticks, incomplete="each-side"
     )
@@ -164,80 +163,81 @@ def _on_bus(scenario: Scenario, draw: Random) -> Scenario:
 
 
 def _structure(seed: int, size: int) -> Structure:
-    """Who stands on whom: a line, or in every third body whatever comes."""
-    chance = Random(f"structure {seed}")
-    if chance.random() < 2.0 / 3.0:
+    """Draw the body's structure: a chain or, for a third of the seeds, a random tree."""
+    rng = Random(f"structure {seed}")
+    if rng.random() < 2.0 / 3.0:
         return in_line(size)
-    drawn = Structure((GROUND, *(chance.randrange(joint) for joint in range(1, size))))
+    drawn = Structure((GROUND, *(rng.randrange(joint) for joint in range(1, size))))
     crowded = max(map(len, drawn.near)) > NEIGHBOURS_MAX
     return in_line(size) if crowded else drawn
 
 
 class Leaning(NamedTuple):
-    """How the link of a board stands at first, and where its variable is to go."""
+    """The initial angle of a board's segment, and the reference of its controlled variable."""
 
     initial_rad: float
     reference_rad: float
 
 
-def _posture(size: int, chance: Random) -> list[Leaning]:
-    """Where the body begins: anywhere, or upright, where boards are in equal need (ties of w).
+def _posture(size: int, rng: Random) -> list[Leaning]:
+    """Draw the initial posture: random, or upright with equal urgencies, which causes ties.
 
-    Upright with all references 0 it stays so to the bit, and all needs are 0, until somebody pushes
-    it. Otherwise needs are equal until the delay lines show how it has begun to move.
+    An upright body with all references 0 stays exactly upright, with all urgencies 0, until it is
+    pushed. With other references, the urgencies are equal until the first motion has passed through
+    the delay lines.
     """
-    kind = chance.choice(("leaning", "leaning", "leaning", "upright", "equal needs"))
+    kind = rng.choice(("leaning", "leaning", "leaning", "upright", "equal needs"))
     if kind == "leaning":
-        lean = chance.uniform
-        return [Leaning(lean(-0.3, 0.3), lean(-0.1, 0.1)) for _ in range(size)]
-    need_rad = 0.0 if kind == "upright" else chance.uniform(0.0, 0.1)
-    return [Leaning(0.0, chance.choice((-need_rad, need_rad))) for _ in range(size)]
+        uniform = rng.uniform
+        return [Leaning(uniform(-0.3, 0.3), uniform(-0.1, 0.1)) for _ in range(size)]
+    urgency_rad = 0.0 if kind == "upright" else rng.uniform(0.0, 0.1)
+    return [Leaning(0.0, rng.choice((-urgency_rad, urgency_rad))) for _ in range(size)]
 
 
 def _board(
-    paper: Scenario, index: int, structure: Structure, *, leans: Leaning, chance: Random
+    paper: Scenario, index: int, structure: Structure, *, pose: Leaning, rng: Random
 ) -> BoardSettings:
     size, parent = len(structure.parents), structure.parents[index]
-    ends = not structure.children[index]
-    template = paper.boards[2 if ends else min(index, 1)]
+    is_leaf = not structure.children[index]
+    template = paper.boards[2 if is_leaf else min(index, 1)]
     return replace(
         template,
         joint=f"joint{index}",
-        controls=chance.choice(tuple(Controls)),
+        controls=rng.choice(tuple(Controls)),
         parent=None if parent == index - 1 else parent,
-        imu=ends or chance.random() < 0.2,
-        reference_rad=leans.reference_rad,
-        initial_rad=leans.initial_rad,
-        servo=replace(template.servo, torque_limit_nm=chance.choice(LIMITS_NM)),
-        lumped_delay_ticks=size - 1 + chance.randint(0, 6),
-        clock=chance.choice((STEADY, STEADY, STEADY, SLOW_TO_START)),
-        sensors=_sensors(chance),
-        unattended=UnattendedJoint(chance.choice(("limp", "braked", "passive")), 100.0, 5.0),
+        imu=is_leaf or rng.random() < 0.2,
+        reference_rad=pose.reference_rad,
+        initial_rad=pose.initial_rad,
+        servo=replace(template.servo, torque_limit_nm=rng.choice(LIMITS_NM)),
+        lumped_delay_ticks=size - 1 + rng.randint(0, 6),
+        clock=rng.choice((STEADY, STEADY, STEADY, SLOW_TO_START)),
+        sensors=_sensors(rng),
+        unattended=UnattendedJoint(rng.choice(("limp", "braked", "passive")), 100.0, 5.0),
     )
 
 
-def _sensors(chance: Random) -> SensorSpec:
-    """Exact ones, or a good encoder with a noisy gyroscope and IMU, or a bad one of few steps.
+def _sensors(rng: Random) -> SensorSpec:
+    """Draw exact sensors, or ones with a noisy gyroscope and IMU and possibly a coarse encoder.
 
-    Angles in steps make ties of w as well.
+    Quantised angles also cause ties between urgencies.
     """
-    if chance.random() < 0.8:
+    if rng.random() < 0.8:
         return EXACT
     return SensorSpec(
-        encoder_step_rad=chance.choice((0.0, 2.0 * pi / 2**14, 0.01)),
-        joint_rate_noise_rad_s_per_sqrt_hz=chance.choice((0.0, 1e-4, 2e-3)),
-        imu_noise_rad_per_sqrt_hz=chance.choice((0.0, 1e-5, 1e-4)),
-        imu_rate_noise_rad_s_per_sqrt_hz=chance.choice((0.0, 1e-4)),
+        encoder_step_rad=rng.choice((0.0, 2.0 * pi / 2**14, 0.01)),
+        joint_rate_noise_rad_s_per_sqrt_hz=rng.choice((0.0, 1e-4, 2e-3)),
+        imu_noise_rad_per_sqrt_hz=rng.choice((0.0, 1e-5, 1e-4)),
+        imu_rate_noise_rad_s_per_sqrt_hz=rng.choice((0.0, 1e-4)),
     )
 
 
-def _rates(chance: Random) -> Rates:
+def _rates(rng: Random) -> Rates:
     return Rates(
-        command=chance.choice((0.0, 0.03, 0.1, 0.5)),
-        death=chance.choice((0.0, 0.0, 0.003, 0.02)),
-        silence=chance.choice((0.0, 0.0, 0.003, 0.02)),
-        wake=chance.choice((0.05, 0.5)),
-        enrol=chance.choice((0.05, 0.3, 1.0)),
-        blindness=chance.choice((0.0, 0.0, 0.005)),
-        garbage=chance.choice((0.0, 0.1, 0.5)),
+        command=rng.choice((0.0, 0.03, 0.1, 0.5)),
+        death=rng.choice((0.0, 0.0, 0.003, 0.02)),
+        silence=rng.choice((0.0, 0.0, 0.003, 0.02)),
+        wake=rng.choice((0.05, 0.5)),
+        enrol=rng.choice((0.05, 0.3, 1.0)),
+        blindness=rng.choice((0.0, 0.0, 0.005)),
+        garbage=rng.choice((0.0, 0.1, 0.5)),
     )

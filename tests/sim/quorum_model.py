@@ -117,7 +117,7 @@ class BoardModel:
 
 
 def _variables(board: Board) -> tuple[Any, ...]:
-    """All variables that can affect the board's later votes and y."""
+    """Return all variables that can affect the board's later votes and y."""
     election: Any = board.election
     rule = election.rule
     return (
@@ -142,7 +142,7 @@ def _outputs(board: Firmware, inputs: tuple[Input, ...]) -> Iterator[Actuation]:
 
 @cache
 def _encoded(event: Input) -> tuple[bytes, list[bytes]]:
-    """All frames claim the previous tick and the same incarnation, so none is filtered out."""
+    """Encode a tick's inputs, with the tick and incarnation that the board accepts."""
     tick, command = event.tick, b""
     if event.rank is not None:
         command = encode_board_command(ReferenceOrder(URGENCY_STEP_RAD * event.rank))
@@ -156,5 +156,8 @@ def _encoded(event: Input) -> tuple[bytes, list[bytes]]:
         command=command,
     )
     empty = LinkFrame(RUN_ID, 1, tick - 1, NO_TICK, 0, 0, 0.0, 0, NO_TICK, 0, *[0.0] * 13)
-    frames = [encode(empty._replace(**one._asdict())) if one else b"" for one in event.received]
+    frames = [
+        encode(empty._replace(**content._asdict())) if content else b""
+        for content in event.received
+    ]
     return encode(observation), frames

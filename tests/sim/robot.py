@@ -1,7 +1,7 @@
-"""The robot of the hunt: the twin, in which boards die, freeze, come and go at any moment.
+"""The simulated robot: an in-process run in which boards crash, freeze and join at any moment.
 
-Rule 1: boards and plant are the product's own. Only what lies between them is made up.
-Rule 2: `answered` is what a board is known to have said before it died; laws compare with it.
+Boards and plant are the product's own classes; only the network between them is simulated.
+`answered` records each reply that reached the plant in time, for the invariants to compare with.
 """
 
 from typing import NamedTuple
@@ -27,31 +27,31 @@ class Frozen(NamedTuple):
     firmware: Board
     observation: bytes
     farewell: bytes
-    """What the plant told it when it went on without it."""
+    """The observation that the plant sent it on eviction."""
 
 
 class Newcomer(NamedTuple):
-    """A board that is enrolled, and not on the roster before it has its links up."""
+    """An enrolled board that is not admitted until its links are up."""
 
     firmware: Board
     ready_tick: int
 
 
 class Said(NamedTuple):
-    """A link frame on its way."""
+    """A link frame in transit."""
 
     sender: int
     receiver: int
     incarnation: int
-    """Of the sender."""
+    """The sender's incarnation."""
     payload: bytes
 
 
 class Robot:
-    """One robot in one process, among enemies."""
+    """An in-process robot with injected faults and network noise."""
 
     def __init__(self, plan: Plan, *, quiet: bool = False, bug: Bug | None = None) -> None:
-        """With a planted `bug`, in the plant or in the board of one joint."""
+        """Build the robot, optionally with a mutant in the plant or in one joint's board."""
         if bug is None:
             self.twin = Twin(plan.scenario)
         else:
@@ -62,24 +62,24 @@ class Robot:
         self.newcomers: dict[int, Newcomer] = {}
         self.asleep: list[Frozen] = []
         self.answered: dict[int, bytes] = {}
-        """Of the last tick: the answer of each board that the plant got in time."""
+        """The torque frames that reached the plant in time in the last tick."""
         self.ticked: dict[int, Board] = {}
-        """Of the last tick: the boards that lived through it, or died when they had answered."""
+        """The boards that completed the last tick, including those that died after replying."""
         self.rostered: tuple[int, ...] = ()
-        """Of the last tick: who drove each joint when it was opened, 0 for nobody."""
+        """The incarnation at each joint when the last tick opened; 0 if there was no board."""
         self.excused: set[tuple[int, int]] = set()
-        """Of the last tick: links (sender, receiver) that the plant did not wait for."""
+        """The links (sender, receiver) whose frames the plant waived in the last tick."""
         self.readings: dict[int, Readings] = {}
-        """Of the last tick: what the boards that ticked were told by their sensors."""
+        """The sensor readings of the boards that completed the last tick."""
         self.blinded: set[int] = set()
-        """Of the last tick: boards whose readings were made up."""
+        """The boards whose readings were corrupted in the last tick."""
         self.said: list[Said] = []
-        """Of the last tick: link frames, also of boards that did not live through it."""
+        """The link frames of the last tick, including those of boards that did not complete it."""
         self._late: list[tuple[int, int, bytes]] = []
-        """Frames that reach their receiver when it has ticked: sender, receiver, payload."""
+        """Frames to deliver after their receiver has ticked: sender, receiver and payload."""
 
     def tick(self) -> TickRecord:
-        """Play one tick: the boundary, then boards in some order, with what befalls them."""
+        """Run one tick: hot-plugging first, then the boards in random order, with faults."""
         lockstep = self.twin.lockstep
         self.adversary.command(lockstep)
         self._boundary()
@@ -89,20 +89,22 @@ class Robot:
         self.rostered = tuple(lockstep.plant.roster.incarnations)
         sensed = {board: self.adversary.sensed(board, payload) for board, payload in observations}
         self.blinded = {board for board, payload in observations if sensed[board] != payload}
-        fates = {board: self.adversary.fate() for board, _ in observations}
+        outcomes = {board: self.adversary.fate() for board, _ in observations}
         self.excused = set()
         for board, _ in observations:
             sender = self.adversary.excuses(lockstep.plant.roster.near[board])
             if sender is not None:
                 sensed[board] = lockstep.excuse(sender, board)
                 self.excused.add((sender, board))
-        late = next((board for board, fate in fates.items() if fate is Fate.DIES_AFTER), None)
+        late = next(
+            (board for board, outcome in outcomes.items() if outcome is Fate.DIES_AFTER), None
+        )
         for board, payload in observations:
-            if fates[board] in (Fate.DIES_BEFORE, Fate.DIES_SPEAKING, Fate.FREEZES):
-                self._lose(board, payload, fates[board])
+            if outcomes[board] in (Fate.DIES_BEFORE, Fate.DIES_SPEAKING, Fate.FREEZES):
+                self._lose(board, payload, outcomes[board])
         self.noise.disturb_plant(lockstep)
         for board, _payload in self.noise.shuffled(observations):
-            if fates[board] in (Fate.LIVES, Fate.DIES_AFTER):
+            if outcomes[board] in (Fate.LIVES, Fate.DIES_AFTER):
                 self._play(board, sensed[board])
                 if board == late:
                     self.twin.boards[board] = None
@@ -116,18 +118,18 @@ class Robot:
         return record
 
     def heal(self) -> None:
-        """End all faults: perfect links and sensors, a board on every joint, nobody frozen."""
+        """End all faults: repair links and sensors, plug in missing boards, resume frozen ones."""
         self.adversary.healed = True
         agenda, tick = self.twin.lockstep.plant.agenda, self.twin.lockstep.plant.tick
         agenda.add(max(tick, self.adversary.until), LinkRepair(()))
         for board in range(len(self.twin.boards)):
-            whole = SensorFault(board, sensors.ALL, sensors.OK, 0.0, 0)
-            agenda.add(max(tick, self.adversary.until) + 1, whole)
+            repair = SensorFault(board, sensors.ALL, sensors.OK, 0.0, 0)
+            agenda.add(max(tick, self.adversary.until) + 1, repair)
             agenda.add(max(tick, self.adversary.until) + 1, Plug(board))
 
     @property
     def healed(self) -> bool:
-        """Whether everything that `heal` asked for has come about."""
+        """Whether all commands that `heal` queued have taken effect."""
         idle = self.adversary.healed and not self.twin.lockstep.plant.agenda._entries
         return idle and all(self.twin.boards) and not any(self.twin.lockstep.plant.roster._outboxes)
 
@@ -138,24 +140,22 @@ class Robot:
                 self._come(board)
 
     def _come(self, board: int) -> None:
-        """A board that nobody has announced: it enrols, and joins when its links are up."""
-        newcomer, tick = self.newcomers.get(board), self.twin.lockstep.plant.tick
-        if newcomer is None:
+        """Randomly enrol an unannounced board, and admit it when its links are up."""
+        pending, tick = self.newcomers.get(board), self.twin.lockstep.plant.tick
+        if pending is None:
             wait_ticks = self.adversary.enrols()
             if wait_ticks is not None:
                 self.newcomers[board] = Newcomer(self.twin.boot(board), tick + wait_ticks)
-        elif newcomer.ready_tick <= tick and not self.twin.lockstep.plant.agenda.expects_plug(
-            board
-        ):
+        elif pending.ready_tick <= tick and not self.twin.lockstep.plant.agenda.expects_plug(board):
             self._plug(board)
 
     def _plug(self, board: int) -> None:
-        newcomer = self.newcomers.pop(board, None)
-        if newcomer is None:
+        pending = self.newcomers.pop(board, None)
+        if pending is None:
             self.twin.plug(board)
         else:
             assert self.twin.boards[board] is None
-            self.twin.admit(newcomer.firmware)
+            self.twin.admit(pending.firmware)
 
     def _play(self, board: int, payload: bytes) -> None:
         firmware = self.twin.boards[board]
@@ -166,49 +166,49 @@ class Robot:
         if link is not None:
             sender = firmware.config.neighbours[link]
             detail = f"{board} waits for the frame of {sender}, {observation.neighbours[link]}"
-            raise InvariantError("S6 nobody waits for a frame that cannot come", detail)
+            raise InvariantError("S6 no board waits for a frame that cannot come", detail)
         actuation = self.twin.answer(firmware, observation)
         self.answered[board], self.ticked[board] = actuation.torque, firmware
         self.readings[board] = observation.readings
         if self.noise.happens():
             self.twin.lockstep.answer(board, actuation.torque)
         self.noise.remember(board, PLANT, actuation.torque)
-        self._say(firmware, actuation.links, deaf=False)
+        self._say(firmware, actuation.links, drop=False)
 
-    def _lose(self, board: int, payload: bytes, fate: Fate) -> None:
+    def _lose(self, board: int, payload: bytes, outcome: Fate) -> None:
         firmware = self.twin.boards[board]
         assert firmware is not None
         self.twin.boards[board] = None
-        if fate is Fate.FREEZES:
+        if outcome is Fate.FREEZES:
             self.twin.lockstep.remove(board, "silent")
             self.asleep.append(Frozen(firmware, payload, self.twin.lockstep.observation(board)))
             return
-        if fate is Fate.DIES_SPEAKING:
+        if outcome is Fate.DIES_SPEAKING:
             actuation = firmware.tick(firmware.read(payload))
-            self._say(firmware, actuation.links, deaf=self.noise.quiet)
+            self._say(firmware, actuation.links, drop=self.noise.quiet)
         self.twin.lockstep.remove(board, "died")
 
     def _wake_up(self) -> None:
-        """Let frozen boards go on where they stopped; what they say is of no use to anybody."""
-        still = []
+        """Randomly resume frozen boards. Their late frames must have no effect."""
+        still_frozen = []
         for frozen in self.asleep:
             if not self.adversary.wakes():
-                still.append(frozen)
+                still_frozen.append(frozen)
                 continue
             firmware = frozen.firmware
             board = firmware.config.index
             actuation = self.twin.answer(firmware, firmware.read(frozen.observation))
-            self._say(firmware, actuation.links, deaf=self.noise.quiet)
+            self._say(firmware, actuation.links, drop=self.noise.quiet)
             try:
                 firmware.read(frozen.farewell)
             except (ReplacedError, ProtocolError):
                 continue
-            raise InvariantError("S2 a board that was replaced stops", f"{board} goes on")
-        self.asleep = still
+            raise InvariantError("S2 a board that was replaced stops", f"{board} continues")
+        self.asleep = still_frozen
 
-    def _say(self, sender: Board, payloads: tuple[bytes, ...], *, deaf: bool) -> None:
-        """Put frames on the way; some arrive before their receiver ticks, some twice."""
-        if deaf:
+    def _say(self, sender: Board, payloads: tuple[bytes, ...], *, drop: bool) -> None:
+        """Send link frames. Some arrive before their receiver ticks, and some arrive twice."""
+        if drop:
             return
         for receiver, payload in zip(sender.config.neighbours, payloads, strict=True):
             self.noise.remember(sender.config.index, receiver, payload)
@@ -225,7 +225,7 @@ class Robot:
 
     def _bring(self, sender: int, receiver: int, payload: bytes) -> None:
         self.twin.deliver(sender, receiver, payload)
-        newcomer = self.newcomers.get(receiver)
-        if newcomer is not None and not self.noise.quiet:
-            firmware = newcomer.firmware
+        pending = self.newcomers.get(receiver)
+        if pending is not None and not self.noise.quiet:
+            firmware = pending.firmware
             firmware.hear(firmware.config.neighbours.index(sender), payload)

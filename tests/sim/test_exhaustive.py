@@ -12,13 +12,13 @@ pytestmark = pytest.mark.slow
 
 @pytest.mark.parametrize("name", ["2-all-faults", "3-loss"])
 def test_no_tick_has_two_enabled_boards_and_c_equals_python(name: str) -> None:
-    found = Search(CASES[name]).run()
-    assert found.violation == ""
-    assert found.winners == set(range(len(CASES[name].parents) + 1))
+    result = Search(CASES[name]).run()
+    assert result.violation == ""
+    assert result.winners == set(range(len(CASES[name].parents) + 1))
 
 
 @pytest.mark.parametrize("mutant", [quorums.votes_for_others_count, quorums.lease_never_ends])
-def test_a_mutant_is_found(mutant) -> None:
+def test_mutant_is_detected(mutant) -> None:
     assert Search(CASES["3-loss"], mutant).run().violation
 
 
@@ -41,6 +41,6 @@ def test_python_and_c_read_unusual_payloads_alike(payload, wins) -> None:
     assert model.states[state].enabled == wins
 
 
-def test_a_repeated_y_that_outlives_its_lease_is_found(monkeypatch) -> None:
+def test_repeated_y_that_outlives_its_lease_is_detected(monkeypatch) -> None:
     monkeypatch.setattr(missed_deadline, "revokes_repeated_y", lambda _config, _tick: False)
     assert Search(CASES["3-overruns"]._replace(parents=(0,)), lambda _board: None).run().violation

@@ -1,4 +1,4 @@
-"""The hunt itself: some seeds in every test run. That it can fail, `planted` shows."""
+"""A few seeds of the simulator in every test run. The mutants show that it can fail."""
 
 import pytest
 
@@ -11,34 +11,34 @@ SEEDS = 32
 
 
 @pytest.mark.parametrize("seed", range(SEEDS))
-def test_safety_while_everything_goes_wrong_and_liveness_once_it_is_healed(seed: int) -> None:
-    """A failure is replayed by `python -m tests.sim --seed N`."""
+def test_safety_under_faults_and_liveness_after_healing(seed: int) -> None:
+    """Replay a failure with `python -m tests.sim --seed N`."""
     assert find(seed).broken == ""
 
 
 @pytest.mark.parametrize("seed", [1_049_983, 1_080_404])
-def test_an_encoder_is_not_called_stuck_where_its_joint_turns_round(seed: int) -> None:
-    """Two readings on either side of the turn are the same, though the rate is high."""
+def test_encoder_is_not_rejected_as_stuck_when_its_joint_reverses(seed: int) -> None:
+    """The readings just before and after the reversal are equal, although the rate is high."""
     assert find(seed).broken == ""
 
 
 @pytest.mark.parametrize("seed", [1_041_566, 1_043_318])
-def test_garbage_of_one_sensor_does_not_have_another_called_stuck(seed: int) -> None:
-    """The body stands still to the bit, and the garbage happens to end near the truth."""
+def test_garbage_from_one_sensor_does_not_make_another_appear_stuck(seed: int) -> None:
+    """The body is exactly at rest, and the garbage happens to end near the true value."""
     assert find(seed).broken == ""
 
 
 def test_a_seed_replays_to_the_same_bytes() -> None:
-    """S19: everything recorded, faults and deaths and all."""
+    """S19: the whole recording is identical, including faults and crashes."""
     assert find(3) == find(3)
     assert find(3).digest != find(4).digest
 
 
 def test_plans_differ_in_kind() -> None:
-    """Bodies of 1 to 6 boards, some branch; both policies; rates of nothing and of much."""
+    """Plans cover 1 to 6 boards, branching bodies, both policies, and zero and non-zero rates."""
     plans = [plan(seed) for seed in range(100)]
-    assert {len(one.scenario.joints) for one in plans} == {1, 2, 3, 4, 5, 6}
-    assert {one.scenario.structure.is_line for one in plans} == {False, True}
-    policies = {one.scenario.election.incomplete for one in plans}
+    assert {len(drawn.scenario.joints) for drawn in plans} == {1, 2, 3, 4, 5, 6}
+    assert {drawn.scenario.structure.is_line for drawn in plans} == {False, True}
+    policies = {drawn.scenario.election.incomplete for drawn in plans}
     assert policies == {"each-side", "keep-last"}
-    assert {one.rates.death > 0.0 for one in plans} == {False, True}
+    assert {drawn.rates.death > 0.0 for drawn in plans} == {False, True}

@@ -1,4 +1,4 @@
-"""A hunt as it is typed."""
+"""Tests of the simulator's command line."""
 
 import subprocess
 import sys
@@ -14,7 +14,7 @@ runpy.run_module("tests.sim", run_name="__main__", alter_sys=True)
 """
 
 
-def test_a_hunt_needs_no_fork() -> None:
+def test_simulator_works_with_the_spawn_start_method() -> None:
     command = [sys.executable, "-c", AS_ON_MACOS, "--seeds", "1", "--jobs", "1"]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=True)
-    assert done.stdout.startswith("1 seeds, ")
+    process = subprocess.run(command, capture_output=True, text=True, timeout=120, check=True)
+    assert process.stdout.startswith("1 seeds, ")

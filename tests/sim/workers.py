@@ -1,7 +1,7 @@
-"""The processes of a hunt.
+"""The simulator's worker processes.
 
-Where they are not forked (macOS, Python 3.14) they import what they run, which they cannot do of a
-package's `__main__`.
+Where workers are not forked (macOS, Python 3.14), they import the functions that they run, so those
+cannot be in a package's `__main__`.
 """
 
 import signal
@@ -13,34 +13,34 @@ from multiprocessing.pool import Pool as Processes
 from tests.sim.campaign import Found, find
 
 SEED_S_MAX = 300
-"""A seed takes a tenth of a second; one that takes this long does not come back."""
+"""A seed takes about 0.1 s, so one that takes this long is hanging."""
 ENDS = (signal.SIGINT, signal.SIGTERM)
 
 
 @contextmanager
 def hunters(jobs: int) -> Iterator[Processes]:
-    """Processes that are deaf to Ctrl-C; SIGTERM ends a hunt as Ctrl-C does, a second one nothing.
+    """Yield a pool whose workers ignore Ctrl-C. In this process, SIGTERM acts like Ctrl-C.
 
-    On the way out there is nothing left to interrupt but the summary.
+    Later signals are ignored, because they could only interrupt the summary.
     """
 
     def interrupt(_signal: int, _frame: object) -> None:
-        for end in ENDS:
-            signal.signal(end, _nothing)
+        for number in ENDS:
+            signal.signal(number, _nothing)
         raise KeyboardInterrupt
 
-    for end in ENDS:
-        signal.signal(end, interrupt)
+    for number in ENDS:
+        signal.signal(number, interrupt)
     with Pool(jobs, _begin) as pool:
         yield pool
 
 
 def _nothing(_signal: int, _frame: object) -> None:
-    """In place of `SIG_IGN`, of which Python complains if a signal is on its way."""
+    """Ignore a signal. With `SIG_IGN`, Python would warn about one that is already pending."""
 
 
 def _begin() -> None:
-    """Ctrl-C is for the process that started the others."""
+    """Set up a worker's signals, leaving Ctrl-C to the parent."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     signal.signal(signal.SIGALRM, _does_not_come_back)
@@ -51,7 +51,7 @@ def _does_not_come_back(_signal: int, _frame: object) -> None:
 
 
 def find_in_time(seed: int) -> Found:
-    """As `find`; a seed that does not come back has broken a law."""
+    """Call `find` with a timeout, which counts as a violation."""
     signal.alarm(SEED_S_MAX)
     try:
         return find(seed)

@@ -5,26 +5,26 @@ from tests.sim.mutants.mutant import Method, around
 
 
 def bus_is_ignored(board: Board) -> None:
-    for hearing in board.hearings:
+    for receiver in board.hearings:
 
-        def spoil(take: Method, hearing=hearing) -> Method:
-            def spoiled(*arguments):
-                hearing.delivered_mask = 1
+        def wrap(take: Method, receiver=receiver) -> Method:
+            def mutated(*arguments):
+                receiver.delivered_mask = 1
                 return take(*arguments)
 
-            return spoiled
+            return mutated
 
-        around(hearing, "take", spoil)
+        around(receiver, "take", wrap)
 
 
 def receipts_understate_the_size(board: Board) -> None:
-    def spoil(to_plant: Method) -> Method:
-        def spoiled(tick, now, *, payloads, **rest):
-            return to_plant(tick, now, payloads=[one[40:] for one in payloads], **rest)
+    def wrap(to_plant: Method) -> Method:
+        def mutated(tick, now, *, payloads, **rest):
+            return to_plant(tick, now, payloads=[payload[40:] for payload in payloads], **rest)
 
-        return spoiled
+        return mutated
 
-    around(board.writer, "to_plant", spoil)
+    around(board.writer, "to_plant", wrap)
 
 
 ALL = (bus_is_ignored, receipts_understate_the_size)

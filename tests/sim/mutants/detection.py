@@ -1,4 +1,4 @@
-"""Hunts for planted bugs: which seed finds each, and by which law."""
+"""Searches for the seed and the invariant that detect each mutant."""
 
 from typing import NamedTuple
 
@@ -9,35 +9,35 @@ from tests.sim.plans import has_bus, has_quorum
 
 BUGS = {
     **{
-        spoil.__name__: Bug(spoil.__name__, spoil_board=spoil)
-        for part in (elections, samples, driving, links)
-        for spoil in part.ALL
+        mutate.__name__: Bug(mutate.__name__, spoil_board=mutate)
+        for module in (elections, samples, driving, links)
+        for mutate in module.ALL
     },
-    **{spoil.__name__: Bug(spoil.__name__, spoil_plant=spoil) for spoil in plants.ALL},
-    **{spoil.__name__: Bug(spoil.__name__, spoil, quorum=True) for spoil in quorums.ALL},
-    **{spoil.__name__: Bug(spoil.__name__, spoil, bus=True) for spoil in buses.ALL},
+    **{mutate.__name__: Bug(mutate.__name__, spoil_plant=mutate) for mutate in plants.ALL},
+    **{mutate.__name__: Bug(mutate.__name__, mutate, quorum=True) for mutate in quorums.ALL},
+    **{mutate.__name__: Bug(mutate.__name__, mutate, bus=True) for mutate in buses.ALL},
 }
-"""By name."""
+"""All mutants by name."""
 FOUND_WITHIN = 300
-"""So many seeds, from 0, find each of them."""
+"""Each mutant is detected by a seed below this number."""
 
 
 class Caught(NamedTuple):
-    """What became of a planted bug."""
+    """The result of searching for one mutant."""
 
     name: str
     seed: int | None
-    """None: nothing was found."""
+    """The detecting seed, or None if there is none."""
     law: str
-    """What broke."""
+    """The name of the violated invariant."""
 
 
 def catch(name: str) -> Caught:
-    """Play seeds from 0 until one finds the bug; never raises."""
+    """Run seeds from 0 until one detects the mutant. Never raises."""
     for seed in range(FOUND_WITHIN):
         if has_quorum(seed) != BUGS[name].quorum or (BUGS[name].bus and not has_bus(seed)):
             continue
-        found = find(seed, BUGS[name])
-        if found.broken:
-            return Caught(name, seed, found.law)
+        result = find(seed, BUGS[name])
+        if result.broken:
+            return Caught(name, seed, result.law)
     return Caught(name, None, "")

@@ -1,4 +1,4 @@
-"""Bugs of the torque of a board."""
+"""Mutants of a board's servo."""
 
 from typing import Any
 
@@ -16,43 +16,43 @@ def torque_is_sent_while_syncing(board: Board) -> None:
 def integral_starts_over_when_switched(board: Board) -> None:
     was_enabled = [False]
 
-    def spoil(torque_nm: Method) -> Method:
-        def spoiled(seen: ServoInput) -> Any:
-            if seen.enabled != was_enabled[0]:
-                was_enabled[0] = seen.enabled
+    def wrap(torque_nm: Method) -> Method:
+        def mutated(servo_input: ServoInput) -> Any:
+            if servo_input.enabled != was_enabled[0]:
+                was_enabled[0] = servo_input.enabled
                 _servo(board).integral_rad_s = 0.0
-            return torque_nm(seen)
+            return torque_nm(servo_input)
 
-        return spoiled
+        return mutated
 
-    around(board.servo, "torque_nm", spoil)
+    around(board.servo, "torque_nm", wrap)
 
 
 def integral_stops_while_disabled(board: Board) -> None:
-    def spoil(torque_nm: Method) -> Method:
-        def spoiled(seen: ServoInput) -> Any:
+    def wrap(torque_nm: Method) -> Method:
+        def mutated(servo_input: ServoInput) -> Any:
             before = _servo(board).integral_rad_s
-            torque = torque_nm(seen)
-            if not seen.enabled:
+            torque = torque_nm(servo_input)
+            if not servo_input.enabled:
                 _servo(board).integral_rad_s = before
             return torque
 
-        return spoiled
+        return mutated
 
-    around(board.servo, "torque_nm", spoil)
+    around(board.servo, "torque_nm", wrap)
 
 
 def integral_winds_up(board: Board) -> None:
-    def spoil(torque_nm: Method) -> Method:
-        def spoiled(seen: ServoInput) -> Any:
-            wound_rad_s = _servo(board).integral_rad_s + seen.error_rad * board.config.tick_s
-            torque = torque_nm(seen)
+    def wrap(torque_nm: Method) -> Method:
+        def mutated(servo_input: ServoInput) -> Any:
+            wound_rad_s = _servo(board).integral_rad_s + servo_input.error_rad * board.config.tick_s
+            torque = torque_nm(servo_input)
             _servo(board).integral_rad_s = wound_rad_s
             return torque
 
-        return spoiled
+        return mutated
 
-    around(board.servo, "torque_nm", spoil)
+    around(board.servo, "torque_nm", wrap)
 
 
 def limit_is_twice_as_high(board: Board) -> None:
@@ -61,30 +61,34 @@ def limit_is_twice_as_high(board: Board) -> None:
 
 
 def disabled_board_moves_to_its_reference(board: Board) -> None:
-    def spoil(torque_nm: Method) -> Method:
-        def spoiled(seen: ServoInput) -> Any:
-            return torque_nm(seen._replace(error_rad=seen.controlled.rad - seen.reference_rad))
+    def wrap(torque_nm: Method) -> Method:
+        def mutated(servo_input: ServoInput) -> Any:
+            return torque_nm(
+                servo_input._replace(
+                    error_rad=servo_input.controlled.rad - servo_input.reference_rad
+                )
+            )
 
-        return spoiled
+        return mutated
 
-    around(board.servo, "torque_nm", spoil)
+    around(board.servo, "torque_nm", wrap)
 
 
 def first_value_is_held_for_ever(board: Board) -> None:
     first: list[float] = []
 
-    def spoil(drive: Method) -> Method:
-        def spoiled(*about: Any) -> Any:
+    def wrap(drive: Method) -> Method:
+        def mutated(*args: Any) -> Any:
             if first and board.held_rad is None and not board.enabled:
                 board.held_rad = first[0]
-            torque = drive(*about)
+            torque = drive(*args)
             if not first and board.held_rad is not None:
                 first.append(board.held_rad)
             return torque
 
-        return spoiled
+        return mutated
 
-    around(board, "_drive", spoil)
+    around(board, "_drive", wrap)
 
 
 def _servo(board: Board) -> Any:

@@ -1,4 +1,4 @@
-"""Bugs of the election of a board."""
+"""Mutants of a board's election."""
 
 from typing import Any
 
@@ -12,9 +12,9 @@ from tests.sim.mutants.mutant import Method, around
 class LowestOfEqualsWins(MaxConsensus):
     def vote(self, now: Round) -> Vote:
         cast = super().vote(now)
-        known = [cast.best, *now.heard, self._own]
-        equals = [one for one in known if one.urgency == cast.best.urgency]
-        self.best = min(equals, key=lambda one: one.board)
+        candidates = [cast.best, *now.heard, self._own]
+        equals = [candidate for candidate in candidates if candidate.urgency == cast.best.urgency]
+        self.best = min(equals, key=lambda candidate: candidate.board)
         return Vote(self.best, self.best == self._own)
 
 
@@ -39,7 +39,7 @@ class ForgetsTheRoundBefore(MaxConsensus):
 
 
 class StandsForNothing(MaxConsensus):
-    """Two boards with the same best: whose it is gets lost on the way."""
+    """Forwards the best urgency under its own board index, losing the original owner."""
 
     def vote(self, now: Round) -> Vote:
         cast = super().vote(now)
@@ -69,10 +69,10 @@ def urgency_of_others_is_claimed(board: Board) -> None:
 def urgency_is_nothing_while_disabled(board: Board) -> None:
     election = _election(board)
 
-    def spoil(tick: Method) -> Method:
+    def wrap(tick: Method) -> Method:
         return lambda now, urgency, *rest: tick(now, urgency * election.enabled, *rest)
 
-    around(election, "tick", spoil)
+    around(election, "tick", wrap)
 
 
 def latch_is_a_round_early(board: Board) -> None:
@@ -83,15 +83,17 @@ def latch_is_a_round_early(board: Board) -> None:
 def gossip_of_any_epoch_counts(board: Board) -> None:
     election = _election(board)
 
-    def spoil(tick: Method) -> Method:
-        def spoiled(now: int, urgency: float, heard: list[Any], rostered: list[int]) -> None:
-            epoch = now // election.config.period_rounds
-            renamed = [one._replace(gossip=one.gossip._replace(epoch=epoch)) for one in heard]
-            tick(now, urgency, renamed, rostered)
+    def wrap(tick: Method) -> Method:
+        def mutated(
+            tick_number: int, urgency: float, received: list[Any], rostered: list[int]
+        ) -> None:
+            epoch = tick_number // election.config.period_rounds
+            renamed = [item._replace(gossip=item.gossip._replace(epoch=epoch)) for item in received]
+            tick(tick_number, urgency, renamed, rostered)
 
-        return spoiled
+        return mutated
 
-    around(election, "tick", spoil)
+    around(election, "tick", wrap)
 
 
 def last_is_not_kept(board: Board) -> None:
@@ -100,31 +102,31 @@ def last_is_not_kept(board: Board) -> None:
 
 
 def silence_makes_no_epoch_incomplete(board: Board) -> None:
-    around(_election(board), "tick", lambda tick: lambda *about: tick(*about[:3], ()))
+    around(_election(board), "tick", lambda tick: lambda *args: tick(*args[:3], ()))
 
 
 def newcomer_is_enabled(board: Board) -> None:
-    def spoil(admitted: Method) -> Method:
-        def spoiled(tick: int) -> None:
+    def wrap(admitted: Method) -> Method:
+        def mutated(tick: int) -> None:
             admitted(tick)
             _election(board).enabled = True
 
-        return spoiled
+        return mutated
 
-    around(board, "_admitted", spoil)
+    around(board, "_admitted", wrap)
 
 
 def unsafe_board_stays_enabled(board: Board) -> None:
-    def spoil(elect: Method) -> Method:
-        def spoiled(*about: Any) -> None:
+    def wrap(elect: Method) -> Method:
+        def mutated(*args: Any) -> None:
             before = _election(board).enabled
-            elect(*about)
+            elect(*args)
             if board.state is State.SAFE:
                 _election(board).enabled = before
 
-        return spoiled
+        return mutated
 
-    around(board, "_elect", spoil)
+    around(board, "_elect", wrap)
 
 
 def _election(board: Board) -> Any:

@@ -1,4 +1,4 @@
-"""Bugs of the links of a board, and of what it says of itself."""
+"""Mutants of a board's links and of the frames that it sends."""
 
 from functools import partial
 from math import nan
@@ -14,135 +14,137 @@ from tests.sim.mutants.mutant import Method, around, say
 
 
 def any_incarnation_is_heard(board: Board) -> None:
-    def spoil(hearing: LinkReceiver, take: Method) -> Method:
-        def spoiled(tick: int, neighbour: Neighbour) -> Any:
-            for said_tick, incarnation in hearing._waiting:
-                if said_tick == tick - 1:
+    def wrap(receiver: LinkReceiver, take: Method) -> Method:
+        def mutated(tick: int, neighbour: Neighbour) -> Any:
+            for sent_tick, incarnation in receiver._waiting:
+                if sent_tick == tick - 1:
                     neighbour = neighbour._replace(incarnation=incarnation)
             return take(tick, neighbour)
 
-        return spoiled
+        return mutated
 
-    for hearing in _hearings(board):
-        around(hearing, "take", partial(spoil, hearing))
+    for receiver in _hearings(board):
+        around(receiver, "take", partial(wrap, receiver))
 
 
 def nothing_has_come(board: Board) -> None:
-    for hearing in _hearings(board):
-        around(hearing, "has", lambda _has: lambda _tick, _neighbour: False)
+    for receiver in _hearings(board):
+        around(receiver, "has", lambda _has: lambda _tick, _neighbour: False)
 
 
 def ticks_need_not_be_completed(board: Board) -> None:
-    def spoil(take: Method) -> Method:
+    def wrap(take: Method) -> Method:
         return lambda tick, other: take(tick, other._replace(completed_tick=tick - 1))
 
-    for hearing in _hearings(board):
-        around(hearing, "take", spoil)
+    for receiver in _hearings(board):
+        around(receiver, "take", wrap)
 
 
 def late_frames_outlive_their_sender(board: Board) -> None:
-    def spoil(hearing: LinkReceiver, take: Method) -> Method:
-        def spoiled(tick: int, neighbour: Neighbour) -> Any:
-            late = {due: list(frames) for due, frames in hearing._late.items() if due > tick}
-            known = hearing.incarnation
+    def wrap(receiver: LinkReceiver, take: Method) -> Method:
+        def mutated(tick: int, neighbour: Neighbour) -> Any:
+            late = {due: list(frames) for due, frames in receiver._late.items() if due > tick}
+            previous = receiver.incarnation
             arrived = take(tick, neighbour)
-            if hearing.incarnation != known:
-                hearing._late.update(late)
+            if receiver.incarnation != previous:
+                receiver._late.update(late)
             return arrived
 
-        return spoiled
+        return mutated
 
-    for hearing in _hearings(board):
-        around(hearing, "take", partial(spoil, hearing))
+    for receiver in _hearings(board):
+        around(receiver, "take", partial(wrap, receiver))
 
 
 def late_frames_are_a_tick_later(board: Board) -> None:
-    def spoil(fate: Method) -> Method:
-        def spoiled(said_tick: int) -> FrameDelivery:
-            drawn: FrameDelivery = fate(said_tick)
-            return drawn._replace(late_ticks=tuple(late + (late > 0) for late in drawn.late_ticks))
+    def wrap(draw_delivery: Method) -> Method:
+        def mutated(sent_tick: int) -> FrameDelivery:
+            delivery: FrameDelivery = draw_delivery(sent_tick)
+            return delivery._replace(
+                late_ticks=tuple(late + (late > 0) for late in delivery.late_ticks)
+            )
 
-        return spoiled
+        return mutated
 
-    for hearing in _hearings(board):
-        around(hearing.link, "fate", spoil)
+    for receiver in _hearings(board):
+        around(receiver.link, "fate", wrap)
 
 
 def damaged_frames_are_used(board: Board) -> None:
-    def spoil(fate: Method) -> Method:
-        def spoiled(said_tick: int) -> FrameDelivery:
-            drawn: FrameDelivery = fate(said_tick)
-            return drawn if drawn.flipped_bit is None else FrameDelivery((0,))
+    def wrap(draw_delivery: Method) -> Method:
+        def mutated(sent_tick: int) -> FrameDelivery:
+            delivery: FrameDelivery = draw_delivery(sent_tick)
+            return delivery if delivery.flipped_bit is None else FrameDelivery((0,))
 
-        return spoiled
+        return mutated
 
-    for hearing in _hearings(board):
-        around(hearing.link, "fate", spoil)
+    for receiver in _hearings(board):
+        around(receiver.link, "fate", wrap)
 
 
 def links_stay_as_they_were(board: Board) -> None:
-    for hearing in _hearings(board):
-        around(hearing.link, "change", lambda _change: lambda _parameters: None)
+    for receiver in _hearings(board):
+        around(receiver.link, "change", lambda _change: lambda _parameters: None)
 
 
 def reference_stays_as_it_was(board: Board) -> None:
-    def spoil(obey: Method) -> Method:
-        def spoiled(payload: bytes) -> None:
+    def wrap(apply_command: Method) -> Method:
+        def mutated(payload: bytes) -> None:
             before = board.reference_rad
-            obey(payload)
+            apply_command(payload)
             board.reference_rad = before
 
-        return spoiled
+        return mutated
 
-    around(board, "obey", spoil)
+    around(board, "obey", wrap)
 
 
 def torque_is_no_number(board: Board) -> None:
-    say(board, lambda now: now._replace(torque_nm=nan))
+    say(board, lambda statement: statement._replace(torque_nm=nan))
 
 
 def gossip_is_of_the_epoch_before(board: Board) -> None:
-    def spoiled(now: Statement) -> Statement:
-        epoch = now.gossip.epoch
-        return now._replace(gossip=now.gossip._replace(epoch=epoch - (epoch > 0)))
+    def mutated(statement: Statement) -> Statement:
+        epoch = statement.gossip.epoch
+        return statement._replace(gossip=statement.gossip._replace(epoch=epoch - (epoch > 0)))
 
-    say(board, spoiled)
+    say(board, mutated)
 
 
 def answer_is_of_the_next_tick(board: Board) -> None:
-    def spoil(to_plant: Method) -> Method:
-        return lambda tick, now, **rest: to_plant(tick + 1, now, **rest)
+    def wrap(to_plant: Method) -> Method:
+        return lambda tick, statement, **rest: to_plant(tick + 1, statement, **rest)
 
-    around(board.writer, "to_plant", spoil)
+    around(board.writer, "to_plant", wrap)
 
 
 def counters_are_told_under_another_name(board: Board) -> None:
-    def spoil(to_plant: Method) -> Method:
-        def spoiled(tick: int, now: Statement, *, counter: int, **rest: Any) -> Any:
-            return to_plant(tick, now, counter=(counter + 1) % len(COUNTERS), **rest)
+    def wrap(to_plant: Method) -> Method:
+        def mutated(tick: int, statement: Statement, *, counter: int, **rest: Any) -> Any:
+            return to_plant(tick, statement, counter=(counter + 1) % len(COUNTERS), **rest)
 
-        return spoiled
+        return mutated
 
-    around(board.writer, "to_plant", spoil)
+    around(board.writer, "to_plant", wrap)
 
 
 def newest_frame_is_not_noted(board: Board) -> None:
-    def spoil(hearing: LinkReceiver, take: Method) -> Method:
-        def spoiled(tick: int, neighbour: Neighbour) -> list[LinkFrame]:
-            before = hearing.newest_tick
+    def wrap(receiver: LinkReceiver, take: Method) -> Method:
+        def mutated(tick: int, neighbour: Neighbour) -> list[LinkFrame]:
+            before = receiver.newest_tick
             arrived: list[LinkFrame] = take(tick, neighbour)
             if len(arrived) > 1:
-                hearing.newest_tick = before
+                receiver.newest_tick = before
             return arrived
 
-        return spoiled
+        return mutated
 
-    for hearing in _hearings(board):
-        around(hearing, "take", partial(spoil, hearing))
+    for receiver in _hearings(board):
+        around(receiver, "take", partial(wrap, receiver))
 
 
 def _hearings(board: Board) -> list[LinkReceiver]:
-    return [hearing for hearing in board.hearings if isinstance(hearing, LinkReceiver)]
+    return [receiver for receiver in board.hearings if isinstance(receiver, LinkReceiver)]
 
 
 ALL = (

@@ -1,8 +1,8 @@
-"""A planted bug: one part of an assembled board, or of the plant, that does one thing wrong.
+"""Mutants: an assembled board, or the plant, with one deliberate fault in one component.
 
-Each is a function with a name that says what is wrong. It is given what it spoils, and puts a
-wrapper around one method of one part, or another part in its place; the product's code stays as it
-is. `python -m tests.sim --planted` shows that the laws find every one of them.
+Each mutant is a function whose name describes the fault. It takes the board or the `Lockstep`, and
+wraps one method or replaces one component; the product's source is unchanged. `python -m tests.sim
+--planted` shows that the invariants detect every mutant.
 """
 
 from collections.abc import Callable
@@ -18,46 +18,46 @@ Method = Callable[..., Any]
 
 
 class Bug(NamedTuple):
-    """What is wrong, and where."""
+    """A mutant, and the seeds that it applies to."""
 
     name: str
     spoil_board: Callable[[Board], None] | None = None
-    """Of one joint, with each of its incarnations; None: boards are as they should be."""
+    """Applied to every incarnation of one joint's board. None leaves the boards unchanged."""
     spoil_plant: Callable[[Lockstep], None] | None = None
     quorum: bool = False
-    """Whether it is planted in seeds with a quorum election, or in the others."""
+    """Whether it applies to the seeds with a quorum election, or to the others."""
     bus: bool = False
-    """Whether it is planted only in seeds with a bus."""
+    """Whether it applies only to seeds with a bus."""
 
 
 class SpoiledTwin(Twin):
-    """A twin in which the board of one joint, or the plant, has a bug."""
+    """An in-process run in which one joint's board, or the plant, is mutated."""
 
-    def __init__(self, scenario: Scenario, bug: Bug, *, joint: int) -> None:
+    def __init__(self, scenario: Scenario, mutant: Bug, *, joint: int) -> None:
         super().__init__(scenario, empty=True)
-        self._bug, self._joint = bug, joint
-        if bug.spoil_plant is not None:
-            bug.spoil_plant(self.lockstep)
+        self._bug, self._joint = mutant, joint
+        if mutant.spoil_plant is not None:
+            mutant.spoil_plant(self.lockstep)
         for board in range(len(scenario.joints)):
             self.plug(board)
 
     def boot(self, board: int) -> Board:
-        """Switch on a board, and spoil it if it is the one."""
+        """Build a board, and mutate it if it belongs to the selected joint."""
         firmware = super().boot(board)
         if self._bug.spoil_board is not None and board == self._joint:
             self._bug.spoil_board(firmware)
         return firmware
 
 
-def around(part: object, name: str, spoiled: Callable[[Method], Method]) -> None:
-    """Put a wrapper around a method of a part."""
-    setattr(part, name, spoiled(getattr(part, name)))
+def around(component: object, name: str, wrap: Callable[[Method], Method]) -> None:
+    """Replace the method `name` of a component with `wrap(method)`."""
+    setattr(component, name, wrap(getattr(component, name)))
 
 
-def say(board: Board, spoiled: Callable[[Statement], Statement]) -> None:
-    """Have a board tell the plant something else."""
+def say(board: Board, modify: Callable[[Statement], Statement]) -> None:
+    """Make a board send a modified statement to the plant."""
 
-    def spoil(to_plant: Method) -> Method:
-        return lambda tick, now, **rest: to_plant(tick, spoiled(now), **rest)
+    def wrap(to_plant: Method) -> Method:
+        return lambda tick, statement, **rest: to_plant(tick, modify(statement), **rest)
 
-    around(board.writer, "to_plant", spoil)
+    around(board.writer, "to_plant", wrap)

@@ -1,4 +1,4 @@
-"""Bugs of the plant."""
+"""Mutants of the plant."""
 
 from typing import Any
 
@@ -11,14 +11,14 @@ from tests.sim.mutants.mutant import Method, around
 def torque_of_the_tick_before_is_applied(lockstep: Lockstep) -> None:
     last = [[0.0] * lockstep.plant.size]
 
-    def spoil(torques_nm: Method) -> Method:
-        def spoiled(*about: Any) -> list[float]:
-            now, last[0] = last[0], torques_nm(*about)
-            return now
+    def wrap(torques_nm: Method) -> Method:
+        def mutated(*args: Any) -> list[float]:
+            previous, last[0] = last[0], torques_nm(*args)
+            return previous
 
-        return spoiled
+        return mutated
 
-    around(lockstep.plant.actuators, "torques_nm", spoil)
+    around(lockstep.plant.actuators, "torques_nm", wrap)
 
 
 def every_board_counts_as_the_first(lockstep: Lockstep) -> None:
@@ -26,104 +26,107 @@ def every_board_counts_as_the_first(lockstep: Lockstep) -> None:
 
 
 def answers_of_any_incarnation_count(lockstep: Lockstep) -> None:
-    def spoil(read_answer: Method) -> Method:
-        def spoiled(board: int, payload: bytes, tick: int | None) -> Any:
+    def wrap(read_answer: Method) -> Method:
+        def mutated(board: int, payload: bytes, tick: int | None) -> Any:
             frame, _ = receive(TorqueFrame, payload)
             if frame.tick == tick and frame.incarnation > 0:
                 return frame
             return read_answer(board, payload, tick=tick)
 
-        return spoiled
+        return mutated
 
-    around(lockstep.plant, "read_answer", spoil)
+    around(lockstep.plant, "read_answer", wrap)
 
 
 def brakes_do_not_hold(lockstep: Lockstep) -> None:
     body = lockstep.plant.body
 
-    def spoil(_brake: Method) -> Method:
-        def spoiled(joint: int) -> float:
+    def wrap(_brake: Method) -> Method:
+        def mutated(joint: int) -> float:
             body.release(joint)
             return 0.0
 
-        return spoiled
+        return mutated
 
-    around(body, "brake", spoil)
+    around(body, "brake", wrap)
 
 
 def ticks_count_as_completed_by_the_dead(lockstep: Lockstep) -> None:
     plant = lockstep.plant
 
-    def spoil(neighbours_of: Method) -> Method:
-        def spoiled(board: int) -> list[Neighbour]:
-            return [Neighbour(who, plant.tick - 1, waits) for who, _, waits in neighbours_of(board)]
+    def wrap(neighbours_of: Method) -> Method:
+        def mutated(board: int) -> list[Neighbour]:
+            return [
+                Neighbour(incarnation, plant.tick - 1, waits)
+                for incarnation, _, waits in neighbours_of(board)
+            ]
 
-        return spoiled
+        return mutated
 
-    around(plant.roster, "neighbours_of", spoil)
+    around(plant.roster, "neighbours_of", wrap)
 
 
 def newcomers_are_not_told_of_links(lockstep: Lockstep) -> None:
     roster = lockstep.plant.roster
 
-    def spoil(admit: Method) -> Method:
-        def spoiled(board: int, incarnation: int) -> None:
+    def wrap(admit: Method) -> Method:
+        def mutated(board: int, incarnation: int) -> None:
             admit(board, incarnation)
             roster._outboxes[board].clear()
 
-        return spoiled
+        return mutated
 
-    around(roster, "admit", spoil)
+    around(roster, "admit", wrap)
 
 
 def sensors_show_the_tick_before(lockstep: Lockstep) -> None:
     last: dict[int, Readings] = {}
 
-    def spoil(read: Method) -> Method:
-        def spoiled(body: Any, board: int, tick: int) -> Readings:
-            now: Readings = read(body, board, tick)
-            shown = last.get(board, now)
-            last[board] = now
+    def wrap(read: Method) -> Method:
+        def mutated(body: Any, board: int, tick: int) -> Readings:
+            readings: Readings = read(body, board, tick)
+            shown = last.get(board, readings)
+            last[board] = readings
             return shown
 
-        return spoiled
+        return mutated
 
-    around(lockstep.plant.sensors, "read", spoil)
+    around(lockstep.plant.sensors, "read", wrap)
 
 
 def two_commands_are_obeyed_in_a_tick(lockstep: Lockstep) -> None:
-    def spoil(begin: Method) -> Method:
-        def spoiled() -> Any:
+    def wrap(begin: Method) -> Method:
+        def mutated() -> Any:
             return begin() or begin()
 
-        return spoiled
+        return mutated
 
-    around(lockstep.plant, "begin", spoil)
+    around(lockstep.plant, "begin", wrap)
 
 
 def body_is_released_a_tick_early(lockstep: Lockstep) -> None:
     plant = lockstep.plant
 
-    def spoil(start_tick: Method) -> Method:
-        def spoiled() -> None:
+    def wrap(start_tick: Method) -> Method:
+        def mutated() -> None:
             start_tick()
             plant.body.locked = plant.tick < -1
 
-        return spoiled
+        return mutated
 
-    around(plant, "start_tick", spoil)
+    around(plant, "start_tick", wrap)
 
 
 def excuses_are_not_told(lockstep: Lockstep) -> None:
-    def spoil(excuse: Method) -> Method:
-        def spoiled(sender: int, receiver: int) -> Any:
+    def wrap(waive: Method) -> Method:
+        def mutated(sender: int, receiver: int) -> Any:
             before = lockstep.observation(receiver)
-            excuse(sender, receiver)
+            waive(sender, receiver)
             return before
 
-        return spoiled
+        return mutated
 
-    around(lockstep, "excuse", spoil)
+    around(lockstep, "excuse", wrap)
 
 
 ALL = (

@@ -43,15 +43,15 @@ def minority_elects(board: Board) -> None:
 def lease_never_ends(board: Board) -> None:
     election = _election(board)
 
-    def spoil(tick: Method) -> Method:
-        def spoiled(*about: Any) -> None:
+    def wrap(tick: Method) -> Method:
+        def mutated(*args: Any) -> None:
             before = election.enabled
-            tick(*about)
+            tick(*args)
             election.enabled |= before
 
-        return spoiled
+        return mutated
 
-    around(election, "tick", spoil)
+    around(election, "tick", wrap)
 
 
 def board_starts_with_a_lease(board: Board) -> None:

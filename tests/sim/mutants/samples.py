@@ -1,4 +1,4 @@
-"""Bugs of what a board knows of the body, and of its sensors."""
+"""Mutants of a board's body samples and sensor checks."""
 
 from typing import Any
 
@@ -11,59 +11,63 @@ from tests.sim.mutants.mutant import Method, around
 
 
 def sample_is_held_a_tick_too_long(board: Board) -> None:
-    def spoil(at: Method) -> Method:
-        def spoiled(tick: int) -> tuple[BodySample, State]:
+    def wrap(at: Method) -> Method:
+        def mutated(tick: int) -> tuple[BodySample, State]:
             sample, state = at(tick)
             if state is State.EXTRAPOLATING and _stage(board, at, tick - 1) is State.HOLDING:
                 state = State.HOLDING
             return sample, state
 
-        return spoiled
+        return mutated
 
-    around(board.view, "at", spoil)
+    around(board.view, "at", wrap)
 
 
 def sample_is_extrapolated_a_tick_too_long(board: Board) -> None:
-    def spoil(at: Method) -> Method:
-        def spoiled(tick: int) -> tuple[BodySample, State]:
+    def wrap(at: Method) -> Method:
+        def mutated(tick: int) -> tuple[BodySample, State]:
             sample, state = at(tick)
             if state is State.RECKONING and _stage(board, at, tick - 1) is State.EXTRAPOLATING:
                 sample, state = at(tick - 1)
             return sample, state
 
-        return spoiled
+        return mutated
 
-    around(board.view, "at", spoil)
+    around(board.view, "at", wrap)
 
 
 def sample_is_given_up_a_tick_too_early(board: Board) -> None:
-    def spoil(at: Method) -> Method:
-        def spoiled(tick: int) -> tuple[BodySample, State]:
+    def wrap(at: Method) -> Method:
+        def mutated(tick: int) -> tuple[BodySample, State]:
             sample, state = at(tick)
             if state is State.EXTRAPOLATING and _stage(board, at, tick + 1) is State.RECKONING:
                 sample, state = board.view._reckoned(tick), State.RECKONING
             return sample, state
 
-        return spoiled
+        return mutated
 
-    around(board.view, "at", spoil)
+    around(board.view, "at", wrap)
 
 
 def extrapolation_goes_half_the_way(board: Board) -> None:
-    around(board.view, "_extrapolated", lambda go: lambda sample, ahead: go(sample, ahead / 2.0))
+    around(
+        board.view,
+        "_extrapolated",
+        lambda extrapolate: lambda sample, ahead: extrapolate(sample, ahead / 2.0),
+    )
 
 
 def reckoning_forgets_what_is_above(board: Board) -> None:
-    def spoil(reckoned: Method) -> Method:
-        def spoiled(tick: int) -> BodySample:
+    def wrap(reckoned: Method) -> Method:
+        def mutated(tick: int) -> BodySample:
             shape, board.view._shape = board.view._shape, None
             sample: BodySample = reckoned(tick)
             board.view._shape = shape
             return sample
 
-        return spoiled
+        return mutated
 
-    around(board.view, "_reckoned", spoil)
+    around(board.view, "_reckoned", wrap)
 
 
 def delay_line_is_a_tick_off_after_a_plug(board: Board) -> None:
@@ -73,10 +77,10 @@ def delay_line_is_a_tick_off_after_a_plug(board: Board) -> None:
 
 
 def sample_of_another_tick_is_joined(board: Board) -> None:
-    def spoil(hear: Method) -> Method:
-        return lambda frame: hear(frame._replace(sample_tick=frame.sample_tick + 1))
+    def wrap(receive: Method) -> Method:
+        return lambda frame: receive(frame._replace(sample_tick=frame.sample_tick + 1))
 
-    board._hear_body = [spoil(hear) for hear in board._hear_body]
+    board._hear_body = [wrap(receive) for receive in board._hear_body]
 
 
 def one_branch_stands_for_all(board: Board) -> None:
@@ -88,52 +92,52 @@ def samples_are_kept_for_ever(board: Board) -> None:
 
 
 def velocity_is_told_backwards(board: Board) -> None:
-    def spoil(known: Method) -> Method:
-        def spoiled(state: State) -> KnownBody:
-            tick, felt, (rad, rad_s, mass, x_m, y_m, x_m_s, *rest) = known(state)
-            return tick, felt, (rad, rad_s, mass, x_m, y_m, -x_m_s, *rest)
+    def wrap(known_body: Method) -> Method:
+        def mutated(state: State) -> KnownBody:
+            tick, validity, (rad, rad_s, mass, x_m, y_m, x_m_s, *rest) = known_body(state)
+            return tick, validity, (rad, rad_s, mass, x_m, y_m, -x_m_s, *rest)
 
-        return spoiled
+        return mutated
 
-    board.writer._known = [spoil(known) for known in board.writer._known]
+    board.writer._known = [wrap(known_body) for known_body in board.writer._known]
 
 
 def sample_is_named_a_tick_early(board: Board) -> None:
-    def spoil(known: Method) -> Method:
-        def spoiled(state: State) -> KnownBody:
-            tick, felt, values = known(state)
-            return tick - (tick > 0), felt, values
+    def wrap(known_body: Method) -> Method:
+        def mutated(state: State) -> KnownBody:
+            tick, validity, values = known_body(state)
+            return tick - (tick > 0), validity, values
 
-        return spoiled
+        return mutated
 
-    board.writer._known = [spoil(known) for known in board.writer._known]
+    board.writer._known = [wrap(known_body) for known_body in board.writer._known]
 
 
 def nonsense_is_believed_for_ever(board: Board) -> None:
-    def spoil(read: Method) -> Method:
-        def spoiled(observation: Observation) -> Any:
-            own = read(observation)
+    def wrap(read: Method) -> Method:
+        def mutated(observation: Observation) -> Any:
+            result = read(observation)
             board.sensing._held_ticks = min(board.sensing._held_ticks, 1)
-            return own
+            return result
 
-        return spoiled
+        return mutated
 
-    around(board.sensing, "read", spoil)
+    around(board.sensing, "read", wrap)
 
 
 def sensors_are_believed_again_at_once(board: Board) -> None:
-    def spoil(read: Method) -> Method:
-        def spoiled(observation: Observation) -> Any:
+    def wrap(read: Method) -> Method:
+        def mutated(observation: Observation) -> Any:
             board.sensing._good_ticks += 40 * (board.sensing._good_ticks == 1)
             return read(observation)
 
-        return spoiled
+        return mutated
 
-    around(board.sensing, "read", spoil)
+    around(board.sensing, "read", wrap)
 
 
 def _stage(board: Board, at: Method, tick: int) -> State | None:
-    """Of another tick; None if its own sample is not there."""
+    """Return the state for another tick, or None if the board has no sample of that tick."""
     state: State | None = at(tick)[1] if board.view.sampled(tick) else None
     return state
 

@@ -1,4 +1,4 @@
-"""The laws find bugs that are there: a few in every test run, all by `tests.sim --planted`."""
+"""Tests that the invariants detect some mutants. `python -m tests.sim --planted` runs all."""
 
 import pytest
 
@@ -18,10 +18,10 @@ AT_ONCE = {
     "minority_elects": "S26",
     "brakes_do_not_hold": "S17",
 }
-"""Found by one of the first seeds, and the rule that each is against."""
+"""Mutants that one of the first seeds detects, with the rule that each violates."""
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "rule"), AT_ONCE.items(), ids=AT_ONCE)
-def test_a_planted_bug_breaks_the_law_that_it_is_against(name: str, rule: str) -> None:
+def test_mutant_violates_the_expected_invariant(name: str, rule: str) -> None:
     assert catch(name).law.startswith(f"{rule} ")
