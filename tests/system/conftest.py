@@ -1,4 +1,4 @@
-"""Starts real processes, and makes sure that none outlives its test."""
+"""Fixtures that start real processes and ensure that none outlives its test."""
 
 import contextlib
 import os
@@ -15,19 +15,19 @@ from tests.system.rig import Rig
 
 @pytest.fixture
 def make_rig(tmp_path: Path) -> Iterator[Callable[..., Rig]]:
-    """Make rigs on ports that nobody uses, and end all of their processes afterwards."""
+    """Yield a factory for rigs on free ports, and kill all their processes afterwards."""
     with contextlib.ExitStack() as claims:
-        made: list[Rig] = []
+        created: list[Rig] = []
 
         def make(*settings: str, source: str = "paper") -> Rig:
-            folder = tmp_path / f"rig{len(made)}"
+            folder = tmp_path / f"rig{len(created)}"
             folder.mkdir()
             placed = claims.enter_context(rigs.claim(load(source, list(settings)), folder))
-            made.append(Rig(folder, placed))
-            return made[-1]
+            created.append(Rig(folder, placed))
+            return created[-1]
 
         yield make
-        for process in (process for rig in made for process in rig.processes):
+        for process in (process for rig in created for process in rig.processes):
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)
             process.wait()

@@ -1,7 +1,7 @@
 """A robot on a switched network, with a host per board that can lose power, cable or packets.
 
 The calling process is the plant's host. It must run under `isolated`, whose private network, mount
-and process namespaces take all hosts and processes with them when it ends.
+and process namespaces remove all hosts and processes when it exits.
 """
 
 import fcntl
@@ -68,20 +68,20 @@ def build_switch() -> None:
 
 
 def ip(*lines: str, host: str | None = None) -> None:
-    place = ["-n", host] if host else []
-    subprocess.run(["ip", *place, "-batch", "-"], input="\n".join(lines), text=True, check=True)
+    namespace = ["-n", host] if host else []
+    subprocess.run(["ip", *namespace, "-batch", "-"], input="\n".join(lines), text=True, check=True)
 
 
 class Lan(Rig):
-    """A host is named after its joint; a spare host has another address and a name of its own."""
+    """A rig with one host per joint, named after it. A spare host has its own name and address."""
 
     def __init__(self, folder: Path, *settings: str, security: str = "mtls") -> None:
         folder.mkdir(parents=True, exist_ok=True)
-        place = ["rig.host=10.0.0.1", "rig.board_host=10.0.{n}.1", f"rig.security={security}"]
+        network = ["rig.host=10.0.0.1", "rig.board_host=10.0.{n}.1", f"rig.security={security}"]
         if security == "mtls":
-            place.append(f"rig.keys={folder}")
+            network.append(f"rig.keys={folder}")
         endless = "run.duration_s=600", "unattended.how=braked"
-        super().__init__(folder, load("paper", [*place, *endless, *IMMOVABLE, *settings]))
+        super().__init__(folder, load("paper", [*network, *endless, *IMMOVABLE, *settings]))
         if security == "mtls":
             files = key_files(self.scenario, now=datetime.now(UTC), valid_days=1)
             for name, content in files.items():
@@ -117,14 +117,14 @@ class Lan(Rig):
         self.hosts.remove(host)
 
     def boot(self, host: str, joint: str | None = None) -> Process:
-        words = [joint or host, "--scenario", str(self.file)]
+        argv = [joint or host, "--scenario", str(self.file)]
         if host not in JOINTS:
             spare = self.folder / "spare.json"
-            address = f"10.0.{1 + JOINTS.index(words[0])}.1".encode()
+            address = f"10.0.{1 + JOINTS.index(argv[0])}.1".encode()
             spare.write_bytes(canonical(self.scenario).replace(address, b"10.0.9.1"))
-            words[-1] = str(spare)
+            argv[-1] = str(spare)
         log = self.folder / f"{host}.{len(self.processes)}.log"
-        command = ["ip", "netns", "exec", host, sys.executable, "-m", "module_agent", *words]
+        command = ["ip", "netns", "exec", host, sys.executable, "-m", "module_agent", *argv]
         with log.open("w") as output:
             process = subprocess.Popen(
                 command, stdout=output, stderr=output, text=True, start_new_session=True
@@ -163,11 +163,11 @@ class Lan(Rig):
         status = self.status()
         return 0 if status is None else status["boards"][JOINTS.index(joint)]["incarnation"]
 
-    def wait_until_whole(self, patience_s: float = 60.0) -> None:
+    def wait_until_whole(self, timeout_s: float = 60.0) -> None:
         """Wait until the same boards have received five frames on every link."""
         since: dict[tuple[int, ...], list[int]] = {}
 
-        def whole() -> bool:
+        def recovered() -> bool:
             assert all(board.poll() is None for board in self.boards.values()), "a board has exited"
             time.sleep(0.1)
             status = self.status()
@@ -175,19 +175,21 @@ class Lan(Rig):
                 since.clear()
                 return False
             boards = tuple(board["incarnation"] for board in status["boards"])
-            heard = [link["heard"] for link in status["links"]]
-            before = since.setdefault(boards, heard)
-            return all(now - then >= 5 for now, then in zip(heard, before, strict=True))
+            received = [link["heard"] for link in status["links"]]
+            before = since.setdefault(boards, received)
+            return all(
+                count - earlier >= 5 for count, earlier in zip(received, before, strict=True)
+            )
 
-        eventually(whole, patience_s)
+        eventually(recovered, timeout_s)
 
     def stop_and_replay(self) -> None:
         self.plant_process.send_signal(signal.SIGTERM)
         self.plant_process.wait(60.0)
-        done = decmesh("replay", self.spool)
+        result = decmesh("replay", self.spool)
         # In realtime, a board's last inputs are lost with its connection.
-        partly = self.scenario.realtime is not None and done.returncode == ExitCode.PARTLY_PROVED
-        assert done.returncode == 0 or partly, done.stdout + done.stderr
+        partly = self.scenario.realtime is not None and result.returncode == ExitCode.PARTLY_PROVED
+        assert result.returncode == 0 or partly, result.stdout + result.stderr
 
     @contextmanager
     def running(self) -> Iterator["Lan"]:

@@ -1,4 +1,4 @@
-"""Real processes of one robot, as somebody would start them by hand."""
+"""Helpers that start and inspect the real processes of a robot."""
 
 import contextlib
 import json
@@ -21,7 +21,7 @@ from tests.commands import decmesh
 from tests.decmesh.recordings import run
 
 PATIENCE_S = 120.0
-"""For what must happen, however slow the machine is."""
+"""Timeout for events that must happen, generous enough for a slow machine."""
 CRAWL = "--pace", "0.005"
 """Five ticks a second, so that a short run does not end before its test calls `full_speed`."""
 
@@ -29,7 +29,7 @@ Process = subprocess.Popen[str]
 
 
 class Rig:
-    """Processes of one robot, started by hand: ports of its own, output kept in files."""
+    """The directly started processes of one robot, with reserved ports and output in log files."""
 
     def __init__(self, folder: Path, scenario: Scenario) -> None:
         self.folder = folder
@@ -39,7 +39,7 @@ class Rig:
         self.processes: list[Process] = []
 
     def start(self, *command: str, name: str = "") -> Process:
-        """Start `python -m COMMAND`; what it says goes to `said`."""
+        """Start `python -m COMMAND`. Read its output with `said`."""
         log = (self.folder / f"{name or command[0]}.{len(self.processes)}.log").open("w")
         with log:
             process = subprocess.Popen(
@@ -66,55 +66,55 @@ class Rig:
         return f"127.0.0.1:{self.scenario.rig.base_port}"
 
     def free(self) -> bool:
-        """Whether every port of the rig can be listened on again."""
+        """Return whether every port of the rig can be bound again."""
         rig = self.scenario.rig
         ports = range(rig.base_port, rig.base_port + 1 + len(self.scenario.joints))
         return all(_can_listen(rig.host, port) for port in ports)
 
 
 def said(process: Process) -> str:
-    """What a process has written so far."""
+    """Return a process's output so far."""
     path: Path = process.log  # type: ignore[attr-defined]
     return path.read_text()
 
 
 def moves(plant: Process) -> bool:
-    """Whether a plant that tells its progress has come to the first ticks: all boards are there."""
+    """Return whether a plant with `--progress` has reported a tick, so all boards have joined."""
     return any(line[0].isdigit() for line in said(plant).splitlines() if line)
 
 
 def eventually(condition: Callable[[], object], patience_s: float = PATIENCE_S) -> None:
-    """Wait until something is so; fail if it never is."""
+    """Wait until `condition` is true; fail after the timeout."""
     deadline = time.monotonic() + patience_s
     while not condition():
-        assert time.monotonic() < deadline, "waited in vain"
+        assert time.monotonic() < deadline, "timed out"
         time.sleep(0.01)
 
 
 def status_of(rig: str | Path) -> dict[str, Any]:
     """Return a running robot's status, retrying requests that time out under load."""
     deadline = time.monotonic() + PATIENCE_S
-    while (done := decmesh("status", "--json", "--rig", str(rig))).returncode != 0:
-        assert time.monotonic() < deadline, done.stderr
+    while (result := decmesh("status", "--json", "--rig", str(rig))).returncode != 0:
+        assert time.monotonic() < deadline, result.stderr
         time.sleep(0.05)
-    return json.loads(done.stdout)
+    return json.loads(result.stdout)
 
 
 def full_speed(rig: str | Path, process: Process) -> None:
     """Lift `CRAWL`. The reply may be lost if the run ends first."""
-    words = "pace", "1000", "--rig", str(rig)
-    eventually(lambda: decmesh(*words).returncode == 0 or process.poll() is not None)
+    argv = "pace", "1000", "--rig", str(rig)
+    eventually(lambda: decmesh(*argv).returncode == 0 or process.poll() is not None)
 
 
 def recorded_ticks(spool: Path) -> int:
-    """How many ticks of a run can be read from its spool by now."""
+    """Return the number of ticks that can be read from a spool so far."""
     with contextlib.suppress(OSError, ValueError):
         return len(read_spool(spool).ticks)
     return 0
 
 
 def children_of(pid: int) -> list[int]:
-    """Processes that a process has started and that still run."""
+    """Return the PIDs of a process's running children."""
     try:
         return [child.pid for child in psutil.Process(pid).children() if alive(child.pid)]
     except psutil.NoSuchProcess:
@@ -122,7 +122,7 @@ def children_of(pid: int) -> list[int]:
 
 
 def alive(pid: int) -> bool:
-    """Whether a process runs; one that has ended and was not waited for does not."""
+    """Return whether a process is running. A zombie is not."""
     try:
         return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
     except psutil.NoSuchProcess:
@@ -144,12 +144,12 @@ def _can_listen(host: str, port: int) -> bool:
 
 
 def twin_digest(*settings: str, source: str = "paper") -> str:
-    """The trajectory that the twin has for a scenario."""
+    """Return the `state_sha256` of a scenario's in-process run."""
     return run(source, *settings).state_sha256
 
 
 class Launched:
-    """`decmesh run` under way, in a folder of its own; without boards, joints hold."""
+    """A running `decmesh run` with its own folder. Joints without a board are braked."""
 
     def __init__(self, folder: Path, *options: str) -> None:
         self.folder = folder
@@ -166,12 +166,12 @@ class Launched:
             self.kill()
             raise
 
-    def ask(self, *words: str) -> subprocess.CompletedProcess[str]:
-        """Type a command about this robot in another terminal."""
-        return decmesh(*words, "--rig", str(self.folder.resolve()))
+    def ask(self, *argv: str) -> subprocess.CompletedProcess[str]:
+        """Run a `decmesh` command against this robot."""
+        return decmesh(*argv, "--rig", str(self.folder.resolve()))
 
     def status(self) -> dict[str, Any]:
-        """What the plant says of its robot, by one connection for all."""
+        """Return the robot's status, reusing one connection."""
         if self._terminal is None:
             self._terminal = ControlClient(find_rig(str(self.folder.resolve())))
         return self._terminal.status()
@@ -183,16 +183,16 @@ class Launched:
         return False
 
     def board(self, joint: str) -> dict[str, Any]:
-        """What the status says of a board."""
+        """Return a board's entry in the status."""
         boards: list[dict[str, Any]] = self.status()["boards"]
         return next(board for board in boards if board["joint"] == joint)
 
-    def pid(self, word: str) -> int:
-        """The child with this word in its command line."""
-        return next(pid for pid in children_of(self.launcher.pid) if word in command_line(pid))
+    def pid(self, argument: str) -> int:
+        """Return the PID of the child that has `argument` in its command line."""
+        return next(pid for pid in children_of(self.launcher.pid) if argument in command_line(pid))
 
     def kill(self) -> None:
-        """Leave nobody behind, whatever state the processes are in."""
+        """Kill the launcher, after resuming stopped children so that they exit with it."""
         for pid in children_of(self.launcher.pid):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGCONT)

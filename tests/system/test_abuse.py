@@ -1,4 +1,4 @@
-"""Rubbish on every key and port: the trajectory is the same to the bit, and nothing grows."""
+"""Tests that garbage on every key and port changes neither the trajectory nor memory use."""
 
 import json
 import random
@@ -40,22 +40,22 @@ from tests.system.rig import (
 PAYLOADS = 40_000
 SETTINGS = ("run.duration_s=3",)
 GROWTH_MB_MAX = 30.0
-"""Far below what 100,000 kept payloads would take, far above what an allocator hoards."""
+"""Far below the size of 100,000 retained payloads, and far above the allocator's slack."""
 
 
-def rubbish(dice: random.Random) -> Iterator[bytes]:
-    """Payloads of every bad kind, for ever."""
+def rubbish(rng: random.Random) -> Iterator[bytes]:
+    """Yield an endless stream of invalid payloads of every kind."""
     real = encode(LinkFrame(1, 1, 5, 4, 0, 0, 0.5, 1, 3, 1, *(0.1,) * 13))
     while True:
         flipped = bytearray(real)
-        flipped[dice.randrange(len(real))] ^= 1 << dice.randrange(8)
-        yield dice.randbytes(dice.randrange(257))
-        yield real[: dice.randrange(len(real))]
+        flipped[rng.randrange(len(real))] ^= 1 << rng.randrange(8)
+        yield rng.randbytes(rng.randrange(257))
+        yield real[: rng.randrange(len(real))]
         yield bytes(flipped)
-        yield dice.randbytes(dice.randrange(257, 2000))
-        yield b"\x91" * dice.randrange(1, 256)
-        yield seal(b"\x91" * dice.randrange(1, 250))
-        yield seal(dice.randbytes(dice.randrange(1, 250)))
+        yield rng.randbytes(rng.randrange(257, 2000))
+        yield b"\x91" * rng.randrange(1, 256)
+        yield seal(b"\x91" * rng.randrange(1, 250))
+        yield seal(rng.randbytes(rng.randrange(1, 250)))
         yield real
         yield encode(
             LinkFrame(1, 1, NO_TICK, 4, 0, 0, float("nan"), 1, 3, 1, *(float("inf"),) * 13)
@@ -76,24 +76,24 @@ def every_key(rig: Rig) -> list[str]:
 
 
 def attacker(address: Address) -> zenoh.Session:
-    """A session with a cable to everybody, and of the same user."""
+    """Open a session to the plant and all boards, with the credentials of the same user."""
     config = terminal_session(address)
     config["connect"]["endpoints"] = [address.endpoint(i) for i in range(1 + address.boards)]
     config["transport"]["unicast"]["max_sessions"] = 10
     del config["low_pass_filter"]
-    known = with_credentials(config, address, terminal_access(address.name, OPERATOR))
-    return zenoh.open(zenoh.Config.from_json5(json.dumps(known)))
+    authenticated = with_credentials(config, address, terminal_access(address.name, OPERATOR))
+    return zenoh.open(zenoh.Config.from_json5(json.dumps(authenticated)))
 
 
-def wait_until_heard(session: zenoh.Session, wanted: list[str]) -> None:
-    """Until every one of these keys has a subscriber that the attacker reaches."""
-    for key in wanted:
+def wait_until_heard(session: zenoh.Session, key_names: list[str]) -> None:
+    """Wait until the session reaches a subscriber for each of the keys."""
+    for key in key_names:
         publisher = session.declare_publisher(key)
 
-        def is_heard(publisher: Any = publisher) -> bool:
+        def has_subscriber(publisher: Any = publisher) -> bool:
             return bool(publisher.matching_status.matching)
 
-        eventually(is_heard)
+        eventually(has_subscriber)
 
 
 def resident_mb(process: Process) -> float:
@@ -101,61 +101,61 @@ def resident_mb(process: Process) -> float:
 
 
 def counted(answers: list[bytes]) -> dict[str, int]:
-    """The last count of each counter in a board's torque frames."""
+    """Return the last value of each counter in a board's torque frames."""
     frames = [decode(TorqueFrame, answer) for answer in answers]
     return {COUNTERS[frame.counter]: frame.counted for frame in frames}
 
 
-def test_rubbish_on_every_key_changes_nothing(make_rig: Callable[..., Rig]) -> None:
+def test_garbage_on_every_key_changes_nothing(make_rig: Callable[..., Rig]) -> None:
     rig = make_rig(*SETTINGS)
     plant = rig.plant("--progress", *CRAWL, "--spool", str(rig.folder / "run.spool"))
     boards = [rig.board(joint) for joint in rig.scenario.joints]
     eventually(lambda: moves(plant))
     processes = [plant, *boards]
     before = [resident_mb(process) for process in processes]
-    payloads, everywhere = rubbish(random.Random(1)), every_key(rig)
+    payloads, all_keys = rubbish(random.Random(1)), every_key(rig)
     with attacker(rig_of(rig.scenario)) as session:
         name = rig.scenario.rig.name
         wait_until_heard(session, [keys.observation(name, joint) for joint in rig.scenario.joints])
         wait_until_heard(session, list(map(partial(keys.torque, name), rig.scenario.joints)))
         full_speed(rig.address, plant)
         for i in range(PAYLOADS):
-            session.put(everywhere[i % len(everywhere)], next(payloads))
+            session.put(all_keys[i % len(all_keys)], next(payloads))
             if i % 500 == 0:
                 for key in (keys.ENROL, keys.control(name)):
                     session.get(key, payload=next(payloads), timeout=0.5)
         after = [resident_mb(process) for process in processes if process.poll() is None]
     assert [process.wait(PATIENCE_S) for process in processes] == [0, 0, 0, 0], said(plant)
     assert not any("Traceback" in said(process) for process in processes)
-    for was, now in zip(before, after, strict=False):
-        assert now - was < GROWTH_MB_MAX
+    for before_mb, after_mb in zip(before, after, strict=False):
+        assert after_mb - before_mb < GROWTH_MB_MAX
     run = read_run(rig.folder)
     assert run is not None
     assert run.state_sha256 == twin_digest(*SETTINGS)
 
 
-def test_silent_and_chattering_connections_do_not_keep_anybody_out(
+def test_idle_and_noisy_connections_do_not_block_enrolment(
     make_rig: Callable[..., Rig],
 ) -> None:
-    """300 that say nothing, and some that say rubbish, on the plant's port and on a board's."""
+    """The plant's port gets 300 idle connections and others that send garbage."""
     rig = make_rig("run.duration_s=0.3")
     address = rig.scenario.rig
     plant = rig.plant("--progress", "--spool", str(rig.folder / "run.spool"))
     eventually(lambda: "waiting for" in said(plant))
-    dice = random.Random(2)
+    rng = random.Random(2)
     silent = [socket.create_connection((address.host, address.base_port)) for _ in range(300)]
     stop = threading.Event()
 
-    def chatter() -> None:
+    def send_garbage() -> None:
         while not stop.is_set():
             try:
-                with socket.create_connection((address.host, address.base_port)) as loud:
-                    loud.sendall(dice.randbytes(500))
+                with socket.create_connection((address.host, address.base_port)) as noisy:
+                    noisy.sendall(rng.randbytes(500))
             except OSError:
                 pass
             stop.wait(0.02)
 
-    thread = threading.Thread(target=chatter)
+    thread = threading.Thread(target=send_garbage)
     thread.start()
     try:
         boards = [rig.board(joint) for joint in rig.scenario.joints]
@@ -171,8 +171,8 @@ def test_silent_and_chattering_connections_do_not_keep_anybody_out(
 
 
 @pytest.mark.parametrize("joint", ["knee"])
-def test_boards_count_what_they_refuse(make_rig: Callable[..., Rig], joint: str) -> None:
-    """Each reason by itself, in the telemetry that is part of the run."""
+def test_boards_count_rejected_frames_by_reason(make_rig: Callable[..., Rig], joint: str) -> None:
+    """Each reason has its own counter in the recorded torque frames."""
     rig = make_rig("run.duration_s=3")
     spool = rig.folder / "run.spool"
     plant = rig.plant("--progress", *CRAWL, "--spool", str(spool))
@@ -194,40 +194,42 @@ def test_boards_count_what_they_refuse(make_rig: Callable[..., Rig], joint: str)
     assert counts["refused_size"] > 0
 
 
-def test_a_storm_is_flagged_by_whoever_it_hits(make_rig: Callable[..., Rig]) -> None:
-    """Frames by the thousand on a board's link and on the plant's key: one line each, and the
-    status shows both. The hip is stopped meanwhile, so the storm need not outrun any ticks."""
+def test_flood_is_reported_by_each_process_that_receives_it(make_rig: Callable[..., Rig]) -> None:
+    """The knee and the plant each log the flood on their key, and the status shows it.
+
+    The hip is stopped meanwhile, so the flood need not outpace any ticks.
+    """
     rig = make_rig("run.duration_s=600")
     plant = rig.plant("--progress", "--pace", "0.2")
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: moves(plant))
     name = rig.scenario.rig.name
     to_knee, to_plant = keys.link(name, "hip", "knee"), keys.torque(name, "hip")
-    over = threading.Event()
+    stop = threading.Event()
 
-    def rage(session: zenoh.Session) -> None:
-        while not over.is_set():
+    def flood(session: zenoh.Session) -> None:
+        while not stop.is_set():
             for _ in range(100):
                 session.put(to_knee, b"rubbish")
                 session.put(to_plant, b"rubbish")
 
-    def shown() -> dict[str, str]:
-        return {storm["origin"]: storm["reason"] for storm in status_of(rig.address)["storms"]}
+    def reported_floods() -> dict[str, str]:
+        return {entry["origin"]: entry["reason"] for entry in status_of(rig.address)["storms"]}
 
     with attacker(rig_of(rig.scenario)) as session:
         wait_until_heard(session, [to_knee, to_plant])
         boards["hip"].send_signal(signal.SIGSTOP)
-        raging = threading.Thread(target=rage, args=(session,))
-        raging.start()
+        flooder = threading.Thread(target=flood, args=(session,))
+        flooder.start()
         try:
             eventually(lambda: "knee: flood: " in said(boards["knee"]))
             eventually(lambda: "plant: flood: " in said(plant))
             assert re.search(r"[\d,]+ frames of hip per second", said(boards["knee"]))
             assert re.search(r"[\d,]+ frames of hip per second", said(plant))
-            eventually(lambda: shown().get("frames of hip") == "corrupt")
+            eventually(lambda: reported_floods().get("frames of hip") == "corrupt")
         finally:
-            over.set()
-            raging.join()
+            stop.set()
+            flooder.join()
             boards["hip"].send_signal(signal.SIGCONT)
     assert said(boards["ankle"]).count("flood") == 0
-    eventually(lambda: shown() == {}, patience_s=60.0)
+    eventually(lambda: reported_floods() == {}, patience_s=60.0)

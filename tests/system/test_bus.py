@@ -44,14 +44,14 @@ def motion(name, *settings):
 
 @pytest.mark.slow
 def test_can_fd_performs_like_the_paper():
-    found, paper = summary("can-fd"), summary("paper")
-    assert found["bus"]["load_peak"] < 0.7
-    assert (found["bus"]["late"], found["bus"]["dropped"]) == (0, 0)
-    assert found["consensus"]["enabled_1"] == found["consensus"]["epochs"] == 100
+    result, paper = summary("can-fd"), summary("paper")
+    assert result["bus"]["load_peak"] < 0.7
+    assert (result["bus"]["late"], result["bus"]["dropped"]) == (0, 0)
+    assert result["consensus"]["enabled_1"] == result["consensus"]["epochs"] == 100
     for name, indices in paper["indices"].items():
         for key in ("overshoot_deg", "rise_s"):
             expected = indices[key] and pytest.approx(indices[key], rel=0.05)
-            assert found["indices"][name][key] == expected
+            assert result["indices"][name][key] == expected
 
 
 def test_a_bus_that_is_in_time_changes_nothing():
@@ -67,23 +67,23 @@ def test_a_bus_that_takes_a_tick_longer_adds_one_tick_to_the_link_faults():
 @pytest.mark.skipif(not THERE, reason="there was no C compiler")
 @pytest.mark.parametrize("seed", range(8))
 def test_c_and_python_boards_agree_on_any_bus(seed):
-    draw = random.Random(seed)
+    rng = random.Random(seed)
     kind = ("can", "can-fd", "rs485", "uart")[seed % 4]
     bus = {
         "kind": kind,
-        "bit_rate": draw.choice([125_000, 1_000_000]),
-        "queue_frames": draw.randint(1, 8),
-        "every_ticks": draw.randint(1, 4),
-        "background_load": draw.choice([0.0, 0.3]),
+        "bit_rate": rng.choice([125_000, 1_000_000]),
+        "queue_frames": rng.randint(1, 8),
+        "every_ticks": rng.randint(1, 4),
+        "background_load": rng.choice([0.0, 0.3]),
     }
-    name = draw.choice(["storm", "two-arms"])
+    name = rng.choice(["storm", "two-arms"])
     settings = [*SHORT[name], *(f"bus.{key}={value}" for key, value in bus.items())]
-    settings += [f"run.link_frame={draw.choice(['full', 'compact'])}", "run.duration_s=0.4"]
+    settings += [f"run.link_frame={rng.choice(['full', 'compact'])}", "run.duration_s=0.4"]
     settings += ["link.delay_ms=31", "link.jitter_ms=31"] * (seed >= 6)
     scenario = load(name, settings)
-    quick = Twin(scenario, build_board)
-    assert list(quick.run()) == list(Twin(scenario).run())
-    assert all(isinstance(board, BoardInC) for board in quick.boards)
+    in_c = Twin(scenario, build_board)
+    assert list(in_c.run()) == list(Twin(scenario).run())
+    assert all(isinstance(board, BoardInC) for board in in_c.boards)
 
 
 def test_each_frame_has_the_status_that_the_bus_and_the_link_faults_gave_it():
@@ -91,15 +91,19 @@ def test_each_frame_has_the_status_that_the_bus_and_the_link_faults_gave_it():
     frames, recording = follow(spool), read_back(spool)
     assert len(frames) == 4 * len(spool.ticks)
     for link, tally in recording.trajectory.bus.tallies.items():
-        fates = recording.links[link].fate
-        assert (fates == DeliveryStatus.DROPPED).sum() == tally.dropped
-        assert not (fates[::2] == DeliveryStatus.SKIPPED).any()
-        assert set(fates[1::2].tolist()) <= {
-            DeliveryStatus.SKIPPED, DeliveryStatus.UNSAID, DeliveryStatus.NOBODY, DeliveryStatus.PENDING,
-        }  # fmt: skip
-    found = Counter(frame.fate for frame in frames.values())
+        deliveries = recording.links[link].fate
+        assert (deliveries == DeliveryStatus.DROPPED).sum() == tally.dropped
+        assert not (deliveries[::2] == DeliveryStatus.SKIPPED).any()
+        assert set(deliveries[1::2].tolist()) <= {
+            DeliveryStatus.SKIPPED,
+            DeliveryStatus.UNSAID,
+            DeliveryStatus.NOBODY,
+            DeliveryStatus.PENDING,
+        }
+    counts = Counter(frame.fate for frame in frames.values())
     assert all(
-        found[fate] for fate in (DeliveryStatus.LATE, DeliveryStatus.LOST, DeliveryStatus.DROPPED)
+        counts[delivery]
+        for delivery in (DeliveryStatus.LATE, DeliveryStatus.LOST, DeliveryStatus.DROPPED)
     )
 
 
@@ -113,29 +117,29 @@ def test_an_unplugged_board_frees_the_bus_and_a_module_loads_it():
 
 
 def test_silence_saves_bus_time():
-    talking = summary("can-fd", BRIEF, "election.rounds=50")
+    always_sending = summary("can-fd", BRIEF, "election.rounds=50")
     silent = summary("can-fd", BRIEF, "election.rounds=50", "election.protocol=event-triggered")
-    assert silent["bus"]["load"] < talking["bus"]["load"] - 0.01
+    assert silent["bus"]["load"] < always_sending["bus"]["load"] - 0.01
     assert "failed-elections" not in kinds(silent)
 
 
-def test_skipped_frames_are_no_messages():
-    found = summary("can-fd", BRIEF, "election.rounds=8", "bus.every_ticks=4")
-    assert found["consensus"]["messages_per_election"]["max"] == 2 * 4
+def test_skipped_frames_are_not_counted_as_messages():
+    result = summary("can-fd", BRIEF, "election.rounds=8", "bus.every_ticks=4")
+    assert result["consensus"]["messages_per_election"]["max"] == 2 * 4
 
 
 def test_full_frames_overload_can_fd_and_starve_the_lowest_priority():
-    found = summary("can-fd", BRIEF, "run.link_frame=full")
-    assert kinds(found) >= {"bus-overload", "starved-link"}
-    assert found["bus"]["load"] > 0.99
-    assert [link["starved"] for link in found["bus"]["links"]] == [False, False, False, True]
+    result = summary("can-fd", BRIEF, "run.link_frame=full")
+    assert kinds(result) >= {"bus-overload", "starved-link"}
+    assert result["bus"]["load"] > 0.99
+    assert [link["starved"] for link in result["bus"]["links"]] == [False, False, False, True]
 
 
 def test_studies_measure_the_bus():
     scenario = load("can-fd", [BRIEF, "bus.background_load=0.2"])
-    found = bus_measures(simulated(scenario))
-    assert set(found) <= set(names_for(scenario))
-    assert found["bus_load"] == pytest.approx(
+    measures = bus_measures(simulated(scenario))
+    assert set(measures) <= set(names_for(scenario))
+    assert measures["bus_load"] == pytest.approx(
         summary("can-fd", BRIEF)["bus"]["load"] + 0.2, abs=0.01
     )
 
@@ -183,9 +187,9 @@ def test_processes_twin_and_replay_agree(tmp_path):
     options = [part for setting in STORM for part in ("--set", setting)]
     for mode in ([], ["--twin"]):
         commands.decmesh("run", "storm", *options, *mode, "--out", str(tmp_path / str(len(mode))))
-    apart, together = (json.loads((tmp_path / n / "summary.json").read_text()) for n in "01")
+    separate, in_process = (json.loads((tmp_path / n / "summary.json").read_text()) for n in "01")
     for key in ("state_sha256", "logical_sha256", "bus"):
-        assert apart[key] == together[key]
+        assert separate[key] == in_process[key]
     assert (
         commands.decmesh("replay", str(tmp_path / "0"), "--python-boards").returncode == ExitCode.OK
     )

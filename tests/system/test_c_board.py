@@ -28,21 +28,21 @@ KNEE_OUT = '{do="unplug", joint="knee", at_s=0.2}, {do="plug", joint="knee", at_
 def prefix_of(library):
     if library in os.environ or shutil.which("pkg-config") is None:
         return os.environ.get(library, "")
-    words = ["pkg-config", "--variable=prefix", PACKAGES[library]]
-    return subprocess.run(words, capture_output=True, text=True, check=False).stdout.strip()
+    argv = ["pkg-config", "--variable=prefix", PACKAGES[library]]
+    return subprocess.run(argv, capture_output=True, text=True, check=False).stdout.strip()
 
 
 @pytest.fixture(scope="module", params=PACKAGES)
 def program(request, tmp_path_factory):
-    """The board; its file is named after the library."""
+    """Build the board and return its path, which is named after the library."""
     library, prefix = request.param, prefix_of(request.param)
     if not prefix:
         pytest.skip(f"{PACKAGES[library]} is not installed; set {library} to its prefix")
     path = tmp_path_factory.mktemp("board") / library
     variables = dict.fromkeys(PACKAGES, "") | {library: prefix, "BOARD_OUT": path}
-    words = ["make", "board", *(f"{name}={value}" for name, value in variables.items())]
-    done = subprocess.run(words, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
+    argv = ["make", "board", *(f"{name}={value}" for name, value in variables.items())]
+    result = subprocess.run(argv, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stderr
     return path
 
 
@@ -75,7 +75,7 @@ def test_realtime_statistics_come_from_its_traces(program, tmp_path):
 
 
 @pytest.mark.parametrize("name", ["storm", "given up", "another plant"])
-def test_it_conforms_at_the_knee(name, program, tmp_path):
+def test_c_board_conforms_at_the_knee(name, program, tmp_path):
     (clause,) = (clause for clause in CLAUSES if clause.name == name)
     verdict = tried([str(program), "{board}"], clause, "knee", tmp_path)
     assert verdict.result is ClauseResult.PASSED, verdict.why
@@ -86,8 +86,8 @@ def test_a_live_board_keeps_its_joint_and_a_killed_one_is_replaced(program, make
     rig = make_rig("run.duration_s=1", security(program), command)
 
     def start_knee():
-        words = board_command(rig.scenario, "knee", file=rig.file)
-        rig.processes.append(subprocess.Popen(words, start_new_session=True))
+        argv = board_command(rig.scenario, "knee", file=rig.file)
+        rig.processes.append(subprocess.Popen(argv, start_new_session=True))
         return rig.processes[-1]
 
     plant, first = rig.plant("--progress", *CRAWL), start_knee()
@@ -109,6 +109,6 @@ def test_zenoh_pico_rejects_an_authenticated_run_before_it_starts(program, tmp_p
     if program.name != "ZENOH_PICO":
         pytest.skip("zenoh-c authenticates")
     command = f"board.2.command={json.dumps([str(program), '{board}'])}"
-    done = decmesh("run", "paper", "--out", str(tmp_path / "run"), "--set", command)
-    assert done.returncode == ExitCode.PEER_LOST
-    assert "rig.security=open" in done.stderr
+    result = decmesh("run", "paper", "--out", str(tmp_path / "run"), "--set", command)
+    assert result.returncode == ExitCode.PEER_LOST
+    assert "rig.security=open" in result.stderr

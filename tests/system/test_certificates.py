@@ -1,4 +1,4 @@
-"""A robot whose links are TLS with both sides proved: the same motion, and nobody waits in vain."""
+"""Tests of mutual TLS: the motion is unchanged, and certificate problems fail promptly."""
 
 import json
 import shutil
@@ -20,23 +20,23 @@ def secured(folder: Path) -> tuple[str, ...]:
 def test_the_motion_is_the_same_with_certificates(tmp_path: Path) -> None:
     assert decmesh("keys", "paper", "--to", str(tmp_path / "keys")).returncode == 0
     out = tmp_path / "run"
-    done = decmesh("run", "paper", "--out", str(out), *SHORT, *secured(tmp_path / "keys"))
-    assert done.returncode == 0, done.stderr
+    result = decmesh("run", "paper", "--out", str(out), *SHORT, *secured(tmp_path / "keys"))
+    assert result.returncode == 0, result.stderr
     run = read_run(out)
     assert run is not None
     assert run.state_sha256 == twin_digest("run.duration_s=0.3")
 
 
-def test_a_run_does_not_begin_without_a_certificate_for_everybody(tmp_path: Path) -> None:
+def test_run_does_not_start_if_a_certificate_is_missing(tmp_path: Path) -> None:
     decmesh("keys", "paper", "--to", str(tmp_path / "keys"))
     (tmp_path / "keys" / "knee.pem").unlink()
-    done = decmesh("run", "paper", "--out", str(tmp_path / "run"), *secured(tmp_path / "keys"))
-    assert done.returncode == ExitCode.BAD_INPUT
-    (line,) = done.stderr.splitlines()
+    result = decmesh("run", "paper", "--out", str(tmp_path / "run"), *secured(tmp_path / "keys"))
+    assert result.returncode == ExitCode.BAD_INPUT
+    (line,) = result.stderr.splitlines()
     assert line.startswith(f"{tmp_path}/keys/knee.pem: no such file; copy it")
 
 
-def test_a_board_with_the_certificates_of_another_robot_says_so(
+def test_board_with_another_robots_certificates_reports_the_failure(
     make_rig: Callable[..., Rig], tmp_path: Path
 ) -> None:
     for folder in ("keys", "others"):
@@ -53,17 +53,19 @@ def test_a_board_with_the_certificates_of_another_robot_says_so(
     assert f"127.0.0.1:{rig.scenario.rig.base_port}" in said(knee)
 
 
-def test_who_may_look_may_not_command(make_rig: Callable[..., Rig], tmp_path: Path) -> None:
-    keys, onlooker = tmp_path / "keys", tmp_path / "onlooker"
+def test_read_only_client_cannot_send_commands(
+    make_rig: Callable[..., Rig], tmp_path: Path
+) -> None:
+    keys, read_only = tmp_path / "keys", tmp_path / "onlooker"
     rig = make_rig("rig.security=mtls", f"rig.keys={keys}")
-    place = "--set", f"rig.base_port={rig.scenario.rig.base_port}"
-    decmesh("keys", "paper", "--to", str(keys), *place)
-    onlooker.mkdir()
+    port_option = "--set", f"rig.base_port={rig.scenario.rig.base_port}"
+    decmesh("keys", "paper", "--to", str(keys), *port_option)
+    read_only.mkdir()
     for file in ("ca.pem", "onlooker.pem", "rig.json"):
-        shutil.copy(keys / file, onlooker)
+        shutil.copy(keys / file, read_only)
     rig.plant()
-    assert decmesh("status", "--rig", str(onlooker)).returncode == ExitCode.OK
-    refused = decmesh("heal", "--rig", str(onlooker))
-    assert refused.returncode == ExitCode.REFUSED
-    assert "operator.pem" in refused.stderr
+    assert decmesh("status", "--rig", str(read_only)).returncode == ExitCode.OK
+    rejected = decmesh("heal", "--rig", str(read_only))
+    assert rejected.returncode == ExitCode.REFUSED
+    assert "operator.pem" in rejected.stderr
     assert decmesh("heal", "--rig", str(keys)).returncode == ExitCode.OK

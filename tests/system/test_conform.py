@@ -1,4 +1,4 @@
-"""`decmesh conform` with real programs: ours, the smallest one, and some that are no boards."""
+"""Tests of `decmesh conform` with the built-in board, the smallest board and other programs."""
 
 import json
 import re
@@ -20,14 +20,14 @@ from tests.system.test_external_boards import OURS, SMALLEST
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 
-def conform(*words: str) -> tuple[int, dict[str, Any]]:
-    done = decmesh("conform", *words, "--json")
-    facts: dict[str, Any] = json.loads(done.stdout)
-    return done.returncode, facts
+def conform(*argv: str) -> tuple[int, dict[str, Any]]:
+    result = decmesh("conform", *argv, "--json")
+    facts: dict[str, Any] = json.loads(result.stdout)
+    return result.returncode, facts
 
 
 def results(facts: dict[str, Any]) -> dict[str, str]:
-    return {one["clause"]: one["result"] for one in facts["clauses"]}
+    return {entry["clause"]: entry["result"] for entry in facts["clauses"]}
 
 
 def tried(command: list[str], clause: Clause, joint: str, folder: Path) -> Verdict:
@@ -36,44 +36,44 @@ def tried(command: list[str], clause: Clause, joint: str, folder: Path) -> Verdi
     return judged(clause, script, perform(script, command, folder))
 
 
-def test_our_own_board_keeps_every_clause(tmp_path: Path) -> None:
+def test_built_in_board_passes_every_clause(tmp_path: Path) -> None:
     report = tmp_path / "report.xml"
-    words = "--joint", "knee", "--ticks", "0", "--within", "1s", "--junit", str(report)
-    code, facts = conform(" ".join(OURS), *words)
+    argv = "--joint", "knee", "--ticks", "0", "--within", "1s", "--junit", str(report)
+    code, facts = conform(" ".join(OURS), *argv)
     assert set(results(facts).values()) == {ClauseResult.PASSED}, facts
     assert len(facts["clauses"]) == len(CLAUSES) + 1
     assert code == ExitCode.OK
-    suite = ET.parse(report).getroot()  # noqa: S314 - it is ours
+    suite = ET.parse(report).getroot()  # noqa: S314 - written by this test
     assert (suite.get("failures"), len(suite)) == ("0", len(CLAUSES) + 1)
 
 
-def test_our_own_board_says_what_is_due_in_a_whole_scenario(tmp_path: Path) -> None:
+def test_built_in_board_passes_a_whole_scenario(tmp_path: Path) -> None:
     assert tried(OURS, run_clause("storm", 1000), "hip", tmp_path).result is ClauseResult.PASSED
 
 
-def test_the_smallest_board_keeps_the_clauses_of_its_role() -> None:
+def test_smallest_board_passes_the_clauses_of_its_role() -> None:
     code, facts = conform(" ".join(SMALLEST), "--joint", "hip", "--role", "smallest")
     assert {name for name, result in results(facts).items() if result != "passed"} == {"timing"}
     assert code == ExitCode.OK
 
 
 @pytest.mark.parametrize(
-    ("recipe", "why"),
+    ("recipe", "reason"),
     [
         (script_builders.missing_frame, "tick 3:.*torque.*expected.*stall"),
         (script_builders.said_again, "tick 4:.*6.*expected 4"),
     ],
 )
-def test_a_board_that_does_not_do_more_is_found_out(
-    recipe: script_builders.Recipe, why: str, tmp_path: Path
+def test_smallest_board_fails_clauses_beyond_its_role(
+    recipe: script_builders.Recipe, reason: str, tmp_path: Path
 ) -> None:
     clause = next(clause for clause in CLAUSES if clause.recipe is recipe)
     verdict = tried(SMALLEST, clause, "hip", tmp_path)
     assert verdict.result is ClauseResult.FAILED
-    assert re.search(why, verdict.why)
+    assert re.search(reason, verdict.why)
 
 
-def test_a_program_that_is_no_board_is_quoted() -> None:
+def test_error_output_of_a_failing_program_is_quoted() -> None:
     code, facts = conform('sh -c "echo it is broken >&2; exit 3"', "--joint", "hip")
     first, *others = facts["clauses"]
     assert re.search(r"exit.*expected.*enrolment.*it is broken", first["why"])
@@ -82,7 +82,7 @@ def test_a_program_that_is_no_board_is_quoted() -> None:
 
 
 @pytest.mark.parametrize(
-    ("words", "line"),
+    ("argv", "line"),
     [
         (("./nothing", "--joint", "hip"), "'./nothing' not found"),
         (("x {word}", "--joint", "hip"), "placeholder {word}"),
@@ -91,8 +91,8 @@ def test_a_program_that_is_no_board_is_quoted() -> None:
         (("x", "--joint", "hip", "--set", "run.mode=realtime"), "lockstep"),
     ],
 )
-def test_what_cannot_be_tried_is_one_line(words: tuple[str, ...], line: str) -> None:
-    done = decmesh("conform", *words)
-    assert done.returncode == ExitCode.BAD_INPUT
-    assert line in done.stderr
-    assert done.stderr.count("\n") == 1
+def test_invalid_arguments_are_reported_in_one_line(argv: tuple[str, ...], line: str) -> None:
+    result = decmesh("conform", *argv)
+    assert result.returncode == ExitCode.BAD_INPUT
+    assert line in result.stderr
+    assert result.stderr.count("\n") == 1

@@ -1,4 +1,4 @@
-"""Somebody else's controller in real processes: as in the twin, and no harm to anybody."""
+"""Tests of custom controllers in real processes: same results as in-process, failures isolated."""
 
 import json
 import os
@@ -24,43 +24,43 @@ SHORT = "run.duration_s=0.4"
 
 
 def named(folder: Path, body: str, lines: str = "") -> str:
-    """A scenario whose knee has this servo."""
+    """Write a scenario whose knee has a servo with this body, and return its path."""
     (folder / "my_servo.py").write_text(SERVO.format(body=body), encoding="utf-8")
     file = folder / "mine.toml"
     file.write_text(f'{lines}\nextends = "paper"\ncontroller = {{knee = "my_servo:Mine"}}\n')
     return str(file)
 
 
-def test_a_report_and_tables_are_made_without_the_controllers_that_ran(tmp_path: Path) -> None:
-    """Whoever reads a recording runs nobody's code: the file need not even be there."""
+def test_report_and_export_do_not_need_the_controller_file(tmp_path: Path) -> None:
+    """Reading a recording runs no user code, so the controller's file need not exist."""
     file = named(tmp_path, "return 1.0")
     folder = tmp_path / "run"
-    done = decmesh("run", file, "--set", SHORT, "--twin", "--json", "--out", str(folder))
-    assert done.returncode == ExitCode.OK, done.stderr
+    result = decmesh("run", file, "--set", SHORT, "--twin", "--json", "--out", str(folder))
+    assert result.returncode == ExitCode.OK, result.stderr
     (tmp_path / "my_servo.py").unlink()
-    for words in (["report"], ["export", "--to", "npz"]):
-        done = decmesh(words[0], str(folder), *words[1:])
-        assert done.returncode == ExitCode.OK, done.stderr
+    for argv in (["report"], ["export", "--to", "npz"]):
+        result = decmesh(argv[0], str(folder), *argv[1:])
+        assert result.returncode == ExitCode.OK, result.stderr
     assert {"report.html", "ticks.npz", "epochs.npz"} <= {path.name for path in folder.iterdir()}
-    done = decmesh("replay", str(folder))
-    assert done.returncode == ExitCode.PARTLY_PROVED, done.stderr
-    assert "my_servo:Mine of knee (sha256 " in done.stdout
+    result = decmesh("replay", str(folder))
+    assert result.returncode == ExitCode.PARTLY_PROVED, result.stderr
+    assert "my_servo:Mine of knee (sha256 " in result.stdout
 
 
-def test_processes_equal_the_twin_to_the_bit_and_in_what_failed_where(tmp_path: Path) -> None:
-    """An election of its own on all boards, and on the knee a servo that prints and fails."""
+def test_processes_and_twin_have_identical_motion_and_faults(tmp_path: Path) -> None:
+    """All boards use a custom election rule, and the knee's servo prints and then fails."""
     body = "print('tick', seen.tick)\n        return 20.0 / (seen.tick - 222)"
     file = named(tmp_path, body, lines='election = "hysteresis:Hysteresis"')
     (tmp_path / "hysteresis.py").write_bytes(
         Path("deploy/decmesh/scenarios/hysteresis.py").read_bytes()
     )
-    done = decmesh("run", file, "--set", SHORT, "--json", "--out", str(tmp_path / "run"))
-    assert done.returncode == ExitCode.FAULTED, done.stderr
-    summary = json.loads(done.stdout)
+    result = decmesh("run", file, "--set", SHORT, "--json", "--out", str(tmp_path / "run"))
+    assert result.returncode == ExitCode.FAULTED, result.stderr
+    summary = json.loads(result.stdout)
     (fault,) = summary["faults"]
     assert (fault["joint"], fault["tick"], fault["code"]) == ("knee", 222, 1)
-    assert "knee has failed in tick 222: fault 1 (controller raised)" in done.stderr
-    assert done.stderr.count("Traceback") == 1
+    assert "knee has failed in tick 222: fault 1 (controller raised)" in result.stderr
+    assert result.stderr.count("Traceback") == 1
     run = read_run(tmp_path / "run")
     assert run is not None
     scenario = load(file, [SHORT])
@@ -69,39 +69,41 @@ def test_processes_equal_the_twin_to_the_bit_and_in_what_failed_where(tmp_path: 
     assert run.state_sha256 == twin.state_sha256
 
 
-def test_boards_with_another_file_are_refused(make_rig: Callable[..., Rig], tmp_path: Path) -> None:
-    """Whether they resolve the scenario themselves, or were given it resolved."""
+def test_boards_with_a_changed_controller_file_are_rejected(
+    make_rig: Callable[..., Rig], tmp_path: Path
+) -> None:
+    """This holds whether the board resolves the scenario itself or gets a resolved one."""
     rig = make_rig(SHORT, source=named(tmp_path, "return 0.0"))
     plant = rig.plant()
     eventually(lambda: "waiting for" in said(plant))
     file = named(tmp_path, "return 1.0")
     port = rig.scenario.rig.base_port
     settings = ["--set", SHORT, "--set", f"rig.base_port={port}"]
-    stranger = rig.start("module_agent", "knee", "--scenario", file, *settings)
-    assert stranger.wait(PATIENCE_S) == refused(EnrolmentVerdict.OTHER_SCENARIO)
-    given = rig.board("knee")
-    assert given.wait(PATIENCE_S) == ExitCode.BAD_INPUT
-    assert "my_servo.py: has changed" in said(given)
-    others = rig.board("hip")
+    unresolved = rig.start("module_agent", "knee", "--scenario", file, *settings)
+    assert unresolved.wait(PATIENCE_S) == refused(EnrolmentVerdict.OTHER_SCENARIO)
+    resolved = rig.board("knee")
+    assert resolved.wait(PATIENCE_S) == ExitCode.BAD_INPUT
+    assert "my_servo.py: has changed" in said(resolved)
+    hip = rig.board("hip")
     eventually(lambda: "waiting for ankle, knee" in said(plant))
-    assert others.poll() is None, "its own controller is ours, so it does not look at the file"
+    assert hip.poll() is None, "the hip has the built-in controller and ignores the file"
 
 
-def test_a_class_that_does_not_fit_starts_nothing(tmp_path: Path) -> None:
+def test_invalid_controller_class_starts_no_process(tmp_path: Path) -> None:
     file = named(tmp_path, "return 0.0")
     (tmp_path / "my_servo.py").write_text("class Mine: pass\n")
     line = f"{file}: controller.knee: my_servo:Mine: has no method torque_nm(seen)\n"
     for command in (["run", file, "--out", str(tmp_path / "run")], ["check", file]):
-        done = decmesh(*command)
-        assert done.returncode == ExitCode.BAD_INPUT
-        *before, told = done.stderr.splitlines(keepends=True)
-        assert told == line
-        assert bool(before) == (command[0] == "check"), "it says that it executes the file"
+        result = decmesh(*command)
+        assert result.returncode == ExitCode.BAD_INPUT
+        *before, last_line = result.stderr.splitlines(keepends=True)
+        assert last_line == line
+        assert bool(before) == (command[0] == "check"), "check warns that it executes the file"
     assert not (tmp_path / "run").exists()
 
 
 @pytest.mark.parametrize("module", ["plant_server", "module_agent"])
-def test_processes_started_by_hand_try_it_first(
+def test_manually_started_processes_check_the_controller_first(
     make_rig: Callable[..., Rig], tmp_path: Path, module: str
 ) -> None:
     rig = make_rig()
@@ -119,10 +121,10 @@ WAITS = """import pathlib
         return -50.0 * seen.error_rad"""
 
 
-def test_a_controller_that_does_not_come_back_is_named_and_waited_for(
+def test_hanging_controller_is_reported_and_waited_for(
     make_rig: Callable[..., Rig], tmp_path: Path
 ) -> None:
-    """No wall-clock failsafe in lockstep: it may be in a debugger. Waiting changes nothing."""
+    """Lockstep has no timeout, since the board may be in a debugger. Waiting changes nothing."""
     go = tmp_path / "go"
     rig = make_rig(SHORT, source=named(tmp_path, WAITS.format(go=str(go))))
     plant = rig.plant("--progress", "--spool", str(rig.folder / "run.spool"))
@@ -138,13 +140,11 @@ def test_a_controller_that_does_not_come_back_is_named_and_waited_for(
     assert run is not None
     twin = trajectory(rig.scenario, *run_twin(rig.scenario))
     assert run.state_sha256 == twin.state_sha256
-    assert run.events == twin.events, "who was slow is no part of the run"
+    assert run.events == twin.events, "slowness is not recorded as an event"
 
 
-def test_a_controller_that_does_not_come_back_can_be_stopped(
-    make_rig: Callable[..., Rig], tmp_path: Path
-) -> None:
-    """Also one that handles every Exception."""
+def test_hanging_controller_can_be_stopped(make_rig: Callable[..., Rig], tmp_path: Path) -> None:
+    """This also holds if the controller catches every `Exception`."""
     body = "while seen.tick == 100:\n            try: pass\n            except Exception: pass"
     rig = make_rig(SHORT, source=named(tmp_path, f"{body}\n        return 0.0"))
     rig.plant()
@@ -154,15 +154,16 @@ def test_a_controller_that_does_not_come_back_can_be_stopped(
     assert boards["knee"].wait(PATIENCE_S) == ExitCode.STOPPED
 
 
-def test_a_failed_board_is_shown_and_can_be_exchanged(
+def test_failed_board_is_shown_and_can_be_replaced(
     make_rig: Callable[..., Rig], tmp_path: Path
 ) -> None:
-    """State, code and text in the status; its successor drives again."""
+    """The status shows its state, fault code and text, and its replacement drives again."""
     once = tmp_path / "failed"
     body = f"import pathlib\n        once = pathlib.Path({str(once)!r})\n"
     body += "        if seen.tick > 50 and not once.exists():\n            once.touch()\n"
     body += "            raise ValueError('just once')\n        return -200.0 * seen.error_rad"
-    upright = [f"board.{i}.initial_deg=0" for i in range(3)]  # It stands with a limp knee as well.
+    # It then stands even with a limp knee.
+    upright = [f"board.{i}.initial_deg=0" for i in range(3)]
     rig = make_rig("run.duration_s=600", *upright, source=named(tmp_path, body))
     plant = rig.plant("--pace", "0.2")
     eventually(lambda: "waiting for" in said(plant))
@@ -172,10 +173,10 @@ def test_a_failed_board_is_shown_and_can_be_exchanged(
     for joint in ("ankle", "hip"):
         rig.board(joint)
     eventually(lambda: status_of(rig.address)["boards"][1]["state"] == "fault")
-    told = status_of(rig.address)["boards"][1]
-    assert (told["enabled"], told["torque_nm"]) == (False, 0.0)
-    assert (told["fault"]["code"], told["fault"]["name"]) == (1, "controller raised")
-    assert told["fault"]["text"].startswith("ValueError: just once\nmy_servo.py:")
+    knee_status = status_of(rig.address)["boards"][1]
+    assert (knee_status["enabled"], knee_status["torque_nm"]) == (False, 0.0)
+    assert (knee_status["fault"]["code"], knee_status["fault"]["name"]) == (1, "controller raised")
+    assert knee_status["fault"]["text"].startswith("ValueError: just once\nmy_servo.py:")
     port = rig.scenario.rig.base_port
     shown = decmesh("status", "--rig", f"127.0.0.1:{port}").stdout
     assert "knee: fault 1 (controller raised), ValueError: just once" in shown
@@ -192,7 +193,7 @@ def test_a_failed_board_is_shown_and_can_be_exchanged(
 def test_a_twin_in_which_a_controller_hangs_can_be_stopped(
     tmp_path: Path, number: signal.Signals
 ) -> None:
-    """In the middle of a tick, of which nothing is left; of those before there is everything."""
+    """The interrupted tick is discarded, and all earlier ticks are recorded."""
     file = named(tmp_path, "while seen.tick == 300:\n            pass\n        return 0.0")
     run = tmp_path / "run"
     command = [sys.executable, "-m", "decmesh", "run", file, "--twin", "--out", str(run)]
@@ -219,21 +220,21 @@ RUDE = """import atexit, os, subprocess, sys, threading, time
 
 
 @pytest.mark.parametrize("mode", [(), ("--twin",)], ids=["processes", "twin"])
-def test_what_a_controller_does_to_its_process_changes_nothing(
+def test_controller_that_tampers_with_its_process_does_not_affect_the_run(
     tmp_path: Path, mode: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It goes to another folder, closes what it writes to, and leaves a thread and a program."""
+    """It changes directory, closes its output, and leaves a thread and a child process running."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[2]))
     file = named(tmp_path, RUDE)
-    done = decmesh("run", file, *mode, "--set", "run.duration_s=0.05", "--out", "run")
-    assert done.returncode == ExitCode.OK, done.stderr
+    result = decmesh("run", file, *mode, "--set", "run.duration_s=0.05", "--out", "run")
+    assert result.returncode == ExitCode.OK, result.stderr
     assert sorted(path.name for path in (tmp_path / "run").iterdir()) == [
         "run.mcap",
         "scenario.json",
         "summary.json",
     ]
-    (line,) = done.stderr.splitlines()
+    (line,) = result.stderr.splitlines()
     name, pid = line.split()[0], int(line.partition(" (sleep)")[0].split()[-1])
     assert line.startswith(f"{name} ")
     assert f"{pid} (sleep)" in line
@@ -243,18 +244,18 @@ def test_what_a_controller_does_to_its_process_changes_nothing(
 DIES = "import os\n        if seen.tick == 150: os.kill(os.getpid(), 9)\n        return 0.0"
 
 
-def test_boards_that_end_themselves_are_deaths_of_the_run(tmp_path: Path) -> None:
-    """All of them in one tick: the run is played, whole and replayed, and a program can tell."""
+def test_boards_that_kill_themselves_are_recorded_as_deaths(tmp_path: Path) -> None:
+    """All die in one tick. The run completes and replays, and the exit code shows the deaths."""
     file = named(tmp_path, DIES).replace("mine.toml", "all.toml")
     Path(file).write_text('extends = "paper"\ncontroller = "my_servo:Mine"\n')
     folder = tmp_path / "run"
-    done = decmesh("run", file, "--set", SHORT, "--json", "--out", str(folder))
-    assert done.returncode == ExitCode.PEER_LOST
-    summary = json.loads(done.stdout)
+    result = decmesh("run", file, "--set", SHORT, "--json", "--out", str(folder))
+    assert result.returncode == ExitCode.PEER_LOST
+    summary = json.loads(result.stdout)
     assert (summary["ending"], summary["ticks"], summary["faults"]) == ("complete", 400, [])
     deaths = [(death["joint"], death["tick"], death["why"]) for death in summary["deaths"]]
     assert sorted(deaths) == [(joint, 150, "died") for joint in ("ankle", "hip", "knee")]
-    told = [f"{joint} died at 0.150 s, in tick 150" for joint, *_ in deaths]
-    assert done.stderr.splitlines()[-3:] == told
-    again = decmesh("replay", str(folder), "--controllers", str(tmp_path))
-    assert again.stdout == "identical: 400 ticks\n"
+    expected = [f"{joint} died at 0.150 s, in tick 150" for joint, *_ in deaths]
+    assert result.stderr.splitlines()[-3:] == expected
+    replayed = decmesh("replay", str(folder), "--controllers", str(tmp_path))
+    assert replayed.stdout == "identical: 400 ticks\n"

@@ -33,7 +33,7 @@ def test_a_lossy_robot_starts_takes_commands_reports_an_outage_and_replays(tmp_p
     with running(
         folder, rig, *options(*HEAVY, "run.duration_s=600"), "--cable-loss", "20%"
     ) as launcher:
-        for degrees in range(8):  # As datagrams, one of these would be lost in five runs of six.
+        for degrees in range(8):  # If commands were datagrams, five runs in six would lose one.
             assert decmesh("reference", "hip", f"0.{degrees}deg", "--rig", folder).returncode == 0
         assert decmesh("cable-loss", "100%", "knee-ankle", "--rig", folder).returncode == 0
         wait_ticks(folder, 500)
@@ -45,7 +45,7 @@ def test_a_lossy_robot_starts_takes_commands_reports_an_outage_and_replays(tmp_p
         launcher.communicate(timeout=PATIENCE_S)
     summary = json.loads((folder / "summary.json").read_bytes())
     outages = summary["realtime"]["silent_links"]
-    assert any(one["link"] == "ankle-knee" and one["recovered"] for one in outages)
+    assert any(outage["link"] == "ankle-knee" and outage["recovered"] for outage in outages)
     assert "silent-link" in [verdict["kind"] for verdict in summary["verdicts"]]
     assert decmesh("replay", folder).stdout.startswith(
         ("identical", "partly verified, no mismatch")
@@ -71,12 +71,12 @@ def test_boards_that_wait_long_for_the_plant_keep_their_ports(make_rig):
 
 @pytest.mark.parametrize("setting", ["run.mode=lockstep", 'board.knee.command=["true"]'])
 def test_datagrams_need_realtime_and_built_in_boards(setting):
-    done = decmesh("run", "paper", *options(setting))
-    assert done.returncode == ExitCode.BAD_INPUT
-    assert "rig.transport" in done.stderr
+    result = decmesh("run", "paper", *options(setting))
+    assert result.returncode == ExitCode.BAD_INPUT
+    assert "rig.transport" in result.stderr
 
 
 def test_cable_loss_needs_namespaces():
-    done = decmesh("run", "paper", "--cable-loss", "5%")
-    assert done.returncode == ExitCode.BAD_INPUT
-    assert "--namespaces" in done.stderr
+    result = decmesh("run", "paper", "--cable-loss", "5%")
+    assert result.returncode == ExitCode.BAD_INPUT
+    assert "--namespaces" in result.stderr

@@ -1,4 +1,4 @@
-"""A robot from the folders of its hosts, each process in its own, as people copy them."""
+"""Tests of a robot that runs from the per-host folders written by `decmesh deploy`."""
 
 import json
 import os
@@ -15,21 +15,23 @@ from tests.system.rig import PATIENCE_S, twin_digest
 SHORT = "run.duration_s=0.3"
 
 
-def test_it_moves_as_in_the_twin_whoever_comes_first(tmp_path: Path) -> None:
-    robot, own_run = tmp_path / "robot", tmp_path / "run"
-    own_run.mkdir(0o700)
-    far_off = f"rig.base_port={20_000 + os.getpid() % 20_000}"  # Also of other users' robots.
-    with claim(load("paper", [far_off]), tmp_path) as free:
+def test_deployed_robot_started_in_reverse_order_matches_the_twin(tmp_path: Path) -> None:
+    robot, runtime_dir = tmp_path / "robot", tmp_path / "run"
+    runtime_dir.mkdir(0o700)
+    unusual_port = (
+        f"rig.base_port={20_000 + os.getpid() % 20_000}"  # Avoids other users' robots too.
+    )
+    with claim(load("paper", [unusual_port]), tmp_path) as free:
         settings = [SHORT, "rig.board_host=localhost", f"rig.base_port={free.rig.base_port}"]
         settings += ["rig.security=mtls", f"rig.keys={tmp_path / 'keys'}"]
-        options = [word for one in settings for word in ("--set", one)]
+        options = [word for setting in settings for word in ("--set", setting)]
         assert decmesh("keys", "paper", "--to", str(tmp_path / "keys")).returncode == 0
         assert decmesh("deploy", "paper", "--to", str(robot), *options).returncode == 0
         processes = [
             subprocess.Popen(
                 [sys.executable, *part.command.split()],
                 cwd=robot / part.name,
-                env={**os.environ, "XDG_RUNTIME_DIR": str(own_run)},
+                env={**os.environ, "XDG_RUNTIME_DIR": str(runtime_dir)},
             )
             for part in reversed(parts(placed(load("paper", settings)), {}))
         ]

@@ -1,4 +1,4 @@
-"""Boards that are other people's programs, in real processes, and what their recordings prove."""
+"""Tests of external board programs in real processes, and of replaying their recordings."""
 
 import json
 from pathlib import Path
@@ -18,38 +18,40 @@ OURS = ["{python}", "-m", "module_agent", "{joint}", "--scenario", "{scenario}"]
 
 
 def run(folder: Path, scenario: str, commands: dict[int, list[str]], *settings: str) -> str:
-    """Run a scenario with these programs; what was said on the way."""
-    programs = [f"board.{board}.command={json.dumps(words)}" for board, words in commands.items()]
-    words = [word for one in (*programs, *settings) for word in ("--set", one)]
-    done = decmesh("run", scenario, "--json", "--out", str(folder), *words)
-    assert done.returncode == ExitCode.OK, done.stderr
-    return done.stderr
+    """Run a scenario with these board programs and return its standard error."""
+    programs = [f"board.{board}.command={json.dumps(argv)}" for board, argv in commands.items()]
+    options = [word for setting in (*programs, *settings) for word in ("--set", setting)]
+    result = decmesh("run", scenario, "--json", "--out", str(folder), *options)
+    assert result.returncode == ExitCode.OK, result.stderr
+    return result.stderr
 
 
 def replayed(folder: Path) -> tuple[int, dict[str, Any]]:
-    done = decmesh("replay", "--json", str(folder))
-    facts: dict[str, Any] = json.loads(done.stdout)
-    return done.returncode, facts
+    result = decmesh("replay", "--json", str(folder))
+    facts: dict[str, Any] = json.loads(result.stdout)
+    return result.returncode, facts
 
 
-def test_the_smallest_board_takes_part_and_is_played_back(tmp_path: Path) -> None:
-    """Body and neighbours are verified to the bit, from what the foreign board said."""
+def test_smallest_board_takes_part_and_replays_from_its_recorded_output(tmp_path: Path) -> None:
+    """The body and the neighbours are verified bit for bit from the external board's recorded
+    output.
+    """
     folder = tmp_path / "run"
     run(folder, "paper", {2: SMALLEST}, "run.duration_s=0.3")
     code, facts = replayed(folder)
     assert facts["identical"], facts
-    (account,) = facts["foreign"]
-    assert account["joint"] == "hip"
-    assert not account["proved"]
-    assert "torque_nm of the torque frame of hip" in account["why"]
+    (external,) = facts["foreign"]
+    assert external["joint"] == "hip"
+    assert not external["proved"]
+    assert "torque_nm of the torque frame of hip" in external["why"]
     assert code == ExitCode.PARTLY_PROVED
 
 
-def test_a_foreign_board_that_says_what_ours_says_is_proved(tmp_path: Path) -> None:
-    """Under faults of its links, killed and plugged in again as any board."""
+def test_external_board_with_identical_output_is_fully_verified(tmp_path: Path) -> None:
+    """This holds under link faults, and when the board is unplugged and plugged in again."""
     folder = tmp_path / "run"
-    out_and_in = '[{do="unplug", joint="knee", at_s=0.1}, {do="plug", joint="knee", at_s=0.2}]'
-    settings = ["run.duration_s=0.4", f"event={out_and_in}"]
+    replug = '[{do="unplug", joint="knee", at_s=0.1}, {do="plug", joint="knee", at_s=0.2}]'
+    settings = ["run.duration_s=0.4", f"event={replug}"]
     run(folder, "lossy", {1: OURS}, *settings)
     code, facts = replayed(folder)
     assert (code, facts["identical"]) == (ExitCode.OK, True), facts
@@ -57,7 +59,7 @@ def test_a_foreign_board_that_says_what_ours_says_is_proved(tmp_path: Path) -> N
     assert summary["state_sha256"] == twin_digest(*settings, source="lossy")
 
 
-def test_in_realtime_it_is_played_back_too(tmp_path: Path) -> None:
+def test_external_board_in_realtime_replays_from_its_recorded_output(tmp_path: Path) -> None:
     folder = tmp_path / "run"
     run(folder, "paper", {2: OURS}, "run.duration_s=0.5", "run.mode=realtime")
     spool = read_spool_of(folder)
@@ -67,14 +69,14 @@ def test_in_realtime_it_is_played_back_too(tmp_path: Path) -> None:
     assert code == ExitCode.PARTLY_PROVED
 
 
-def test_what_a_program_says_is_shown_under_its_name(tmp_path: Path) -> None:
-    done = decmesh(
+def test_program_output_is_prefixed_with_its_joint(tmp_path: Path) -> None:
+    result = decmesh(
         "run", "paper", "--out", str(tmp_path / "run"), "--set",
         'board.0.command=["sh", "-c", "echo it is broken >&2; exit 3"]',
     )  # fmt: skip
-    assert done.returncode == ExitCode.PEER_LOST
-    assert "ankle: it is broken" in done.stderr
-    assert "ankle ended with code 3" in done.stderr
+    assert result.returncode == ExitCode.PEER_LOST
+    assert "ankle: it is broken" in result.stderr
+    assert "ankle ended with code 3" in result.stderr
 
 
 def test_a_board_without_traces_gets_no_realtime_statistics(tmp_path):
@@ -88,8 +90,8 @@ def test_a_board_without_traces_gets_no_realtime_statistics(tmp_path):
 
 def test_a_board_that_ignores_the_features_of_the_scenario_is_rejected(tmp_path: Path) -> None:
     settings = [f"board.2.command={json.dumps(SMALLEST)}", "bus.kind=uart", "election=quorum"]
-    words = [word for one in settings for word in ("--set", one)]
-    done = decmesh("run", "paper", "--out", str(tmp_path / "run"), *words)
-    assert done.returncode == ExitCode.PEER_LOST
-    assert "bus (" in done.stderr
-    assert "quorum (" in done.stderr
+    options = [word for setting in settings for word in ("--set", setting)]
+    result = decmesh("run", "paper", "--out", str(tmp_path / "run"), *options)
+    assert result.returncode == ExitCode.PEER_LOST
+    assert "bus (" in result.stderr
+    assert "quorum (" in result.stderr

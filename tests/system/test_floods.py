@@ -1,4 +1,4 @@
-"""Storms on a running robot: it goes on, nothing grows, and few lines are told."""
+"""Tests that a flooded robot keeps running, with bounded memory and few log lines."""
 
 import random
 import threading
@@ -20,10 +20,12 @@ from tests.system.test_abuse import attacker, wait_until_heard
 from tests.system.test_controllers import named
 
 GROWTH_MB_MAX = 60.0
-"""What the network brings between two looks; all of a storm would be 300 MB and more."""
+"""Allows for the data that arrives between two queue checks. A whole flood is over 300 MB."""
 WINDOWS_MIN, WINDOWS, WINDOW_S = 3, 12, 1.0
-"""Calm and storm in turn; the machine may have other work in any of them, and then has a few more
-to show what it can."""
+"""Quiet and flooded windows alternate.
+
+Other load may slow any window, so the test adds windows until one shows the required rate.
+"""
 REQUESTS_A_S, FRAMES_A_S = 300, 2000
 STANDS = [f"board.{i}.initial_deg=0" for i in range(3)]
 
@@ -33,29 +35,29 @@ def resident_mb(process: Process) -> float:
 
 
 def tick_of(plant: Process) -> int:
-    """As its launcher is told."""
+    """Return the last tick in the plant's progress output."""
     return int([line for line in said(plant).splitlines() if line[:1].isdigit()][-1].split()[0])
 
 
 @contextmanager
-def storm(blow: Callable[[], None], a_second: float | None) -> Iterator[None]:
-    """Do something again and again meanwhile, so many times a second or as often as it goes."""
-    over = threading.Event()
+def storm(send: Callable[[], None], rate_hz: float | None) -> Iterator[None]:
+    """Call `send` repeatedly in a thread: `rate_hz` times per second, or at full speed if None."""
+    stop = threading.Event()
 
-    def rage() -> None:
+    def loop() -> None:
         started_s, count = time.monotonic(), 0
-        while not over.is_set():
-            blow()
+        while not stop.is_set():
+            send()
             count += 1
-            if a_second is not None:
-                over.wait(started_s + count / a_second - time.monotonic())
+            if rate_hz is not None:
+                stop.wait(started_s + count / rate_hz - time.monotonic())
 
-    thread = threading.Thread(target=rage)
+    thread = threading.Thread(target=loop)
     thread.start()
     try:
         yield
     finally:
-        over.set()
+        stop.set()
         thread.join()
 
 
@@ -65,36 +67,36 @@ def ticks_a_second(plant: Process) -> float:
     return (tick_of(plant) - before) / (time.monotonic() - started_s)
 
 
-def test_a_robot_goes_on_through_storms_of_requests_and_rubbish(
+def test_robot_keeps_running_under_floods_of_requests_and_garbage(
     make_rig: Callable[..., Rig],
 ) -> None:
-    """Of a board that is not let in, of a terminal that makes no sense, on the plant's keys."""
+    """The plant is flooded with invalid enrolment requests and garbage torque frames."""
     rig = make_rig("run.duration_s=600", *STANDS)
     plant = rig.plant("--progress")
     for joint in rig.scenario.joints:
         rig.board(joint)
     eventually(lambda: len(said(plant).splitlines()) > 5)
-    name, dice = rig.scenario.rig.name, random.Random(1)
+    name, rng = rig.scenario.rig.name, random.Random(1)
     shares, sent = list[float](), 0
     with attacker(rig_of(rig.scenario)) as session:
         torques = [keys.torque(name, joint) for joint in rig.scenario.joints]
         wait_until_heard(session, torques)
 
-        def ask() -> None:
+        def request_enrolment() -> None:
             nonlocal sent
             sent += 1
-            about = (0, b"x" * 32, dice.getrandbits(62), 0, 0, 1.0, 1.0, 1.0, 1.0)
-            request = encode_enrolment(EnrolmentRequest(VERSION, name, "knee", *about))
+            fields = (0, b"x" * 32, rng.getrandbits(62), 0, 0, 1.0, 1.0, 1.0, 1.0)
+            request = encode_enrolment(EnrolmentRequest(VERSION, name, "knee", *fields))
             session.get(keys.ENROL, zenoh.handlers.RingChannel(1), payload=request, timeout=1.0)
 
-        def blow() -> None:
-            session.put(torques[dice.randrange(3)], dice.randbytes(100))
+        def send_garbage() -> None:
+            session.put(torques[rng.randrange(3)], rng.randbytes(100))
 
         before_mb = resident_mb(plant)
         while len(shares) < WINDOWS and (len(shares) < WINDOWS_MIN or max(shares) <= 0.5):
-            calm = ticks_a_second(plant)
-            with storm(ask, REQUESTS_A_S), storm(blow, FRAMES_A_S):
-                shares.append(ticks_a_second(plant) / calm)
+            quiet_rate = ticks_a_second(plant)
+            with storm(request_enrolment, REQUESTS_A_S), storm(send_garbage, FRAMES_A_S):
+                shares.append(ticks_a_second(plant) / quiet_rate)
         grown_mb = resident_mb(plant) - before_mb
     assert max(shares) > 0.5
     assert grown_mb < GROWTH_MB_MAX
@@ -108,10 +110,10 @@ HANGS = """import pathlib, time
         return -50.0 * seen.error_rad"""
 
 
-def test_what_waits_while_a_controller_hangs_stays_small(
+def test_receive_queue_stays_bounded_while_a_controller_hangs(
     make_rig: Callable[..., Rig], tmp_path: Path
 ) -> None:
-    """Rubbish on each key of its board, by the ten thousand; then the run goes on to its end."""
+    """The board's observation and link keys are flooded, and the run then completes."""
     go = tmp_path / "go"
     settings = ["run.duration_s=0.3", *STANDS]
     rig = make_rig(*settings, source=named(tmp_path, HANGS.format(go=str(go))))
@@ -119,20 +121,20 @@ def test_what_waits_while_a_controller_hangs_stays_small(
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     knee, name = boards["knee"], rig.scenario.rig.name
     eventually(lambda: "stuck in tick 50" in said(knee))
-    before_mb, dice, sent = resident_mb(knee), random.Random(1), 0
-    payloads = [dice.randbytes(200) for _ in range(100)]
+    before_mb, rng, sent = resident_mb(knee), random.Random(1), 0
+    payloads = [rng.randbytes(200) for _ in range(100)]
     with attacker(rig_of(rig.scenario)) as session:
-        aims = [keys.observation(name, "knee"), keys.link(name, "hip", "knee")]
-        wait_until_heard(session, aims)
-        publishers = [session.declare_publisher(aim) for aim in aims]
+        targets = [keys.observation(name, "knee"), keys.link(name, "hip", "knee")]
+        wait_until_heard(session, targets)
+        publishers = [session.declare_publisher(target) for target in targets]
 
-        def blow() -> None:
+        def send_garbage() -> None:
             nonlocal sent
             for publisher in publishers:
                 publisher.put(payloads[sent % len(payloads)])
             sent += 1
 
-        with storm(blow, None):
+        with storm(send_garbage, None):
             eventually(lambda: sent > 200_000, patience_s=120.0)
         assert resident_mb(knee) - before_mb < GROWTH_MB_MAX
         go.touch()

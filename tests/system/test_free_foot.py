@@ -69,15 +69,15 @@ def without_mujoco(*arguments):
 
 
 @pytest.mark.parametrize(
-    ("settings", "words"),
+    ("settings", "message"),
     [
         (["run.engine=mujoco", "run.arithmetic=portable"], "run.arithmetic=libm"),
         (["run.ground_friction=0.3"], "run.ground_friction: 0.3"),
         (["run.engine=bullet"], "run.engine"),
     ],
 )
-def test_unsupported_settings_are_rejected_by_key(settings, words):
-    with pytest.raises(ScenarioError, match=words):
+def test_unsupported_settings_are_rejected_by_key(settings, message):
+    with pytest.raises(ScenarioError, match=message):
         load("paper", settings)
 
 
@@ -88,7 +88,7 @@ def test_a_body_without_a_sole_gets_a_plausible_one():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("force_n", "ending"), [(-70, "complete"), (-80, "fell")])
-def test_a_backward_push_of_80_newtons_fells_the_papers_body(force_n, ending):
+def test_a_backward_push_of_80_newtons_topples_the_papers_body(force_n, ending):
     upright = {"run.engine": "mujoco", "run.duration_s": 3, "board.*.initial_deg": 0}
     robot = decmesh.Robot("paper", set=upright)
     robot.push(force_n, segment="trunk", duration_s=0.1)
@@ -108,9 +108,9 @@ def test_the_recording_holds_the_foot_and_replays(result, folder):
 def test_replay_names_another_mujoco_version(folder, monkeypatch):
     monkeypatch.setattr(verification, "installed", lambda _name: "99.0")
     monkeypatch.setattr(mujoco_model, "FOOT_MASS_SHARE", 0.03)
-    found = replay(folder)
-    assert found.mismatches
-    assert any("MuJoCo" in line and "99.0" in line for line in found.lines())
+    verified = replay(folder)
+    assert verified.mismatches
+    assert any("MuJoCo" in line and "99.0" in line for line in verified.lines())
 
 
 @pytest.mark.slow
@@ -136,6 +136,6 @@ def test_without_mujoco_a_recording_opens_and_a_run_gets_a_hint(result, folder, 
 
 @pytest.mark.processes
 def test_processes_give_the_same_bytes(result):
-    apart = decmesh.run(eventful(), processes=True).ticks
-    assert apart.state_sha256 == result.ticks.state_sha256
-    assert np.array_equal(apart.foot, result.ticks.foot)
+    separate = decmesh.run(eventful(), processes=True).ticks
+    assert separate.state_sha256 == result.ticks.state_sha256
+    assert np.array_equal(separate.foot, result.ticks.foot)

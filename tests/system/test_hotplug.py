@@ -1,4 +1,4 @@
-"""Boards that die, freeze, are pulled and put back: real processes, and what becomes of a run."""
+"""Tests with real board processes that die, freeze, or are unplugged and plugged in again."""
 
 import json
 import os
@@ -45,7 +45,7 @@ from tests.system.rig import (
 )
 
 SLOWLY = "--pace", "0.2"
-"""Nobody waits for ticks here, so there need not be more of them on a machine that is busy."""
+"""These tests need few ticks, so a slow pace reduces the load on the machine."""
 SHORT = {
     "hotplug": ("event.0.at_s=0.2", "event.1.at_s=0.35", "run.duration_s=0.6"),
     "knee-out": ("event.0.at_s=0.2", "event.1.at_s=0.35", "run.duration_s=0.6"),
@@ -63,10 +63,10 @@ SHORT = {
 
 @pytest.mark.parametrize("scenario", SHORT)
 def test_scheduled_deaths_of_real_processes_equal_the_twin(tmp_path: Path, scenario: str) -> None:
-    """The process is really killed, a new one really started, in the same tick as in the twin."""
+    """The process is actually killed and restarted, in the same ticks as in-process."""
     options = [word for setting in SHORT[scenario] for word in ("--set", setting)]
-    done = decmesh("run", scenario, *options, "--out", str(tmp_path / "run"))
-    assert done.returncode == ExitCode.OK, done.stderr
+    result = decmesh("run", scenario, *options, "--out", str(tmp_path / "run"))
+    assert result.returncode == ExitCode.OK, result.stderr
     run = read_run(tmp_path / "run")
     assert run is not None
     assert {"unplug", "plug", "gone", "admitted"} <= {tag_of(event) for _, event in run.events}
@@ -74,7 +74,7 @@ def test_scheduled_deaths_of_real_processes_equal_the_twin(tmp_path: Path, scena
 
 
 def ended(run: Launched) -> tuple[Trajectory, str]:
-    """Stop the run; what was recorded, and what was said."""
+    """Stop the run; return its trajectory and its standard error."""
     run.launcher.send_signal(signal.SIGINT)
     _, errors = run.launcher.communicate(timeout=PATIENCE_S)
     assert "Traceback" not in errors
@@ -85,22 +85,22 @@ def ended(run: Launched) -> tuple[Trajectory, str]:
 
 @pytest.fixture
 def launch(tmp_path: Path) -> Iterator[Callable[..., Launched]]:
-    made: list[Launched] = []
+    launched: list[Launched] = []
 
     def make(*options: str) -> Launched:
-        made.append(Launched(tmp_path / "run", *SLOWLY, *options))
-        return made[-1]
+        launched.append(Launched(tmp_path / "run", *SLOWLY, *options))
+        return launched[-1]
 
     yield make
-    for run in made:
+    for run in launched:
         run.kill()
 
 
-def happened(run: Trajectory, what: str) -> list[tuple[int, Any]]:
-    return [(tick, event) for tick, event in run.events if tag_of(event) == what]
+def happened(run: Trajectory, tag: str) -> list[tuple[int, Any]]:
+    return [(tick, event) for tick, event in run.events if tag_of(event) == tag]
 
 
-def test_a_killed_board_is_named_and_the_run_goes_on(launch: Callable[..., Launched]) -> None:
+def test_killed_board_is_named_and_the_run_continues(launch: Callable[..., Launched]) -> None:
     run = launch()
     os.kill(run.pid("knee"), signal.SIGKILL)
     eventually(lambda: run.board("knee")["state"] == "absent")
@@ -110,11 +110,11 @@ def test_a_killed_board_is_named_and_the_run_goes_on(launch: Callable[..., Launc
     ((died, event),) = happened(recorded, "gone") + happened(recorded, "gone_midway")
     assert (event.board, event.why) == (1, "died")
     assert "knee died at tick" in errors
-    assert not recorded.state[died + 1 :, 1].any(), "nobody drives the knee any more"
+    assert not recorded.state[died + 1 :, 1].any(), "no board drives the knee any more"
     assert happened(recorded, "sides")[0][1] == Sides(((0,), (2,)))
 
 
-def test_boards_are_pulled_and_put_back_from_a_terminal(launch: Callable[..., Launched]) -> None:
+def test_boards_are_unplugged_and_plugged_in_by_command(launch: Callable[..., Launched]) -> None:
     run = launch()
     assert run.ask("unplug", "hip").returncode == ExitCode.OK
     eventually(lambda: run.board("hip")["state"] == "absent")
@@ -143,7 +143,7 @@ def test_a_board_started_by_hand_takes_the_place_of_a_dead_one(
     assert "Traceback" not in errors
 
 
-def test_links_are_cut_and_healed_from_a_terminal(launch: Callable[..., Launched]) -> None:
+def test_links_are_cut_and_healed_by_command(launch: Callable[..., Launched]) -> None:
     run = launch()
     assert run.ask("cut", "ankle-knee").returncode == ExitCode.OK
     eventually(lambda: run.board("ankle")["state"] == "reckoning")
@@ -151,10 +151,10 @@ def test_links_are_cut_and_healed_from_a_terminal(launch: Callable[..., Launched
     eventually(lambda: run.board("ankle")["state"] == "running")
     assert run.ask("cut", "--one-way", "knee-ankle").returncode == ExitCode.OK
 
-    def deaf() -> list[tuple[str, str]]:
+    def one_way_links() -> list[tuple[str, str]]:
         return [(link["from"], link["to"]) for link in run.status()["links"] if link["one_way"]]
 
-    eventually(lambda: deaf() == [("knee", "ankle")])
+    eventually(lambda: one_way_links() == [("knee", "ankle")])
     assert run.ask("loss", "0.2", "knee-hip").returncode == ExitCode.OK
     assert run.ask("delay", "3ms", "knee-hip").returncode == ExitCode.OK
     pushed = json.loads(run.ask("push", "5N", "--for", "20ms", "--json").stdout)
@@ -189,7 +189,7 @@ def test_a_frozen_board_is_waited_for_by_name(make_rig: Callable[..., Rig]) -> N
 
 
 def test_a_plant_that_is_paused_in_a_debugger_is_waited_for(make_rig: Callable[..., Rig]) -> None:
-    """No clock on any wall ends a run in lockstep, nor changes it."""
+    """Wall-clock time neither ends nor changes a lockstep run."""
     rig = make_rig("run.duration_s=0.4")
     spool = rig.folder / "run.spool"
     plant = rig.plant("--progress", *CRAWL, "--spool", str(spool))
@@ -206,7 +206,7 @@ def test_a_plant_that_is_paused_in_a_debugger_is_waited_for(make_rig: Callable[.
     assert run.state_sha256 == twin_digest("run.duration_s=0.4")
 
 
-def test_with_patience_a_frozen_board_is_left_behind_and_enrols_again(
+def test_with_a_timeout_a_frozen_board_is_evicted_and_enrols_again(
     make_rig: Callable[..., Rig],
 ) -> None:
     rig = make_rig("run.duration_s=600", "unattended.how=braked")
@@ -226,7 +226,7 @@ def test_with_patience_a_frozen_board_is_left_behind_and_enrols_again(
 
 
 def test_processes_equal_the_twin_on_hardware_that_fails(tmp_path: Path) -> None:
-    """Noise, steps, lags, late ticks, a foot, a board that takes its time, and broken sensors."""
+    """Covers noise, quantisation, lags, overruns, a foot, start-up time and sensor faults."""
     events = (
         "event=[{at_s=0.05, do='sensor', joint='knee', fault='stuck', duration_s=0.05},"
         "{at_s=0.1, do='sensor', joint='hip', sensor='imu', fault='garbage', duration_s=0.03},"
@@ -236,45 +236,45 @@ def test_processes_equal_the_twin_on_hardware_that_fails(tmp_path: Path) -> None
     late = "board.1.clock.overrun_at_s=[0.1, 0.101, 0.102]"
     settings = (events, late, "run.duration_s=0.6", "unattended.how=braked", "run.seed=7")
     options = [word for setting in settings for word in ("--set", setting)]
-    done = decmesh("run", "hardware", *options, "--out", str(tmp_path / "run"))
-    assert done.returncode == ExitCode.OK, done.stderr
+    result = decmesh("run", "hardware", *options, "--out", str(tmp_path / "run"))
+    assert result.returncode == ExitCode.OK, result.stderr
     run = read_run(tmp_path / "run")
     assert run is not None
     assert {"sensor", "ready", "admitted"} <= {tag_of(event) for _, event in run.events}
     assert run.state_sha256 == twin_digest(*settings, source="hardware")
 
 
-def test_who_asks_for_the_status_all_the_time_excuses_nobody(make_rig: Callable[..., Rig]) -> None:
-    """Nor hides who is waited for."""
+def test_constant_status_queries_do_not_postpone_an_eviction(make_rig: Callable[..., Rig]) -> None:
+    """The status also keeps naming the board that the plant waits for."""
     rig = make_rig("run.duration_s=600", "unattended.how=braked")
     plant = rig.plant("--progress", "--patience", "1500ms")
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: moves(plant))
-    with ControlClient(rig_of(rig.scenario)) as terminal:
+    with ControlClient(rig_of(rig.scenario)) as client:
         boards["knee"].send_signal(signal.SIGSTOP)
         waits = []
 
-        def given_up() -> bool:
-            waits.extend(terminal.status()["waits_for"])
+        def evicted() -> bool:
+            waits.extend(client.status()["waits_for"])
             return "knee was silent for too long" in said(plant)
 
-        eventually(given_up)
+        eventually(evicted)
     assert "knee" in waits
     assert "waits for knee" in said(plant)
 
 
-def test_a_board_that_cannot_be_plugged_in_is_told_and_the_run_goes_on(tmp_path: Path) -> None:
-    """Its scenario is gone meanwhile: to whoever has plugged it in, and to whoever looks on."""
+def test_failed_plug_is_reported_and_the_run_continues(tmp_path: Path) -> None:
+    """The scenario file is missing. Both the plug command and the status report the failure."""
     run = Launched(tmp_path / "run", *SLOWLY)
     try:
         assert run.ask("unplug", "knee").returncode == ExitCode.OK
         file = run.folder / "scenario.json"
         content = file.read_bytes()
         file.unlink()
-        told = run.ask("plug", "knee")
-        assert told.returncode == ExitCode.REFUSED
+        result = run.ask("plug", "knee")
+        assert result.returncode == ExitCode.REFUSED
         start = "knee could not be plugged in: its process ended with code 2: "
-        assert told.stderr.startswith(start)
+        assert result.stderr.startswith(start)
         tick = run.status()["tick"]
         eventually(lambda: run.status()["tick"] > tick)
         assert run.board("knee")["plug_failure"] is not None
@@ -288,10 +288,10 @@ def test_a_board_that_cannot_be_plugged_in_is_told_and_the_run_goes_on(tmp_path:
         run.kill()
 
 
-def test_a_frozen_board_can_be_pulled_and_what_a_tick_that_waits_keeps_from_coming_is_told(
+def test_frozen_board_can_be_unplugged_and_delayed_commands_name_it(
     tmp_path: Path,
 ) -> None:
-    """Nothing is promised that never comes: `plug` while a process is frozen has a bound."""
+    """A `plug` while another process is frozen returns in bounded time and names the cause."""
     run = Launched(tmp_path / "run", *SLOWLY)
     try:
         assert run.ask("unplug", "hip").returncode == ExitCode.OK
@@ -299,14 +299,14 @@ def test_a_frozen_board_can_be_pulled_and_what_a_tick_that_waits_keeps_from_comi
         os.kill(run.pid("knee"), signal.SIGSTOP)
         eventually(lambda: run.status()["late"] == ["knee"])
         tick = run.status()["tick"]
-        told = run.ask("push", "5N")
-        assert told.stdout.endswith(f"; tick {tick} waits for knee\n")
-        told = run.ask("plug", "knee")
-        refused = "knee is plugged in already, but is not responding; unplug it first\n"
-        assert (told.returncode, told.stderr) == (ExitCode.REFUSED, refused)
-        told = run.ask("plug", "hip")
+        result = run.ask("push", "5N")
+        assert result.stdout.endswith(f"; tick {tick} waits for knee\n")
+        result = run.ask("plug", "knee")
+        rejection = "knee is plugged in already, but is not responding; unplug it first\n"
+        assert (result.returncode, result.stderr) == (ExitCode.REFUSED, rejection)
+        result = run.ask("plug", "hip")
         waits = f"hip will be plugged in when the run continues: tick {tick} waits for knee\n"
-        assert (told.returncode, told.stderr) == (ExitCode.REFUSED, waits)
+        assert (result.returncode, result.stderr) == (ExitCode.REFUSED, waits)
         assert run.ask("unplug", "knee").returncode == ExitCode.OK
         eventually(lambda: run.status()["tick"] > tick)
         assert run.ask("plug", "knee").returncode == ExitCode.OK
@@ -321,7 +321,7 @@ def test_a_frozen_board_can_be_pulled_and_what_a_tick_that_waits_keeps_from_comi
     assert replayed.stdout.startswith("identical: ")
 
 
-def test_who_is_to_start_and_end_boards_by_hand_is_told_how_and_is_not_waited_for_for_ever(
+def test_manual_plug_and_unplug_give_instructions_and_time_out(
     make_rig: Callable[..., Rig],
 ) -> None:
     rig = make_rig("run.duration_s=600", "unattended.how=braked")
@@ -329,28 +329,28 @@ def test_who_is_to_start_and_end_boards_by_hand_is_told_how_and_is_not_waited_fo
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: "the run begins" in said(plant))
     start = f"start knee within 1 s: python -m module_agent knee --scenario {rig.file}"
-    with ControlClient(rig_of(rig.scenario)) as terminal:
+    with ControlClient(rig_of(rig.scenario)) as client:
 
-        def goes_on() -> None:
-            tick = terminal.status()["tick"]
-            eventually(lambda: terminal.status()["tick"] > tick)
+        def wait_for_next_tick() -> None:
+            tick = client.status()["tick"]
+            eventually(lambda: client.status()["tick"] > tick)
 
-        assert terminal.command(Unplug(1))["to_do"] == "end the process of knee within 1 s"
-        eventually(lambda: terminal.status()["boards"][1]["unplug_failure"] is not None)
-        stays = "knee could not be unplugged: its process has not ended within 1 s"
-        assert f"{stays}; continuing with it" in said(plant)
-        goes_on()
+        assert client.command(Unplug(1))["to_do"] == "end the process of knee within 1 s"
+        eventually(lambda: client.status()["boards"][1]["unplug_failure"] is not None)
+        unplug_failure = "knee could not be unplugged: its process has not ended within 1 s"
+        assert f"{unplug_failure}; continuing with it" in said(plant)
+        wait_for_next_tick()
         boards["knee"].kill()
-        eventually(lambda: terminal.status()["boards"][1]["state"] == "absent")
-        answer = terminal.command(Plug(1))
-        assert answer["to_do"] == start
-        eventually(lambda: terminal.status()["boards"][1]["plug_failure"] is not None)
-        assert f"tick {answer['tick']}: {start}" in said(plant)
-        stays_away = "knee could not be plugged in: it has not enrolled within 1 s"
-        assert f"{stays_away}; continuing without it" in said(plant)
-        goes_on()
+        eventually(lambda: client.status()["boards"][1]["state"] == "absent")
+        reply = client.command(Plug(1))
+        assert reply["to_do"] == start
+        eventually(lambda: client.status()["boards"][1]["plug_failure"] is not None)
+        assert f"tick {reply['tick']}: {start}" in said(plant)
+        plug_failure = "knee could not be plugged in: it has not enrolled within 1 s"
+        assert f"{plug_failure}; continuing without it" in said(plant)
+        wait_for_next_tick()
         boards["again"] = rig.board("knee")
-        eventually(lambda: terminal.status()["boards"][1]["state"] == "running")
+        eventually(lambda: client.status()["boards"][1]["state"] == "running")
     plant.send_signal(signal.SIGINT)
     assert plant.wait(PATIENCE_S) == ExitCode.STOPPED
     assert decmesh("recover", str(rig.folder)).returncode == ExitCode.OK

@@ -1,4 +1,4 @@
-"""Processes over Zenoh and the twin: the same trajectory, to the bit (S19, S20)."""
+"""Tests that processes over Zenoh and the in-process run are bit-identical (S19, S20)."""
 
 import json
 import multiprocessing
@@ -23,11 +23,11 @@ def burn() -> None:
 @pytest.mark.parametrize(
     "variant", ["election.enabled=true", "election.enabled=false", "run.link_frame=compact"]
 )
-def test_processes_equal_the_twin_to_the_bit(tmp_path: Path, variant: str) -> None:
+def test_processes_and_twin_are_bit_identical(tmp_path: Path, variant: str) -> None:
     settings = ("run.duration_s=0.6", variant)
     options = [word for setting in settings for word in ("--set", setting)]
-    done = decmesh("run", "paper", *options, "--out", str(tmp_path / "run"))
-    assert done.returncode == 0, done.stderr
+    result = decmesh("run", "paper", *options, "--out", str(tmp_path / "run"))
+    assert result.returncode == 0, result.stderr
     summary = json.loads((tmp_path / "run" / "summary.json").read_text())
     assert summary["mode"] == "processes"
     assert summary["ticks"] == 600
@@ -35,25 +35,27 @@ def test_processes_equal_the_twin_to_the_bit(tmp_path: Path, variant: str) -> No
 
 
 def test_a_loaded_machine_changes_nothing(tmp_path: Path) -> None:
-    """Whoever is slow is waited for; time decides nothing."""
+    """Slow processes are waited for, so timing has no effect."""
     hogs = [multiprocessing.get_context("spawn").Process(target=burn) for _ in range(2)]
     for hog in hogs:
         hog.start()
     try:
         settings = ("run.duration_s=0.3",)
-        done = decmesh("run", "paper", "--set", *settings, "--out", str(tmp_path / "run"))
+        result = decmesh("run", "paper", "--set", *settings, "--out", str(tmp_path / "run"))
     finally:
         for hog in hogs:
             hog.kill()
             hog.join()
-    assert done.returncode == 0, done.stderr
+    assert result.returncode == 0, result.stderr
     run = read_run(tmp_path / "run")
     assert run is not None
     assert run.state_sha256 == twin_digest(*settings)
 
 
-def test_started_by_hand_in_an_odd_order(make_rig: Callable[..., Rig], tmp_path: Path) -> None:
-    """The hip long before the others, the plant in the middle: each says what it waits for."""
+def test_processes_can_be_started_in_any_order(
+    make_rig: Callable[..., Rig], tmp_path: Path
+) -> None:
+    """The hip starts first, then the plant, then the others. Each logs which peers it waits for."""
     rig = make_rig("run.duration_s=0.2")
     hip = rig.board("hip")
     eventually(lambda: "hip: waiting for the plant of rig 'robot' at tcp/127.0.0.1:" in said(hip))
@@ -68,8 +70,8 @@ def test_started_by_hand_in_an_odd_order(make_rig: Callable[..., Rig], tmp_path:
     assert run.state_sha256 == twin_digest("run.duration_s=0.2")
 
 
-def test_five_links_are_a_robot_as_well(tmp_path: Path) -> None:
-    """Nothing knows that the paper's body has three."""
+def test_five_segment_robot_matches_the_twin(tmp_path: Path) -> None:
+    """No code assumes the three segments of the paper's body."""
     entries = []
     for i in range(5):
         top = "imu = true" if i == 4 else ""
@@ -81,8 +83,8 @@ def test_five_links_are_a_robot_as_well(tmp_path: Path) -> None:
         )
     file = tmp_path / "five.toml"
     file.write_text("[run]\nduration_s = 0.2\n[election]\nrounds = 4\n" + "\n".join(entries))
-    done = decmesh("run", str(file), "--out", str(tmp_path / "run"))
-    assert done.returncode == 0, done.stderr
+    result = decmesh("run", str(file), "--out", str(tmp_path / "run"))
+    assert result.returncode == 0, result.stderr
     summary = json.loads((tmp_path / "run" / "summary.json").read_text())
     scenario = load(str(file))
     twin = trajectory(scenario, *run_twin(scenario))

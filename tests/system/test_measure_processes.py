@@ -1,4 +1,4 @@
-"""Consensus measured with real processes: the same rounds as in the twin, and no process left."""
+"""Tests that multi-process consensus measurements match in-process ones and leave no process."""
 
 import json
 import os
@@ -28,10 +28,10 @@ ELECTOR = "module_agent.process.elector_runtime"
 
 
 def case(graph: str, boards: int, loss: float, *, rounds: int | None = None) -> ConsensusCase:
-    (made,) = grid(
+    (single,) = grid(
         graphs=[graph], boards=[boards], losses=[loss], rounds=rounds, epochs=EPOCHS, seed=11
     )
-    return made
+    return single
 
 
 @pytest.mark.parametrize(
@@ -41,23 +41,23 @@ def case(graph: str, boards: int, loss: float, *, rounds: int | None = None) -> 
 def test_processes_count_the_same_rounds_as_the_twin(
     graph: str, boards: int, loss: float, rounds: int | None, tmp_path: Path
 ) -> None:
-    """Lost frames, late agreement and several enabled boards too, epoch by epoch."""
+    """They agree in every epoch, also with lost frames, late agreement and several winners."""
     if graph == "switching":
         graph = str(tmp_path / "switching")
         Path(graph).write_text("a b\nb c 1,3\nc d 2\nd a\nc a 1\n", encoding="utf-8")
-    wanted = case(graph, boards, loss, rounds=rounds)
-    with closing(play(wanted)) as epochs:
-        found = list(epochs)
-    twin = play_in_twin(EpochBatch(wanted, 0, EPOCHS))
-    assert [epoch._replace(wall_ms=None) for epoch in found] == twin.epochs
-    times_ms = [epoch.wall_ms for epoch in found]
+    selected = case(graph, boards, loss, rounds=rounds)
+    with closing(play(selected)) as epochs:
+        measured = list(epochs)
+    twin = play_in_twin(EpochBatch(selected, 0, EPOCHS))
+    assert [epoch._replace(wall_ms=None) for epoch in measured] == twin.epochs
+    times_ms = [epoch.wall_ms for epoch in measured]
     assert times_ms[0] is None, "boards were still arriving"
     assert all(time_ms is not None and time_ms >= 0.0 for time_ms in times_ms[1:])
 
 
-def test_a_board_that_dies_ends_the_measurement_by_name_and_the_others_go() -> None:
-    wanted = case("line", 3, 0.0)._replace(epochs=10**6)
-    with closing(play(wanted)) as epochs:
+def test_dead_board_is_named_and_ends_the_measurement_and_all_processes() -> None:
+    selected = case("line", 3, 0.0)._replace(epochs=10**6)
+    with closing(play(selected)) as epochs:
         next(epochs)
         children = [pid for pid in children_of(os.getpid()) if ELECTOR in command_line(pid)]
         assert len(children) == 3
@@ -70,11 +70,11 @@ def test_a_board_that_dies_ends_the_measurement_by_name_and_the_others_go() -> N
 
 
 def _option(pid: int, name: str) -> str:
-    words = command_line(pid)
-    return words[words.index(name) + 1]
+    argv = command_line(pid)
+    return argv[argv.index(name) + 1]
 
 
-def test_a_ctrl_c_keeps_what_is_done_and_leaves_no_process(tmp_path: Path) -> None:
+def test_ctrl_c_keeps_finished_epochs_and_leaves_no_process(tmp_path: Path) -> None:
     options = ("--boards", "3", "--graph", "line,ring", "--loss", "0", "--epochs", "100000")
     command = [sys.executable, "-m", "decmesh", "measure", "consensus", "--processes", "--json"]
     launcher = subprocess.Popen(
@@ -92,35 +92,35 @@ def test_a_ctrl_c_keeps_what_is_done_and_leaves_no_process(tmp_path: Path) -> No
     assert launcher.returncode == ExitCode.STOPPED
     assert not any(map(alive, boards))
     assert re.fullmatch(r"\d+ of 200000 epochs completed\nstopped\n", err)
-    if out:  # It was not stopped before the first epoch.
-        told = json.loads(out)
-        assert told["complete"] is False
-        assert 0 < sum(case["epochs"] for case in told["cases"]) < 200_000
+    if out:  # There is no output if it was stopped before the first epoch.
+        summary = json.loads(out)
+        assert summary["complete"] is False
+        assert 0 < sum(case["epochs"] for case in summary["cases"]) < 200_000
         assert (tmp_path / "consensus.csv").exists()
 
 
 def _cpu_s(pid: int) -> float:
-    """CPU time that a process has used."""
+    """Return the CPU time that a process has used."""
     used = psutil.Process(pid).cpu_times()
     return used.user + used.system
 
 
-def test_what_does_not_fit_on_the_machine_is_left_out_and_said(tmp_path: Path) -> None:
+def test_case_too_large_for_the_machine_is_skipped_and_reported(tmp_path: Path) -> None:
     small = ("--graph", "line", "--loss", "0", "--epochs", "5", "--out", str(tmp_path), "--json")
     too_many = boards_max() + 1
-    done = decmesh("measure", "consensus", "--processes", "--boards", f"2,{too_many}", *small)
-    assert done.returncode == ExitCode.OK
-    assert re.match(rf"{too_many} boards are too many .* limit is \d+ .*skipping", done.stderr)
-    assert [case["boards"] for case in json.loads(done.stdout)["cases"]] == [2]
+    result = decmesh("measure", "consensus", "--processes", "--boards", f"2,{too_many}", *small)
+    assert result.returncode == ExitCode.OK
+    assert re.match(rf"{too_many} boards are too many .* limit is \d+ .*skipping", result.stderr)
+    assert [case["boards"] for case in json.loads(result.stdout)["cases"]] == [2]
 
 
-def test_a_taken_port_is_one_line() -> None:
-    who = ("--board", "0", "--neighbours", "1", "--boards", "2", "--rounds", "1")
+def test_port_in_use_is_reported_in_one_line() -> None:
+    identity = ("--board", "0", "--neighbours", "1", "--boards", "2", "--rounds", "1")
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1]
-        where = ("--base-port", str(port - 1))
+        address = ("--base-port", str(port - 1))
         board = subprocess.run(
-            [sys.executable, "-m", "module_agent.process.elector_runtime", *who, *where],
+            [sys.executable, "-m", "module_agent.process.elector_runtime", *identity, *address],
             capture_output=True,
             text=True,
             check=False,

@@ -1,4 +1,4 @@
-"""A robot whose processes have hosts of their own, and cables that people pull."""
+"""Tests of a robot with a network namespace per process, and with faults on its cables."""
 
 import json
 import os
@@ -19,9 +19,9 @@ from tests.commands import decmesh
 from tests.system.rig import CRAWL, PATIENCE_S, eventually, full_speed, status_of, twin_digest
 
 
-def ip(*words: str) -> str:
-    done = subprocess.run(["ip", *words], capture_output=True, text=True, check=False)
-    return done.stdout
+def ip(*argv: str) -> str:
+    result = subprocess.run(["ip", *argv], capture_output=True, text=True, check=False)
+    return result.stdout
 
 
 def hosts(rig: str) -> list[str]:
@@ -31,12 +31,12 @@ def hosts(rig: str) -> list[str]:
 
 @pytest.fixture(scope="module")
 def rig() -> str:
-    """A name of its own, where this machine makes network namespaces at all."""
+    """Return a unique rig name, or skip if this machine cannot create network namespaces."""
     name = f"t{os.getpid()}"
     if shutil.which("ip") is None or os.geteuid() != 0:
         pytest.skip("needs root, and ip of the package iproute2")
-    made = subprocess.run(["ip", "netns", "add", f"{name}-x"], capture_output=True, check=False)
-    if made.returncode != 0:
+    result = subprocess.run(["ip", "netns", "add", f"{name}-x"], capture_output=True, check=False)
+    if result.returncode != 0:
         pytest.skip("this machine makes no network namespaces")
     ip("netns", "delete", f"{name}-x")
     return name
@@ -73,17 +73,17 @@ def tick(folder: Path) -> int:
 
 
 def stands_still(folder: Path) -> bool:
-    """Whether the plant waits for a frame that does not come."""
+    """Return whether the tick stays the same for 0.5 s."""
     before = tick(folder)
     time.sleep(0.5)
     return tick(folder) == before
 
 
 def check_unchanged(launcher: subprocess.Popen[str]) -> None:
-    """Wait for the end of a run of 0.4 s: the body has moved as if nothing had been."""
-    said, errors = launcher.communicate(timeout=PATIENCE_S)
+    """Wait for a 0.4 s run to end, and check that its motion matches the in-process run."""
+    output, errors = launcher.communicate(timeout=PATIENCE_S)
     assert launcher.returncode == 0, errors
-    assert json.loads(said)["state_sha256"] == twin_digest("run.duration_s=0.4")
+    assert json.loads(output)["state_sha256"] == twin_digest("run.duration_s=0.4")
 
 
 @pytest.mark.parametrize(
@@ -95,7 +95,7 @@ def check_unchanged(launcher: subprocess.Popen[str]) -> None:
     ],
     ids=["neighbour's cable pulled", "plant's cable pulled", "frames swallowed, half-open"],
 )
-def test_a_broken_cable_holds_the_robot_up_and_changes_nothing(
+def test_broken_cable_stalls_the_run_without_changing_it(
     tmp_path: Path, rig: str, fault: str, repair: str
 ) -> None:
     with running(tmp_path / "run", rig, *CRAWL, "--set", "run.duration_s=0.4") as launcher:
@@ -110,7 +110,7 @@ def test_a_broken_cable_holds_the_robot_up_and_changes_nothing(
 
 @contextmanager
 def reset(folder: Path, rig: str, other: str) -> Iterator[subprocess.Popen[str]]:
-    """A run in which the knee's connection to another process is reset."""
+    """Start a run and reset the knee's connection to another process."""
     if shutil.which("ss") is None:
         pytest.skip("needs ss of the package iproute2")
     with running(folder, rig, *CRAWL, "--set", "run.duration_s=0.4") as launcher:
@@ -118,7 +118,7 @@ def reset(folder: Path, rig: str, other: str) -> Iterator[subprocess.Popen[str]]
         yield launcher
 
 
-def test_a_connection_of_neighbours_that_is_reset_is_made_anew(tmp_path: Path, rig: str) -> None:
+def test_reset_connection_between_neighbours_is_reopened(tmp_path: Path, rig: str) -> None:
     with reset(tmp_path / "run", rig, "ankle") as launcher:
         full_speed(tmp_path / "run", launcher)
         check_unchanged(launcher)
@@ -127,21 +127,23 @@ def test_a_connection_of_neighbours_that_is_reset_is_made_anew(tmp_path: Path, r
 def test_a_board_that_comes_from_another_address_is_the_same_board(
     tmp_path: Path, rig: str
 ) -> None:
-    """It is known by what it can prove. Only those who dial it need its address."""
+    """A board is identified by its credentials. Only peers that connect to it need its address."""
     with running(tmp_path / "run", rig, *CRAWL, "--set", "run.duration_s=0.4") as launcher:
-        own, ankle = address(rig, "knee"), address(rig, "ankle")
-        other = f"{own.rpartition('.')[0]}.200"
-        ip("-n", f"{rig}-ankle", "route", "add", f"{other}/32", "dev", "knee")
-        for what, place in (("delete", own), ("add", other)):
-            cable = f"address {what} {place}/32 peer {ankle}/32 dev ankle"
+        old_address, ankle = address(rig, "knee"), address(rig, "ankle")
+        new_address = f"{old_address.rpartition('.')[0]}.200"
+        ip("-n", f"{rig}-ankle", "route", "add", f"{new_address}/32", "dev", "knee")
+        for action, local in (("delete", old_address), ("add", new_address)):
+            cable = f"address {action} {local}/32 peer {ankle}/32 dev ankle"
             ip("-n", f"{rig}-knee", *cable.split())
         ip("netns", "exec", f"{rig}-knee", "ss", "--kill", "dst", ankle)
-        eventually(lambda: other in ip("netns", "exec", f"{rig}-ankle", "ss", "--tcp", "--numeric"))
+        eventually(
+            lambda: new_address in ip("netns", "exec", f"{rig}-ankle", "ss", "--tcp", "--numeric")
+        )
         full_speed(tmp_path / "run", launcher)
         check_unchanged(launcher)
 
 
-def test_who_loses_its_connection_to_the_plant_is_taken_for_dead_and_let_in_again(
+def test_board_disconnected_from_the_plant_counts_as_dead_and_is_readmitted(
     tmp_path: Path, rig: str
 ) -> None:
     with reset(tmp_path / "run", rig, "plant") as launcher:
@@ -154,12 +156,16 @@ def test_who_loses_its_connection_to_the_plant_is_taken_for_dead_and_let_in_agai
     assert decmesh("replay", tmp_path / "run").stdout.startswith("identical: ")
 
 
-def test_with_patience_the_plant_goes_on_without_who_lost_its_cable(
+def test_with_a_timeout_the_plant_continues_without_a_disconnected_board(
     tmp_path: Path, rig: str
 ) -> None:
-    """For three seconds; then the board is let in again, and all of it is played again."""
+    """After three seconds the board is admitted again, and the whole run replays."""
     settings = "unattended.how=braked", "run.duration_s=600"
-    options = ["--patience", "300ms", *(word for one in settings for word in ("--set", one))]
+    options = [
+        "--patience",
+        "300ms",
+        *(word for setting in settings for word in ("--set", setting)),
+    ]
     with running(tmp_path / "run", rig, "--pace", "0.1", *options) as launcher:
         ip("-n", f"{rig}-knee", "link", "set", "plant", "down")
         eventually(lambda: knee(tmp_path / "run")["state"] == "absent")
@@ -174,12 +180,12 @@ def test_with_patience_the_plant_goes_on_without_who_lost_its_cable(
 
 
 def knee(folder: Path) -> dict[str, Any]:
-    """What the status says of the knee."""
+    """Return the knee's entry in the status."""
     return status_of(folder)["boards"][1]
 
 
 def address(rig: str, process: str) -> str:
-    """Where a process lives in its little network."""
+    """Return the IP address of a process in the virtual network."""
     listing = ip("-n", f"{rig}-{process}", "-json", "-4", "address", "show", "up")
     assert listing, f"the namespace of {process} is gone: the run has ended"
     _loopback, first, *_ = json.loads(listing)
@@ -191,9 +197,9 @@ def test_nothing_is_left_of_the_network_when_its_launcher_is_killed(
 ) -> None:
     with running(tmp_path / "run", rig, "--pace", "0.1", "--set", "run.duration_s=600") as launcher:
         assert len(hosts(rig)) == 4
-        refused = decmesh("run", "paper", "--namespaces", "--set", f"rig.name={rig}")
-        assert refused.returncode == ExitCode.NO_NETWORK
-        assert f"{rig}-plant already" in refused.stderr
+        rejected = decmesh("run", "paper", "--namespaces", "--set", f"rig.name={rig}")
+        assert rejected.returncode == ExitCode.NO_NETWORK
+        assert f"{rig}-plant already" in rejected.stderr
         launcher.send_signal(signal.SIGKILL)
         launcher.wait()
         eventually(lambda: not hosts(rig))

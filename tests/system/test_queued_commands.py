@@ -18,7 +18,9 @@ def test_unplug_and_plug_in_a_paused_run_replace_the_board(tmp_path):
     try:
         assert run.ask("pause").returncode == ExitCode.OK
         eventually(lambda: run.status()["held"])
-        codes = [run.ask(word, "knee").returncode for word in ("unplug", "unplug", "plug", "plug")]
+        codes = [
+            run.ask(action, "knee").returncode for action in ("unplug", "unplug", "plug", "plug")
+        ]
         assert codes == [ExitCode.OK, ExitCode.REFUSED] * 2
         assert run.ask("resume").returncode == ExitCode.OK
         eventually(lambda: run.board("knee")["incarnation"] == 2)
@@ -29,8 +31,8 @@ def test_unplug_and_plug_in_a_paused_run_replace_the_board(tmp_path):
 def test_a_timed_unplug_moves_as_in_the_twin(tmp_path):
     settings = "run.duration_s=0.3", UNPLUG
     options = [word for setting in settings for word in ("--set", setting)]
-    done = decmesh("run", "hotplug", *options, "--out", str(tmp_path / "run"))
-    assert done.returncode == ExitCode.OK, done.stderr
+    result = decmesh("run", "hotplug", *options, "--out", str(tmp_path / "run"))
+    assert result.returncode == ExitCode.OK, result.stderr
     run = read_run(tmp_path / "run")
     assert run is not None
     assert run.state_sha256 == twin_digest(*settings, source="hotplug")

@@ -85,8 +85,8 @@ def test_overlapping_leases_are_reported():
     result = run(run__duration_s=0.1)
     overlapping = result.ticks.enabled.copy()
     overlapping[50:53] = 1
-    found = verdicts(RunEvidence(replace(result.ticks, enabled=overlapping), result.epochs))
-    message = next(one.message for one in found if one.kind == "overlapping-leases")
+    reported = verdicts(RunEvidence(replace(result.ticks, enabled=overlapping), result.epochs))
+    message = next(verdict.message for verdict in reported if verdict.kind == "overlapping-leases")
     assert "3 ticks" in message
     assert "tick 50" in message
 
@@ -139,15 +139,15 @@ def test_unsafe_or_useless_settings_are_rejected_by_name(scenario, setting, fact
 
 def test_check_asks_for_two_crossings_of_slow_links_and_its_fix_works():
     slow = [QUORUM, "link=[{link='all', delay_ms=2.0}]"]
-    found = agreement(load("paper", slow))
-    assert (found.rounds_needed, found.fix) == (12, ("election.rounds=12",))
-    assert agreement(load("paper", [*slow, *found.fix])).no_winner == 0.0
+    forecast = agreement(load("paper", slow))
+    assert (forecast.rounds_needed, forecast.fix) == (12, ("election.rounds=12",))
+    assert agreement(load("paper", [*slow, *forecast.fix])).no_winner == 0.0
 
 
 @pytest.mark.sampling
 def test_check_predicts_the_share_of_epochs_without_a_winner():
     lossy = {"election__rounds": 4, "election__period_s": 0.01, "run__duration_s": 5.0}
     result = run(link=[{"link": "all", "loss": 0.4}], **lossy)
-    found = agreement(result.ticks.scenario)
-    assert found.several_winners == 0.0
-    assert found.no_winner == pytest.approx(np.mean(result.epochs.enabled_boards == 0), abs=0.06)
+    forecast = agreement(result.ticks.scenario)
+    assert forecast.several_winners == 0.0
+    assert forecast.no_winner == pytest.approx(np.mean(result.epochs.enabled_boards == 0), abs=0.06)

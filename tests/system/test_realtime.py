@@ -1,8 +1,8 @@
-"""Real processes by the wall clock: what holds on any machine, however slow and busy.
+"""Tests of realtime runs that hold on any machine, however slow or busy.
 
-Nothing is said of how well it goes: a loaded machine may miss every deadline. The account has to be
-right all the same. Links as heavy as these hardly move, whatever becomes of the torques, so a run
-is not over before its time.
+They assert nothing about performance, because a loaded machine may miss every deadline; the
+statistics must still be consistent. The segments are so heavy that they barely move under any
+torque, so no run ends early in a fall.
 """
 
 import json
@@ -39,23 +39,23 @@ def burn() -> None:
 
 @contextmanager
 def hogs(count: int) -> Iterator[None]:
-    """Processes that leave the others as little as they can."""
-    made = [multiprocessing.get_context("spawn").Process(target=burn) for _ in range(count)]
-    for hog in made:
+    """Run `count` processes that each keep a core busy."""
+    processes = [multiprocessing.get_context("spawn").Process(target=burn) for _ in range(count)]
+    for hog in processes:
         hog.start()
     try:
         yield
     finally:
-        for hog in made:
+        for hog in processes:
             hog.kill()
             hog.join()
 
 
 def check_account(folder: Path, joints: tuple[str, ...] = ("ankle", "knee", "hip")) -> None:
-    """Every deadline and every epoch is accounted for, and the run can be played again."""
-    found = json.loads((folder / "summary.json").read_text())["realtime"]
-    assert tuple(found["boards"]) == joints
-    for board in found["boards"].values():
+    """Check that every deadline and epoch is accounted for, and that the run replays."""
+    realtime = json.loads((folder / "summary.json").read_text())["realtime"]
+    assert tuple(realtime["boards"]) == joints
+    for board in realtime["boards"].values():
         assert board["in_time"] + board["late"] + board["skipped"] == board["periods"] > 0
         missed = (board["late"] + board["skipped"]) / board["periods"]
         assert board["missed_share"] == pytest.approx(missed)
@@ -63,24 +63,24 @@ def check_account(folder: Path, joints: tuple[str, ...] = ("ankle", "knee", "hip
         for key in ("period_ms", "wake_late_ms", "busy_ms", "observation_age_ms"):
             spread = board[key]
             assert 0.0 <= spread["p50"] <= spread["p99"] <= spread["max"]
-    assert found["behind_ms_max"] >= 0.0
+    assert realtime["behind_ms_max"] >= 0.0
     assert (folder / "run.mcap").exists()
-    assert not (folder / "run.spool").exists(), "it goes when the file is whole"
-    played = replay(read_spool_of(folder))
-    assert (played.differences, played.unplayed) == ((), 0)
-    assert played.torques > 0
+    assert not (folder / "run.spool").exists(), "it is deleted once run.mcap is complete"
+    replay_result = replay(read_spool_of(folder))
+    assert (replay_result.differences, replay_result.unplayed) == ((), 0)
+    assert replay_result.torques > 0
 
 
 @pytest.mark.parametrize(("missed", "busy"), [("skip", 0), ("catch-up", 2)])
-def test_the_account_is_right_and_the_run_can_be_played_again(
+def test_statistics_are_consistent_and_the_run_replays(
     tmp_path: Path, missed: str, busy: int
 ) -> None:
     settings = [*SLOW, "run.duration_s=2", f"realtime.missed={missed}"]
     with hogs(busy):
-        done = decmesh("run", "paper", *options(*settings), "--out", str(tmp_path / "run"))
-    assert done.returncode == ExitCode.OK, done.stderr
-    assert "Traceback" not in done.stderr
-    assert "median/p99/max" in done.stdout
+        result = decmesh("run", "paper", *options(*settings), "--out", str(tmp_path / "run"))
+    assert result.returncode == ExitCode.OK, result.stderr
+    assert "Traceback" not in result.stderr
+    assert "median/p99/max" in result.stdout
     run = read_run(tmp_path / "run")
     assert run is not None
     assert (run.ticks, run.ending) == (2000, "complete")
@@ -90,35 +90,37 @@ def test_the_account_is_right_and_the_run_can_be_played_again(
     assert replayed.stdout.startswith("identical: 2000 ticks, "), replayed.stdout
 
 
-def test_boards_may_differ_and_the_option_is_the_mode(tmp_path: Path) -> None:
+def test_realtime_option_works_with_different_board_rates(tmp_path: Path) -> None:
     rates = ["board.0.rate_hz=50", "board.1.rate_hz=100", "board.2.rate_hz=200"]
     settings = [*HEAVY, *rates, "run.duration_s=2", "election.rounds=2", "election.period_s=0.2"]
     folder = tmp_path / "run"
-    done = decmesh(
+    result = decmesh(
         "run", "paper", "--realtime", *options(*settings), "--json", "--out", str(folder)
     )
-    assert done.returncode == ExitCode.OK, done.stderr
-    boards = json.loads(done.stdout)["realtime"]["boards"]
+    assert result.returncode == ExitCode.OK, result.stderr
+    boards = json.loads(result.stdout)["realtime"]["boards"]
     assert [board["rate_hz"] for board in boards.values()] == [50.0, 100.0, 200.0]
-    played = replay(read_spool_of(folder))
-    assert (played.differences, played.unplayed) == ((), 0)
+    replay_result = replay(read_spool_of(folder))
+    assert (replay_result.differences, replay_result.unplayed) == ((), 0)
 
 
-def test_a_host_that_is_too_slow_says_by_how_much_and_finishes(tmp_path: Path) -> None:
-    """A body with a damper in 1000 steps a tick: no Python integrates that in a millisecond."""
+def test_slow_host_reports_its_slip_and_finishes(tmp_path: Path) -> None:
+    """With a damper and 1,000 substeps, a tick takes longer than 1 ms to integrate."""
     damper = "board.0.passive.damping_nm_s_rad=0.1"
     settings = [*SLOW, "run.duration_s=0.2", "run.substeps=1000", damper]
-    done = decmesh("run", "paper", *options(*settings), "--out", str(tmp_path / "run"))
-    assert done.returncode == ExitCode.OK, done.stderr
-    assert "plant: the host is too slow for realtime: " in done.stderr
-    assert "too slow" in " ".join(done.stdout.split())
+    result = decmesh("run", "paper", *options(*settings), "--out", str(tmp_path / "run"))
+    assert result.returncode == ExitCode.OK, result.stderr
+    assert "plant: the host is too slow for realtime: " in result.stderr
+    assert "too slow" in " ".join(result.stdout.split())
     summary = json.loads((tmp_path / "run" / "summary.json").read_text())
     assert (summary["ending"], summary["ticks"]) == ("complete", 200)
     assert summary["realtime"]["slipped_s"] > 0.1
 
 
-def test_started_by_hand_in_an_odd_order(make_rig: Callable[..., Rig], tmp_path: Path) -> None:
-    """The scenario says which mode it is, to every process alike."""
+def test_processes_can_be_started_in_any_order(
+    make_rig: Callable[..., Rig], tmp_path: Path
+) -> None:
+    """Every process takes the mode from the scenario."""
     rig = make_rig(*SLOW, "run.duration_s=0.5")
     hip = rig.board("hip")
     plant = rig.plant("--spool", str(tmp_path / "run.spool"))
@@ -130,21 +132,21 @@ def test_started_by_hand_in_an_odd_order(make_rig: Callable[..., Rig], tmp_path:
     assert replay(spool).differences == ()
 
 
-def periods_per_slot(own: list[TickTrace]) -> float:
-    """Own periods that go by, on the board's own clock, while the plant's ticks fill one."""
-    due_us = [turn.woke_us - turn.late_us for turn in own]
-    return (due_us[-1] - due_us[0]) / 10_000 / (own[-1].slot - own[0].slot)
+def periods_per_slot(iterations: list[TickTrace]) -> float:
+    """Return the periods that pass on the board's clock per period of the plant's ticks."""
+    due_us = [iteration.woke_us - iteration.late_us for iteration in iterations]
+    return (due_us[-1] - due_us[0]) / 10_000 / (iterations[-1].slot - iterations[0].slot)
 
 
-def test_a_clock_that_is_fast_runs_fast(tmp_path: Path) -> None:
-    """By a hundredth, against one that is slow by as much, whatever the plant's pace was."""
+def test_clock_skew_changes_the_loop_period(tmp_path: Path) -> None:
+    """One clock is 1 % fast and one 1 % slow. Their ratio is independent of the plant's pace."""
     folder = tmp_path / "run"
     skews = ["board.0.clock.skew_ppm=10000", "board.2.clock.skew_ppm=-10000"]
     settings = [*SLOW, "run.duration_s=3", *skews]
-    done = decmesh("run", "paper", *options(*settings), "--out", str(folder))
-    assert done.returncode == ExitCode.OK, done.stderr
+    result = decmesh("run", "paper", *options(*settings), "--out", str(folder))
+    assert result.returncode == ExitCode.OK, result.stderr
     spool = read_spool_of(folder)
-    ankle, _knee, hip = (periods_per_slot(life) for (life,) in turns(spool))
+    ankle, _knee, hip = (periods_per_slot(iterations) for (iterations,) in turns(spool))
     assert ankle / hip == pytest.approx(1.02, abs=0.008)
     assert replay(spool).differences == ()
 
@@ -162,7 +164,7 @@ def driving(run: Launched, joint: str, incarnation: int) -> bool:
 
 
 def test_commands_deaths_and_a_frozen_board(launched: Launched) -> None:
-    """All of it while the body moves, and all of it is played again to the bit."""
+    """All of this happens during the run, which then replays bit for bit."""
     run = launched
     eventually(lambda: all(board["periods"] for board in run.status()["realtime"]))
     assert "torque age" in run.ask("status").stdout
@@ -174,7 +176,7 @@ def test_commands_deaths_and_a_frozen_board(launched: Launched) -> None:
     eventually(lambda: run.board("knee")["state"] == "absent")
     assert run.ask("plug", "knee").returncode == ExitCode.OK
     eventually(lambda: driving(run, "knee", 2))
-    # On a machine that is busy a board may have been silent for the lease, and come back by itself.
+    # On a busy machine, a board may have exceeded its lease and be enrolling again.
     eventually(lambda: run.ask("unplug", "hip").returncode == ExitCode.OK)
     eventually(lambda: run.board("hip")["state"] == "absent")
     frozen = run.pid("ankle")
@@ -204,8 +206,8 @@ def test_commands_deaths_and_a_frozen_board(launched: Launched) -> None:
 def test_a_pace_changes_nothing_but_the_wall_time(tmp_path: Path, pace: str) -> None:
     settings = ("run.duration_s=0.4",)
     folder = tmp_path / "run"
-    done = decmesh("run", "paper", *options(*settings), "--pace", pace, "--out", str(folder))
-    assert done.returncode == ExitCode.OK, done.stderr
+    result = decmesh("run", "paper", *options(*settings), "--pace", pace, "--out", str(folder))
+    assert result.returncode == ExitCode.OK, result.stderr
     run = read_run(folder)
     assert run is not None
     assert run.wall_s > 0.4 / float(pace) - SLIP_S - 0.01, "it may have been late for tick 0"
@@ -224,9 +226,9 @@ def test_a_scenario_may_have_a_pace(make_rig: Callable[..., Rig]) -> None:
 
 
 @pytest.mark.parametrize(
-    "words", [["--realtime", "--twin"], ["--realtime", "--pace", "1"], ["--twin", "--pace", "1"]]
+    "argv", [["--realtime", "--twin"], ["--realtime", "--pace", "1"], ["--twin", "--pace", "1"]]
 )
-def test_what_has_no_wall_clock_cannot_follow_it(tmp_path: Path, words: list[str]) -> None:
-    done = decmesh("run", "paper", *words, "--out", str(tmp_path / "run"))
-    assert done.returncode == ExitCode.BAD_INPUT
+def test_conflicting_timing_options_are_rejected(tmp_path: Path, argv: list[str]) -> None:
+    result = decmesh("run", "paper", *argv, "--out", str(tmp_path / "run"))
+    assert result.returncode == ExitCode.BAD_INPUT
     assert not (tmp_path / "run").exists()

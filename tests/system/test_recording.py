@@ -1,4 +1,4 @@
-"""What a run of real processes leaves behind, and that a recording never gets in its way (S22)."""
+"""Tests of the recording of a multi-process run, which must never disturb the run (S22)."""
 
 import os
 import resource
@@ -30,23 +30,23 @@ from tests.system.rig import (
 )
 
 FLOOR_NS = 1000
-"""Boards tell whole microseconds."""
+"""Boards report whole microseconds."""
 Key = tuple[int, int]
 """A board and a tick."""
 
 
 class BoardTimes:
-    """What boards told of every tick, in nanoseconds."""
+    """The timestamps that the boards reported for every tick, in nanoseconds."""
 
     def __init__(self, timings: list[tuple[int, Timing]], boards: int) -> None:
         self.taken_up: dict[Key, int] = {}
         self.decided: dict[Key, int] = {}
         self.said: dict[Key, int] = {}
         self.arrived: dict[tuple[int, int, int], int] = {}
-        """By sender, receiver and the tick in which the frame was used."""
+        """By sender, receiver and the tick in which the frame was consumed."""
         for board, frame in timings:
             for tick, entry in enumerate(frame.ticks, start=frame.tick):
-                assert (board, tick) not in self.said, "told once"
+                assert (board, tick) not in self.said, "each tick is reported once"
                 self.taken_up[board, tick] = frame.base_ns + entry.taken_up_us * 1000
                 self.decided[board, tick] = frame.base_ns + entry.decided_us * 1000
                 self.said[board, tick] = frame.base_ns + entry.said_us * 1000
@@ -56,8 +56,8 @@ class BoardTimes:
                         self.arrived[sender, board, tick] = frame.base_ns + us * 1000
 
 
-def test_a_recording_tells_when_everything_happened(make_rig: Callable[..., Rig]) -> None:
-    """On one machine all clocks are one, so causes come before effects across processes as well."""
+def test_recording_has_causally_ordered_timestamps(make_rig: Callable[..., Rig]) -> None:
+    """On one machine all processes share a clock, so causes precede effects across processes."""
     settings = ("run.duration_s=0.6",)
     rig = make_rig(*settings)
     plant = rig.plant("--spool", str(rig.folder / "run.spool"))
@@ -76,38 +76,38 @@ def test_a_recording_tells_when_everything_happened(make_rig: Callable[..., Rig]
     check_efforts(spool)
     run = read_run(rig.folder)
     assert run is not None
-    assert run.state_sha256 == twin_digest(*settings), "to record changes nothing"
+    assert run.state_sha256 == twin_digest(*settings), "recording changes nothing"
 
 
 def check_times(spool: Spool) -> None:
-    told = BoardTimes(spool.timings, 3)
+    times = BoardTimes(spool.timings, 3)
     ticks = [record.tick for record in spool.ticks]
     first = ticks[0]
-    assert set(told.said) == {(board, tick) for board in range(3) for tick in ticks}
+    assert set(times.said) == {(board, tick) for board in range(3) for tick in ticks}
     for tick, walls in zip(ticks, spool.walls, strict=True):
         assert walls is not None
         for board in range(3):
             key = board, tick
-            assert walls.opened_ns <= told.taken_up[key] + FLOOR_NS
-            assert told.taken_up[key] <= told.decided[key] <= told.said[key]
-            assert told.decided[key] <= walls.answered_ns[board] <= walls.closed_ns
+            assert walls.opened_ns <= times.taken_up[key] + FLOOR_NS
+            assert times.taken_up[key] <= times.decided[key] <= times.said[key]
+            assert times.decided[key] <= walls.answered_ns[board] <= walls.closed_ns
     for before, after in pairwise(spool.walls):
         assert before is not None
         assert after is not None
         assert before.closed_ns <= after.opened_ns
     links = [(0, 1), (1, 0), (1, 2), (2, 1)]
-    # In the first tick nobody has heard anything; from then on every frame is here.
+    # No frame is consumed in the first tick, and every frame is consumed after that.
     expected = {(*link, tick) for link in links for tick in ticks if tick > first}
-    assert set(told.arrived) == expected
-    for (sender, receiver, tick), arrived_ns in told.arrived.items():
-        assert told.decided[sender, tick - 1] <= arrived_ns + FLOOR_NS
-        assert arrived_ns <= told.decided[receiver, tick]
+    assert set(times.arrived) == expected
+    for (sender, receiver, tick), arrived_ns in times.arrived.items():
+        assert times.decided[sender, tick - 1] <= arrived_ns + FLOOR_NS
+        assert arrived_ns <= times.decided[receiver, tick]
 
 
 def check_efforts(spool: Spool) -> None:
-    """Of each board they only grow, and there is a Python and a network in them."""
+    """Check that each board's CPU time and memory never decrease and have plausible values."""
     for board in range(3):
-        frames = [frame for of, frame in spool.timings if of == board]
+        frames = [frame for sender, frame in spool.timings if sender == board]
         assert all(
             earlier.cpu_us <= later.cpu_us and earlier.memory_kb <= later.memory_kb
             for earlier, later in pairwise(frames)
@@ -117,7 +117,7 @@ def check_efforts(spool: Spool) -> None:
 
 
 def check_beginning(recorded: list[TickRecord]) -> Outcome:
-    """What could be read is the beginning of a run that the twin has; how that one ended."""
+    """Check that the records match an in-process run of the same length; return its outcome."""
     ticks = recorded[-1].tick + 1
     twin, outcome = run_twin(load("paper", [f"run.duration_s={ticks / 1000}"]))
     assert [record[:4] for record in recorded] == [record[:4] for record in twin]
@@ -128,7 +128,7 @@ def check_beginning(recorded: list[TickRecord]) -> Outcome:
 def test_a_run_that_is_stopped_ends_between_two_ticks(
     make_rig: Callable[..., Rig], number: signal.Signals
 ) -> None:
-    """Its last state is one that the twin has as well, and boards have told of all its ticks."""
+    """The final state matches the in-process run, and the boards have reported every tick."""
     rig = make_rig("run.duration_s=600")
     spool = rig.folder / "run.spool"
     plant = rig.plant("--spool", str(spool))
@@ -137,38 +137,38 @@ def test_a_run_that_is_stopped_ends_between_two_ticks(
     plant.send_signal(number)
     assert plant.wait(PATIENCE_S) == ExitCode.STOPPED
     assert [board.wait(PATIENCE_S) for board in boards] == [0, 0, 0]
-    back = read_spool(spool)
-    assert back.complete
-    assert back.outcome is not None
-    assert back.outcome.ending == STOPPED
-    twin = check_beginning(back.ticks)
-    assert back.outcome[:3] == twin[:3]
-    told = set(BoardTimes(back.timings, 3).said)
-    recorded = {(board, record.tick) for board in range(3) for record in back.ticks}
+    stored = read_spool(spool)
+    assert stored.complete
+    assert stored.outcome is not None
+    assert stored.outcome.ending == STOPPED
+    twin = check_beginning(stored.ticks)
+    assert stored.outcome[:3] == twin[:3]
+    reported = set(BoardTimes(stored.timings, 3).said)
+    recorded = {(board, record.tick) for board in range(3) for record in stored.ticks}
     open_tick = {(board, twin.tick) for board in range(3)}
-    assert recorded <= told <= recorded | open_tick
+    assert recorded <= reported <= recorded | open_tick
 
 
 def test_a_full_disk_ends_the_recording_and_not_the_run(make_rig: Callable[..., Rig]) -> None:
     rig = make_rig("run.duration_s=3")
     spool = rig.folder / "run.spool"
     plant = rig.plant("--spool", str(spool))
-    room = 400_000  # For one chunk, but not for two.
-    resource.prlimit(plant.pid, resource.RLIMIT_FSIZE, (room, room))
+    limit_bytes = 400_000  # Enough for one chunk, but not for two.
+    resource.prlimit(plant.pid, resource.RLIMIT_FSIZE, (limit_bytes, limit_bytes))
     boards = [rig.board(joint) for joint in rig.scenario.joints]
     assert [process.wait(PATIENCE_S) for process in (plant, *boards)] == [0, 0, 0, 0]
-    told = [line for line in said(plant).splitlines() if "recording" in line]
-    assert len(told) == 1
-    assert told[0].startswith("plant: recording stopped at tick ")
-    assert told[0].endswith(": File too large; the run continues")
+    lines = [line for line in said(plant).splitlines() if "recording" in line]
+    assert len(lines) == 1
+    assert lines[0].startswith("plant: recording stopped at tick ")
+    assert lines[0].endswith(": File too large; the run continues")
     assert "complete after 3000 ticks" in said(plant)
-    back = read_spool(spool)
-    assert not back.complete
-    assert back.outcome is None
-    check_beginning(back.ticks)
+    stored = read_spool(spool)
+    assert not stored.complete
+    assert stored.outcome is None
+    check_beginning(stored.ticks)
 
 
-def test_a_killed_plant_leaves_what_it_has_written(make_rig: Callable[..., Rig]) -> None:
+def test_killed_plant_leaves_a_readable_spool(make_rig: Callable[..., Rig]) -> None:
     rig = make_rig("run.duration_s=600")
     spool = rig.folder / "run.spool"
     plant = rig.plant("--spool", str(spool))
@@ -178,17 +178,17 @@ def test_a_killed_plant_leaves_what_it_has_written(make_rig: Callable[..., Rig])
     before = recorded_ticks(spool)
     os.kill(plant.pid, signal.SIGKILL)
     plant.wait()
-    back = read_spool(spool)
-    assert len(back.ticks) >= before
-    assert None not in back.walls
-    assert not back.complete
-    check_beginning(back.ticks)
+    stored = read_spool(spool)
+    assert len(stored.ticks) >= before
+    assert None not in stored.walls
+    assert not stored.complete
+    check_beginning(stored.ticks)
 
 
-def test_a_plant_that_waits_for_a_frozen_board_has_recorded_all_that_was(
+def test_plant_waiting_for_a_frozen_board_has_recorded_all_earlier_ticks(
     make_rig: Callable[..., Rig],
 ) -> None:
-    """A chunk is not kept back until it is full: nobody knows what comes next."""
+    """A partial chunk is written during a wait, because the wait may never end."""
     rig = make_rig("run.duration_s=600")
     spool = rig.folder / "run.spool"
     plant = rig.plant("--progress", "--spool", str(spool))

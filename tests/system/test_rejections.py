@@ -1,4 +1,4 @@
-"""What does not fit is refused in one line, with an exit code of its own; nothing is started."""
+"""Tests that invalid boards and inputs are rejected in one line, with a specific exit code."""
 
 import json
 import subprocess
@@ -19,32 +19,34 @@ from tests.system.rig import PATIENCE_S, Rig, eventually, said
 
 
 def another_file(rig: Rig, scenario: Scenario) -> str:
-    """A scenario in a file of its own, beside the rig's."""
+    """Write a scenario to a new file in the rig's folder, and return its path."""
     path = rig.folder / f"other{len(list(rig.folder.iterdir()))}.json"
     path.write_bytes(canonical(scenario))
     return str(path)
 
 
-def test_boards_that_do_not_fit_are_told_why(make_rig: Callable[..., Rig]) -> None:
+def test_mismatched_boards_are_rejected_with_the_reason(make_rig: Callable[..., Rig]) -> None:
     rig = make_rig("run.duration_s=0.05")
     plant = rig.plant()
     eventually(lambda: "waiting for" in said(plant))
 
     other_run = replace(rig.scenario.run, seed=99)
     file = another_file(rig, replace(rig.scenario, run=other_run))
-    stranger = rig.start("module_agent", "knee", "--scenario", file)
-    assert stranger.wait(PATIENCE_S) == refused(EnrolmentVerdict.OTHER_SCENARIO)
-    assert "refused: the board was started with scenario" in said(stranger)
+    mismatched = rig.start("module_agent", "knee", "--scenario", file)
+    assert mismatched.wait(PATIENCE_S) == refused(EnrolmentVerdict.OTHER_SCENARIO)
+    assert "refused: the board was started with scenario" in said(mismatched)
 
     other_rig = replace(rig.scenario.rig, name="another")
     file = another_file(rig, replace(rig.scenario, rig=other_rig))
-    stranger = rig.start("module_agent", "knee", "--scenario", file)
-    assert stranger.wait(PATIENCE_S) == refused(EnrolmentVerdict.WRONG_RIG)
-    assert "refused: the board belongs to rig 'another', the plant to rig 'robot'" in said(stranger)
+    mismatched = rig.start("module_agent", "knee", "--scenario", file)
+    assert mismatched.wait(PATIENCE_S) == refused(EnrolmentVerdict.WRONG_RIG)
+    assert "refused: the board belongs to rig 'another', the plant to rig 'robot'" in said(
+        mismatched
+    )
 
-    nobody = rig.board("elbow")
-    assert nobody.wait(PATIENCE_S) == refused(EnrolmentVerdict.UNKNOWN_JOINT)
-    assert said(nobody) == "elbow: unknown joint; the body has ankle, knee, hip\n"
+    unknown = rig.board("elbow")
+    assert unknown.wait(PATIENCE_S) == refused(EnrolmentVerdict.UNKNOWN_JOINT)
+    assert said(unknown) == "elbow: unknown joint; the body has ankle, knee, hip\n"
 
     boards = [rig.board(joint) for joint in rig.scenario.joints]
     assert [process.wait(PATIENCE_S) for process in (plant, *boards)] == [0, 0, 0, 0]
@@ -59,20 +61,24 @@ sys.exit(main())
 """
 
 
-def test_a_board_of_another_version_is_told_so(make_rig: Callable[..., Rig]) -> None:
-    """Its firmware is ours but for the number."""
+def test_board_of_another_version_is_rejected_with_both_versions(
+    make_rig: Callable[..., Rig],
+) -> None:
+    """The board is the built-in one with a different version number."""
     rig = make_rig()
     plant = rig.plant()
     eventually(lambda: "waiting for" in said(plant))
     command = [sys.executable, "-c", OF_ANOTHER_VERSION, "knee", "--scenario", str(rig.file)]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=PATIENCE_S)
-    assert done.returncode == refused(EnrolmentVerdict.WRONG_VERSION)
+    result = subprocess.run(
+        command, capture_output=True, text=True, check=False, timeout=PATIENCE_S
+    )
+    assert result.returncode == refused(EnrolmentVerdict.WRONG_VERSION)
     line = f"knee: refused: the board uses version {VERSION + 1}, the plant version {VERSION}\n"
-    assert done.stderr == line
+    assert result.stderr == line
 
 
-def test_a_joint_has_one_driver(make_rig: Callable[..., Rig]) -> None:
-    """The port being taken is a symptom; the plant knows the reason."""
+def test_second_board_for_a_joint_is_rejected(make_rig: Callable[..., Rig]) -> None:
+    """The second board's port is in use too, but it reports the plant's reason."""
     rig = make_rig()
     plant = rig.plant()
     knee = rig.board("knee")
@@ -84,7 +90,7 @@ def test_a_joint_has_one_driver(make_rig: Callable[..., Rig]) -> None:
     assert knee.poll() is None
 
 
-def test_a_port_that_is_taken_is_one_line(make_rig: Callable[..., Rig]) -> None:
+def test_port_in_use_is_reported_in_one_line(make_rig: Callable[..., Rig]) -> None:
     rig = make_rig()
     first = rig.plant()
     eventually(lambda: "waiting for" in said(first))
@@ -102,28 +108,28 @@ def test_decmesh_finds_other_ports_when_its_own_are_taken(
     eventually(lambda: "waiting for" in said(plant))
     port = rig.scenario.rig.base_port
     settings = ["--set", f"rig.base_port={port}", "--set", "run.duration_s=0.05"]
-    done = decmesh("run", "paper", *settings, "--out", str(tmp_path / "run"))
-    assert done.returncode == 0, done.stderr
+    result = decmesh("run", "paper", *settings, "--out", str(tmp_path / "run"))
+    assert result.returncode == 0, result.stderr
 
 
-def test_a_folder_that_cannot_be_used_is_one_line(tmp_path: Path) -> None:
+def test_unusable_output_folder_is_reported_in_one_line(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("not a folder")
-    done = decmesh("run", "paper", "--out", str(tmp_path / "file" / "run"))
-    assert done.returncode == ExitCode.NO_OUTPUT
-    assert len(done.stderr.splitlines()) == 1
-    assert "--out" in done.stderr
+    result = decmesh("run", "paper", "--out", str(tmp_path / "file" / "run"))
+    assert result.returncode == ExitCode.NO_OUTPUT
+    assert len(result.stderr.splitlines()) == 1
+    assert "--out" in result.stderr
 
-    done = decmesh("run", "paper", "--out", str(tmp_path))
-    assert done.returncode == ExitCode.NO_OUTPUT
-    assert "is not empty" in done.stderr
+    result = decmesh("run", "paper", "--out", str(tmp_path))
+    assert result.returncode == ExitCode.NO_OUTPUT
+    assert "is not empty" in result.stderr
     assert (tmp_path / "file").read_text() == "not a folder"
 
 
 def test_a_bad_scenario_starts_nothing(tmp_path: Path) -> None:
     settings = ["--set", "run.duration_s=-1", "--set", "board.1.joint=ankle"]
-    done = decmesh("run", "paper", *settings, "--out", str(tmp_path / "run"))
-    assert done.returncode == ExitCode.BAD_INPUT
-    assert [line.split(": ")[1] for line in done.stderr.splitlines()] == [
+    result = decmesh("run", "paper", *settings, "--out", str(tmp_path / "run"))
+    assert result.returncode == ExitCode.BAD_INPUT
+    assert [line.split(": ")[1] for line in result.stderr.splitlines()] == [
         "run.duration_s",
         "board.1.joint",
     ]
@@ -141,16 +147,18 @@ def test_processes_started_by_hand_check_their_scenario_first(
     assert "run.tick_ms: input should be greater than or equal to 0.1" in said(process)
 
 
-def test_a_plant_started_by_hand_refuses_steps_too_long_for_its_body(tmp_path: Path) -> None:
-    """Also of a resolved scenario, which nothing else looks at."""
-    steady = load("paper", ["run.substeps=7", "board.1.passive.damping_nm_s_rad=2000"])
+def test_manually_started_plant_rejects_too_long_integration_steps(tmp_path: Path) -> None:
+    """This includes resolved scenarios, which are not validated anywhere else."""
+    stable = load("paper", ["run.substeps=7", "board.1.passive.damping_nm_s_rad=2000"])
     file = tmp_path / "scenario.json"
-    file.write_bytes(canonical(replace(steady, run=replace(steady.run, substeps=1))))
+    file.write_bytes(canonical(replace(stable, run=replace(stable.run, substeps=1))))
     command = [sys.executable, "-m", "plant_server", "--scenario", str(file)]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=PATIENCE_S)
-    assert done.returncode == ExitCode.BAD_INPUT
-    assert "board.1.passive.damping_nm_s_rad: 2000 moves the knee" in done.stderr
-    assert "run.substeps=7 " in done.stderr
+    result = subprocess.run(
+        command, capture_output=True, text=True, check=False, timeout=PATIENCE_S
+    )
+    assert result.returncode == ExitCode.BAD_INPUT
+    assert "board.1.passive.damping_nm_s_rad: 2000 moves the knee" in result.stderr
+    assert "run.substeps=7 " in result.stderr
 
 
 @pytest.mark.parametrize(
@@ -160,18 +168,18 @@ def test_a_plant_started_by_hand_refuses_steps_too_long_for_its_body(tmp_path: P
         ("board.2.link.mass_kg=1e-5", "diverged", ExitCode.DIVERGED),
     ],
 )
-def test_a_body_that_falls_and_one_that_diverges_are_results(
+def test_fall_and_divergence_are_regular_results(
     tmp_path: Path, setting: str, ending: str, code: ExitCode
 ) -> None:
-    """Each with its own word and code, in processes and in the twin, and replayed to the same."""
+    """Each has its own termination reason and exit code, in both modes, and replays identically."""
     digests = set()
     for mode in ([], ["--twin"]):
         folder = tmp_path / f"run{len(mode)}"
         settings = ["--set", setting, "--set", "run.duration_s=5"]
-        done = decmesh("run", "paper", *mode, *settings, "--out", str(folder))
-        assert done.returncode == code
-        assert f"{ending} at" in done.stderr
-        assert "Traceback" not in done.stderr
+        result = decmesh("run", "paper", *mode, *settings, "--out", str(folder))
+        assert result.returncode == code
+        assert f"{ending} at" in result.stderr
+        assert "Traceback" not in result.stderr
         summary = json.loads((folder / "summary.json").read_text())
         assert summary["ending"] == ending
         digests.add(summary["state_sha256"])
@@ -179,7 +187,7 @@ def test_a_body_that_falls_and_one_that_diverges_are_results(
     assert len(digests) == 1
 
 
-def test_resolved_scenarios_are_what_enrolment_compares() -> None:
+def test_digest_depends_on_the_seed_but_not_on_the_port() -> None:
     assert load("paper").digest == load("paper", ["rig.base_port=20000"]).digest
     assert load("paper").digest != load("paper", ["run.seed=2"]).digest
 
@@ -192,8 +200,8 @@ def test_a_different_secret_is_named_by_board_and_client(
     eventually(lambda: "waiting for" in said(plant))
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path / "other"))
     knee = rig.board("knee")
-    done = decmesh("status", "--rig", rig.address)
-    assert done.returncode == ExitCode.PEER_LOST
-    assert "XDG_RUNTIME_DIR" in done.stderr
+    result = decmesh("status", "--rig", rig.address)
+    assert result.returncode == ExitCode.PEER_LOST
+    assert "XDG_RUNTIME_DIR" in result.stderr
     eventually(lambda: "XDG_RUNTIME_DIR" in said(knee))
     eventually(lambda: "XDG_RUNTIME_DIR" in said(plant))

@@ -1,4 +1,4 @@
-"""Runs of real processes, whatever became of them: the twin plays them again, to the bit."""
+"""Tests that multi-process runs replay bit for bit, however they were disturbed or ended."""
 
 import json
 import os
@@ -50,15 +50,13 @@ def settings(name: str) -> list[str]:
 
 
 @pytest.mark.parametrize("name", ["storm", "two-arms"])
-def test_s20_processes_and_twin_leave_the_same_recording_but_for_clocks_and_hosts(
-    tmp_path: Path, name: str
-) -> None:
+def test_s20_processes_and_twin_have_the_same_logical_hash(tmp_path: Path, name: str) -> None:
     digests = set()
     for mode in ([], ["--twin"]):
         folder = str(tmp_path / f"run{len(mode)}")
-        done = decmesh("run", name, *settings(name), *mode, "--out", folder, "--json")
-        assert done.returncode == ExitCode.OK, done.stderr
-        digests.add(json.loads(done.stdout)["logical_sha256"])
+        result = decmesh("run", name, *settings(name), *mode, "--out", folder, "--json")
+        assert result.returncode == ExitCode.OK, result.stderr
+        digests.add(json.loads(result.stdout)["logical_sha256"])
         check(read_spool_of(Path(folder)))
         replay = decmesh("replay", folder)
         assert replay.stdout.startswith("identical: "), replay.stderr
@@ -66,131 +64,129 @@ def test_s20_processes_and_twin_leave_the_same_recording_but_for_clocks_and_host
     assert not (tmp_path / "run0" / "run.spool").exists()
 
 
-def test_a_recording_of_processes_knows_when_frames_were_under_way(tmp_path: Path) -> None:
-    """One machine, one clock: a frame arrives after it was said."""
-    done = decmesh("run", "paper", *settings("paper"), "--out", str(tmp_path / "run"))
-    assert done.returncode == ExitCode.OK, done.stderr
-    found = read_recording(tmp_path / "run")
-    assert found.clocks_shared
-    assert set(found.processes) == {"plant", *JOINTS}
-    for frames in found.links.values():
+def test_multi_process_recording_has_send_and_arrival_times(tmp_path: Path) -> None:
+    """All processes share one clock, so a frame's arrival time follows its sending time."""
+    result = decmesh("run", "paper", *settings("paper"), "--out", str(tmp_path / "run"))
+    assert result.returncode == ExitCode.OK, result.stderr
+    recording = read_recording(tmp_path / "run")
+    assert recording.clocks_shared
+    assert set(recording.processes) == {"plant", *JOINTS}
+    for frames in recording.links.values():
         assert frames.sent.all()
         assert (frames.arrived_ns[:-1] >= frames.sent_ns[:-1] - 1000).all()
         assert frames.arrived_ns[:-1].all()
-        assert frames.arrived_ns[-1] == 0, "nobody was left to hear the last one"
-    assert (found.taken_up_ns >= found.opened_ns[:, None] - 1000).all()
-    assert (found.answered_ns <= found.closed_ns[:, None]).all()
-    assert (found.decided_ns <= found.answered_ns).all()
+        assert frames.arrived_ns[-1] == 0, "the last frame is never consumed"
+    assert (recording.taken_up_ns >= recording.opened_ns[:, None] - 1000).all()
+    assert (recording.answered_ns <= recording.closed_ns[:, None]).all()
+    assert (recording.decided_ns <= recording.answered_ns).all()
 
 
 class Vandal:
-    """Does to a running robot what comes to its mind."""
+    """Applies random commands, kills and freezes to a running robot."""
 
     def __init__(self, rig: Rig, seed: int) -> None:
         self.rig = rig
         self.chance = Random(seed)
         self.boards: dict[str, Process | None] = {joint: rig.board(joint) for joint in JOINTS}
 
-    def act(self, terminal: ControlClient, plant: Process) -> None:
-        """All of it, in some order, with a while of peace after each deed."""
-        deeds = [self.kill] * 2 + [self.start] * 3 + [self.freeze, self.unplug]
-        deeds += [self.type] * 6
-        terminal.command(Push(2, 5.0, 30))
-        terminal.command(Tilt(0.01, Prts(80, 0.25, 1, 0.01, 0)))
-        for deed in self.chance.sample(deeds, len(deeds)):
+    def act(self, client: ControlClient, plant: Process) -> None:
+        """Perform all actions in random order, with a short pause after each."""
+        actions = [self.kill] * 2 + [self.start] * 3 + [self.freeze, self.unplug]
+        actions += [self.type] * 6
+        client.command(Push(2, 5.0, 30))
+        client.command(Tilt(0.01, Prts(80, 0.25, 1, 0.01, 0)))
+        for action in self.chance.sample(actions, len(actions)):
             if plant.poll() is not None:
-                return  # Without boards, ticks fly.
-            deed(terminal)
+                return  # Without boards, the run ends quickly.
+            action(client)
             time.sleep(self.chance.uniform(0.0, 0.1))
 
-    def type(self, terminal: ControlClient) -> None:
-        """Type a command; one that cannot take effect is refused, and did not happen."""
+    def type(self, client: ControlClient) -> None:
+        """Send a random command. One that cannot take effect is rejected and has no effect."""
         with suppress(LiveError):
-            terminal.command(self.command())
+            client.command(self.command())
 
     def command(self) -> Command:
-        chance = self.chance
-        pair = chance.choice(((0, 1), (1, 0), (1, 2), (2, 1)))
-        changes = chance.choice(({"cut": 1.0}, {"loss": 0.4}, {"delay_ticks": 3.0}))
-        return chance.choice(
+        rng = self.chance
+        pair = rng.choice(((0, 1), (1, 0), (1, 2), (2, 1)))
+        changes = rng.choice(({"cut": 1.0}, {"loss": 0.4}, {"delay_ticks": 3.0}))
+        return rng.choice(
             (
-                LinkChange(chance.choice(((), (pair,))), changes),
+                LinkChange(rng.choice(((), (pair,))), changes),
                 LinkRepair(()),
-                Push(chance.randrange(3), chance.uniform(-10.0, 10.0), 30),
-                Wrench(2, 0.3, chance.uniform(-9.0, 9.0), 5.0, 1.0, RaisedCosine(0.05, 0.0)),
-                Tilt(chance.uniform(-0.01, 0.01), Prts(80, 0.01, 1, 0.005, chance.randrange(80))),
-                Translation(chance.uniform(-0.01, 0.01), RaisedCosine(0.3, 0.1)),
-                ReferenceChange(chance.randrange(3), chance.uniform(-0.02, 0.02)),
-                SensorFault(chance.randrange(3), "encoder", "garbage", 0.0, 20),
+                Push(rng.randrange(3), rng.uniform(-10.0, 10.0), 30),
+                Wrench(2, 0.3, rng.uniform(-9.0, 9.0), 5.0, 1.0, RaisedCosine(0.05, 0.0)),
+                Tilt(rng.uniform(-0.01, 0.01), Prts(80, 0.01, 1, 0.005, rng.randrange(80))),
+                Translation(rng.uniform(-0.01, 0.01), RaisedCosine(0.3, 0.1)),
+                ReferenceChange(rng.randrange(3), rng.uniform(-0.02, 0.02)),
+                SensorFault(rng.randrange(3), "encoder", "garbage", 0.0, 20),
             )
         )
 
     def some_board(self) -> tuple[str, Process]:
-        """One of the boards that are running; of the last one, others are started first."""
+        """Pick a running board, first restarting the others if fewer than two are running."""
         if sum(board is not None for board in self.boards.values()) < 2:
             self.start(None)
         running = [(joint, board) for joint, board in self.boards.items() if board is not None]
         return self.chance.choice(running)
 
-    def kill(self, _terminal: ControlClient) -> None:
-        """In whatever it is doing."""
+    def kill(self, _client: ControlClient) -> None:
+        """Kill a board at an arbitrary point in its tick."""
         joint, board = self.some_board()
         os.kill(board.pid, signal.SIGKILL)
         board.wait()
         self.boards[joint] = None
 
-    def start(self, _terminal: ControlClient | None) -> None:
-        """Put boards in unasked."""
+    def start(self, _client: ControlClient | None) -> None:
+        """Start the missing boards without a plug command."""
         for joint, board in self.boards.items():
             if board is None:
                 self.boards[joint] = self.rig.board(joint)
 
-    def freeze(self, _terminal: ControlClient) -> None:
-        """For longer than the plant is patient; it may enrol again."""
+    def freeze(self, _client: ControlClient) -> None:
+        """Stop a board for longer than the plant's timeout. It may enrol again."""
         _, board = self.some_board()
         board.send_signal(signal.SIGSTOP)
         time.sleep(0.5)
         board.send_signal(signal.SIGCONT)
 
-    def unplug(self, terminal: ControlClient) -> None:
-        """Ask first, then end the process."""
+    def unplug(self, client: ControlClient) -> None:
+        """Send the unplug command, then kill the process."""
         joint, board = self.some_board()
         with suppress(LiveError):
-            terminal.command(Unplug(JOINTS.index(joint)))
+            client.command(Unplug(JOINTS.index(joint)))
         board.kill()
         board.wait()
         self.boards[joint] = None
 
 
 @pytest.mark.parametrize("seed", [1])
-def test_a_robot_that_was_poked_from_outside_at_random_replays(
-    make_rig: Callable[..., Rig], seed: int
-) -> None:
-    """Typed commands, kills, freezes, boards put in by hand, at any moment: to the bit."""
+def test_randomly_disturbed_robot_replays(make_rig: Callable[..., Rig], seed: int) -> None:
+    """Commands, kills, freezes and manual starts at random times all replay bit for bit."""
     rig = make_rig("run.duration_s=20", "unattended.how=braked")
     spool = rig.folder / "run.spool"
     plant = rig.plant("--progress", "--patience", "300ms", "--spool", str(spool))
-    vandal = Vandal(rig, seed)
+    disturber = Vandal(rig, seed)
     eventually(lambda: moves(plant))
-    with ControlClient(rig_of(rig.scenario)) as terminal:
-        vandal.act(terminal, plant)
+    with ControlClient(rig_of(rig.scenario)) as client:
+        disturber.act(client, plant)
     plant.send_signal(signal.SIGINT)
     code = plant.wait(PATIENCE_S)
     recorded = read_spool(spool)
     assert recorded.outcome is not None
-    assert recorded.outcome.ending in (STOPPED, COMPLETE), "without boards, ticks fly"
+    assert recorded.outcome.ending in (STOPPED, COMPLETE), "without boards, the run may complete"
     lost = losses(
         ((record.tick, event) for record in recorded.ticks for event in record.events), JOINTS
     )
     assert code == exit_code(recorded.outcome.ending, lost)
-    seen = {tag_of(event) for record in recorded.ticks for event in record.events}
-    assert seen >= {"admitted", "push", "tilt", "energy_lost_j"}
-    assert seen & {"gone", "gone_midway"}
+    tags = {tag_of(event) for record in recorded.ticks for event in record.events}
+    assert tags >= {"admitted", "push", "tilt", "energy_lost_j"}
+    assert tags & {"gone", "gone_midway"}
     assert first_difference(recorded) is None
     check(recorded)
 
 
-def test_what_a_killed_plant_has_recorded_is_recovered(
+def test_recording_of_a_killed_plant_is_recovered(
     make_rig: Callable[..., Rig],
 ) -> None:
     rig = make_rig("run.duration_s=600")
@@ -201,19 +197,19 @@ def test_what_a_killed_plant_has_recorded_is_recovered(
     eventually(lambda: recorded_ticks(spool) > 300)
     os.kill(plant.pid, signal.SIGKILL)
     plant.wait()
-    done = decmesh("recover", str(rig.folder), "--json")
-    facts = json.loads(done.stdout)
+    result = decmesh("recover", str(rig.folder), "--json")
+    facts = json.loads(result.stdout)
     assert facts["ticks"] >= 290
     assert not facts["complete"]
-    back = read_spool_of(rig.folder / "run.mcap")
-    assert back.ticks == read_spool(spool).ticks
+    stored = read_spool_of(rig.folder / "run.mcap")
+    assert stored.ticks == read_spool(spool).ticks
     replay = decmesh("replay", str(rig.folder))
-    told = f"identical: {facts['ticks']} ticks; the recording is incomplete\n"
-    assert replay.stdout == told
+    expected = f"identical: {facts['ticks']} ticks; the recording is incomplete\n"
+    assert replay.stdout == expected
 
 
 def limited(file_bytes: int) -> Callable[[], None]:
-    """In a child: no file may be larger, as on a disk with so much room."""
+    """Return a function that limits file size in a child process, to imitate a small disk."""
 
     def limit() -> None:
         resource.setrlimit(resource.RLIMIT_FSIZE, (file_bytes, file_bytes))
@@ -233,13 +229,13 @@ def run_with_room(folder: Path, file_bytes: int) -> subprocess.CompletedProcess[
     )
 
 
-def test_without_room_for_run_mcap_the_run_counts_and_the_spool_stays(tmp_path: Path) -> None:
-    """2 s take 0.6 MB as a spool and 1.5 MB as MCAP."""
+def test_without_space_for_run_mcap_the_run_succeeds_and_keeps_its_spool(tmp_path: Path) -> None:
+    """A 2 s run takes 0.6 MB as a spool and 1.5 MB as MCAP."""
     folder = tmp_path / "run"
-    done = run_with_room(folder, 1_000_000)
-    assert done.returncode == ExitCode.OK
-    assert json.loads(done.stdout)["ticks"] == 2000
-    (line,) = done.stderr.splitlines()
+    result = run_with_room(folder, 1_000_000)
+    assert result.returncode == ExitCode.OK
+    assert json.loads(result.stdout)["ticks"] == 2000
+    (line,) = result.stderr.splitlines()
     assert line.startswith(f"cannot write to {folder}: File too large")
     assert f"decmesh recover {folder}" in line
     assert {path.name for path in folder.iterdir()} == {
@@ -251,29 +247,31 @@ def test_without_room_for_run_mcap_the_run_counts_and_the_spool_stays(tmp_path: 
     assert recovered.stdout == f"{folder / 'run.mcap'}: 2000 ticks\n"
 
 
-def test_without_room_for_the_spool_there_are_results_up_to_there(tmp_path: Path) -> None:
+def test_without_space_for_the_spool_the_results_cover_the_recorded_ticks(tmp_path: Path) -> None:
     folder = tmp_path / "run"
-    done = run_with_room(folder, 400_000)
-    assert done.returncode == ExitCode.NO_OUTPUT
-    first, last = done.stderr.splitlines()
-    # A fast machine is through with the run before its disk has said no.
+    result = run_with_room(folder, 400_000)
+    assert result.returncode == ExitCode.NO_OUTPUT
+    first, last = result.stderr.splitlines()
+    # On a fast machine, the run finishes before the first write fails.
     assert first.startswith(("recording stopped at tick ", "recording is incomplete: "))
     assert last.startswith(f"cannot write to {folder}: File too large")
     assert f"decmesh recover {folder}" in last
-    summary = json.loads(done.stdout)
+    summary = json.loads(result.stdout)
     assert summary == json.loads((folder / "summary.json").read_text())
     assert summary["ending"] == CUT_OFF
     assert 100 < summary["ticks"] < 2000
     recovered = decmesh("recover", str(folder), "--out", str(tmp_path / "elsewhere"))
     ticks = read_spool_of(folder).ticks[-1].tick + 1
-    said = f"{tmp_path / 'elsewhere' / 'run.mcap'}: {ticks} ticks; the recording is incomplete\n"
-    assert recovered.stdout == said
+    expected = (
+        f"{tmp_path / 'elsewhere' / 'run.mcap'}: {ticks} ticks; the recording is incomplete\n"
+    )
+    assert recovered.stdout == expected
     assert summary["ticks"] == ticks - 1, "where the last recorded tick led to is not known"
 
 
 @pytest.fixture
 def small_disk(tmp_path: Path) -> Iterator[Path]:
-    """A real disk of 0.5 MB, where this process may mount one."""
+    """Mount a 0.5 MB file system, or skip if that is not permitted."""
     disk = tmp_path / "disk"
     disk.mkdir()
     command = ["mount", "-t", "tmpfs", "-o", "size=500k", "tmpfs", str(disk)]
@@ -284,24 +282,26 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
     subprocess.run(["umount", str(disk)], check=True)
 
 
-def test_a_full_disk_disturbs_no_board_and_what_it_holds_is_recovered_elsewhere(
+def test_full_disk_disturbs_no_board_and_the_spool_is_recovered_elsewhere(
     small_disk: Path, tmp_path: Path
 ) -> None:
     folder = small_disk / "run"
     length = ("--set", "run.duration_s=3")
-    done = decmesh("run", "paper", *length, "--out", str(folder), "--json")
-    assert done.returncode == ExitCode.NO_OUTPUT
-    assert "512.0 kB is free" in done.stderr.splitlines()[0]
-    # A machine that is busy may have others say that they wait.
-    first, last = (line for line in done.stderr.splitlines() if "No space left" in line)
-    assert re.match("plant: recording .*: No space left on device", first), "no board had trouble"
+    result = decmesh("run", "paper", *length, "--out", str(folder), "--json")
+    assert result.returncode == ExitCode.NO_OUTPUT
+    assert "512.0 kB is free" in result.stderr.splitlines()[0]
+    # On a busy machine, other lines may report waiting.
+    first, last = (line for line in result.stderr.splitlines() if "No space left" in line)
+    assert re.match("plant: recording .*: No space left on device", first), (
+        "only the plant is affected"
+    )
     assert last.startswith(f"cannot write to {folder}: No space left on device")
     assert f"decmesh recover {folder}" in last
-    ticks = json.loads(done.stdout)["ticks"]
+    ticks = json.loads(result.stdout)["ticks"]
     assert ticks > 500
-    back = read_spool_of(folder)
+    stored = read_spool_of(folder)
     recovered = decmesh("recover", str(folder), "--out", str(tmp_path / "elsewhere"))
     assert recovered.returncode == ExitCode.OK, recovered.stderr
-    assert read_spool_of(tmp_path / "elsewhere" / "run.mcap").ticks == back.ticks
+    assert read_spool_of(tmp_path / "elsewhere" / "run.mcap").ticks == stored.ticks
     replayed = decmesh("replay", str(tmp_path / "elsewhere"))
     assert replayed.stdout == f"identical: {ticks + 1} ticks; the recording is incomplete\n"

@@ -1,4 +1,4 @@
-"""The main commands leave a readable screen; `Screen.finish` checks what applies to all."""
+"""The main commands leave a readable screen; `Screen.finish` makes the common checks."""
 
 import json
 import re
@@ -158,9 +158,9 @@ def test_a_closed_terminal_keeps_the_exit_code(narrow: Start, tmp_path: Path) ->
 
 @pytest.mark.parametrize("command", ["run paper", "paper"])
 def test_a_stopped_run_prints_one_json_value(tmp_path: Path, command: str) -> None:
-    words = f"-m decmesh {command} {ENDLESS} --json --out run".split()
+    argv = f"-m decmesh {command} {ENDLESS} --json --out run".split()
     folder = tmp_path / "run" / ("original" if command == "paper" else "")
-    with subprocess.Popen([sys.executable, *words], cwd=tmp_path, stdout=subprocess.PIPE) as run:
+    with subprocess.Popen([sys.executable, *argv], cwd=tmp_path, stdout=subprocess.PIPE) as run:
         try:
             eventually(lambda: recorded_ticks(folder / "run.spool") > WARM_UP_TICKS_MAX, TIMEOUT_S)
         finally:

@@ -1,4 +1,4 @@
-"""However a run ends, every process is gone within 2 s, no port is left, and one line says why."""
+"""Tests that a run always ends with all processes gone in 2 s, ports free and a one-line reason."""
 
 import json
 import os
@@ -36,11 +36,11 @@ from tests.system.rig import (
 
 GONE_WITHIN_S = 2.0
 SLOW_MACHINE_S = 10.0
-"""Granted on top: the law is about what processes do, not about how fast this machine is."""
+"""Extra time, because the requirement concerns the processes and not the machine's speed."""
 
 
 class Launched:
-    """`decmesh run` of a long run, once it is under way."""
+    """A long `decmesh run` that has started to record ticks."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -53,9 +53,9 @@ class Launched:
         eventually(lambda: recorded_ticks(spool))
         self.children = children_of(self.launcher.pid)
 
-    def child(self, word: str) -> int:
-        """The child with a word in its command line."""
-        return next(pid for pid in self.children if word in command_line(pid))
+    def child(self, argument: str) -> int:
+        """Return the PID of the child that has `argument` in its command line."""
+        return next(pid for pid in self.children if argument in command_line(pid))
 
     def all_gone(self) -> bool:
         return not any(map(alive, self.children))
@@ -76,7 +76,7 @@ def check_all_gone(launched: Launched) -> None:
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_a_signal_ends_it(launched: Launched, number: signal.Signals) -> None:
+def test_signal_stops_the_run(launched: Launched, number: signal.Signals) -> None:
     launched.launcher.send_signal(number)
     _, errors = launched.launcher.communicate(timeout=PATIENCE_S)
     assert launched.launcher.returncode == ExitCode.STOPPED
@@ -86,12 +86,12 @@ def test_a_signal_ends_it(launched: Launched, number: signal.Signals) -> None:
     assert not any(str(launched.folder) in file.read_text() for file in rigs.folder().iterdir())
 
 
-def test_of_a_run_that_is_stopped_there_is_everything_until_then(launched: Launched) -> None:
+def test_stopped_run_saves_its_partial_results(launched: Launched) -> None:
     launched.launcher.send_signal(signal.SIGINT)
     _, errors = launched.launcher.communicate(timeout=PATIENCE_S)
     summary_file, mcap = (launched.folder / name for name in ("summary.json", "run.mcap"))
-    told = [f"{file}: partial run saved" for file in (summary_file, mcap)]
-    assert errors.splitlines()[-3:] == [*told, "stopped"]
+    expected = [f"{file}: partial run saved" for file in (summary_file, mcap)]
+    assert errors.splitlines()[-3:] == [*expected, "stopped"]
     assert not (launched.folder / "run.spool").exists()
     summary = json.loads(summary_file.read_text())
     assert summary["ending"] == STOPPED
@@ -99,20 +99,20 @@ def test_of_a_run_that_is_stopped_there_is_everything_until_then(launched: Launc
     assert replayed.stdout == f"identical: {summary['ticks']} ticks\n"
 
 
-def test_a_killed_plant_leaves_what_it_had_recorded(launched: Launched) -> None:
+def test_killed_plant_leaves_a_partial_recording(launched: Launched) -> None:
     os.kill(launched.child("plant_server"), signal.SIGKILL)
     _, errors = launched.launcher.communicate(timeout=PATIENCE_S)
     summary = json.loads((launched.folder / "summary.json").read_text())
     assert summary["ending"] == CUT_OFF
-    told = f"the plant died; {summary['ticks']:,} ticks were recorded"
-    assert errors.splitlines()[-1] == told
+    expected = f"the plant died; {summary['ticks']:,} ticks were recorded"
+    assert errors.splitlines()[-1] == expected
     assert (launched.folder / "run.spool").exists(), "it may hold more than could be read"
     replayed = decmesh("replay", str(launched.folder / "run.mcap"))
     assert replayed.stdout.endswith("; the recording is incomplete\n")
     assert replayed.returncode == ExitCode.OK
 
 
-def test_two_signals_end_it_no_worse(launched: Launched) -> None:
+def test_two_signals_stop_the_run_cleanly(launched: Launched) -> None:
     launched.launcher.send_signal(signal.SIGINT)
     launched.launcher.send_signal(signal.SIGINT)
     _, errors = launched.launcher.communicate(timeout=PATIENCE_S)
@@ -121,10 +121,10 @@ def test_two_signals_end_it_no_worse(launched: Launched) -> None:
     check_all_gone(launched)
 
 
-def test_ctrl_c_again_while_results_are_made_ends_it_without_a_traceback(
+def test_repeated_ctrl_c_during_post_processing_gives_no_traceback(
     launched: Launched,
 ) -> None:
-    """However often, and in the middle of whatever: libraries are being loaded then."""
+    """Repeated signals arrive at arbitrary points, including while libraries are being imported."""
     launched.launcher.send_signal(signal.SIGINT)
     eventually(launched.all_gone)
     while launched.launcher.poll() is None:
@@ -135,12 +135,15 @@ def test_ctrl_c_again_while_results_are_made_ends_it_without_a_traceback(
     assert errors.splitlines()[-1] == "stopped"
     assert "Traceback" not in errors
     assert "ignored" not in errors
-    left = {path.name for path in launched.folder.iterdir()}
-    assert left in ({"scenario.json", "run.spool"}, {"scenario.json", "run.spool", "summary.json"})
+    remaining = {path.name for path in launched.folder.iterdir()}
+    assert remaining in (
+        {"scenario.json", "run.spool"},
+        {"scenario.json", "run.spool", "summary.json"},
+    )
     assert f"decmesh recover {launched.folder} " in errors
 
 
-def test_a_killed_launcher_leaves_nobody_behind(launched: Launched) -> None:
+def test_killed_launcher_leaves_no_process(launched: Launched) -> None:
     launched.launcher.kill()
     launched.launcher.communicate(timeout=PATIENCE_S)
     check_all_gone(launched)
@@ -155,7 +158,7 @@ def test_a_killed_plant_ends_the_run(launched: Launched) -> None:
 
 
 def test_boards_started_by_hand_wait_for_another_plant(make_rig: Callable[..., Rig]) -> None:
-    """They begin anew with the plant that comes back, in a run with another name."""
+    """They start again with the new plant, under a new run ID."""
     rig = make_rig("run.duration_s=0.3")
     first = rig.plant("--progress", *CRAWL)
     boards = [rig.board(joint) for joint in rig.scenario.joints]
@@ -168,12 +171,12 @@ def test_boards_started_by_hand_wait_for_another_plant(make_rig: Callable[..., R
     assert run is not None
     assert run.state_sha256 == twin_digest("run.duration_s=0.3")
     answers = read_spool(rig.folder / "run.spool").ticks[-1].answers
-    names = {decode(TorqueFrame, answer).run_id for answer in answers}
-    assert names == {next_run_id(run_id(rig.scenario.digest))}
+    run_ids = {decode(TorqueFrame, answer).run_id for answer in answers}
+    assert run_ids == {next_run_id(run_id(rig.scenario.digest))}
     assert decmesh("replay", str(rig.folder)).returncode == 0
 
 
-def test_a_plant_alone_is_found_while_it_waits_and_leaves_what_every_run_leaves(
+def test_by_hand_run_reports_status_while_waiting_and_writes_the_usual_files(
     make_rig: Callable[..., Rig],
 ) -> None:
     rig = make_rig("run.duration_s=0.3")
@@ -196,7 +199,7 @@ def test_a_plant_alone_is_found_while_it_waits_and_leaves_what_every_run_leaves(
     assert "the run begins: ankle, knee, hip" in said(launcher)
 
 
-def test_boards_started_by_hand_give_up_when_no_plant_comes_back(
+def test_boards_started_by_hand_exit_if_no_plant_returns(
     make_rig: Callable[..., Rig],
 ) -> None:
     rig = make_rig("run.duration_s=600")
@@ -213,7 +216,8 @@ def test_a_process_that_only_waits_can_be_stopped(make_rig: Callable[..., Rig]) 
     rig = make_rig()
     waiting: list[Process] = [rig.plant(), rig.board("knee")]
     eventually(lambda: "waiting for" in said(waiting[0]))
-    for process in reversed(waiting):  # A plant that ends sends its boards home.
+    # The board goes first, because a stopping plant ends its boards.
+    for process in reversed(waiting):
         process.send_signal(signal.SIGINT)
         assert process.wait(PATIENCE_S) == ExitCode.STOPPED
     eventually(rig.free)

@@ -19,8 +19,8 @@ EARLY = (
 
 def test_processes_replay_and_in_process_run_agree_bit_for_bit(tmp_path):
     settings = [word for setting in EARLY for word in ("--set", setting)]
-    done = decmesh("run", "testbed", *settings, "--out", "run", cwd=tmp_path)
-    assert done.returncode == 0, done.stderr
+    result = decmesh("run", "testbed", *settings, "--out", "run", cwd=tmp_path)
+    assert result.returncode == 0, result.stderr
     summary = json.loads((tmp_path / "run" / "summary.json").read_text())
     assert (summary["mode"], summary["ending"]) == ("processes", "complete")
     assert [board["overruns"] for board in summary["mcu"].values()] == [0, 0, 0]

@@ -1,7 +1,7 @@
-"""The table of threats in the chapter *Security*: every cell is tried, by a rogue that means it.
+"""Tests every cell of the threat table in the manual's security chapter.
 
-Plant and knee are stood for by sessions set up as theirs. What gets through has to, so an attack
-that is kept out elsewhere is a real one.
+Sessions configured like a plant and a knee stand in for them. Attacks that the table allows must
+succeed. This shows that each attack works, so its failure elsewhere is due to the security level.
 """
 
 import json
@@ -29,13 +29,13 @@ from tests.system.rig import eventually
 
 JOINTS = ("ankle", "knee", "hip")
 KEPT_OUT_S = 0.3
-"""How long a rogue tries in vain: a hundred times what it takes an honest session."""
+"""Duration of the attacks that must fail: 100 times as long as a permitted one takes."""
 FORGED, SAID = b"forged", b"said"
 PUT, QUERY, LISTEN = range(3)
 
 
 class Attack(NamedTuple):
-    """What is tried, and on which key."""
+    """A Zenoh operation and its key."""
 
     how: int
     key: str
@@ -54,17 +54,17 @@ ATTACKS = {
     "listens to the plant": Attack(LISTEN, keys.observation("robot", "knee")),
     "listens to a board": Attack(LISTEN, keys.link("robot", "knee", "hip")),
 }
-"""By the rows of the table."""
+"""The attacks, by row of the table."""
 
 
 class Rogue(NamedTuple):
-    """Who tries it, and on what kind of robot."""
+    """An attacker's credentials, and the security level of the robot."""
 
     security: str
     certificate: str | None = None
     """The name in its certificate, if it has one."""
     foreign: bool = False
-    """Whether its certificate is another robot's."""
+    """Whether its certificate belongs to another robot."""
 
 
 ROGUES = {
@@ -76,15 +76,15 @@ ROGUES = {
     "onlooker": Rogue("mtls", "onlooker"),
     "operator": Rogue("mtls", "operator"),
 }
-"""By the columns of the table."""
+"""The attackers, by column of the table."""
 
 
 def table() -> dict[str, dict[str, str]]:
-    """What the chapter says: by column and row, `yes` or `no`."""
+    """Return the chapter's table as `yes` or `no` by column and row."""
     text = section(CHAPTERS / "security.md", "Threat model")
     lines = [line for line in text.splitlines() if line.startswith("|")]
     header, _, *rows = [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines]
-    return {who: {row[0]: row[i] for row in rows} for i, who in enumerate(header) if i}
+    return {column: {row[0]: row[i] for row in rows} for i, column in enumerate(header) if i}
 
 
 def opened(config: dict[str, Any], rig: Rig) -> zenoh.Session:
@@ -101,7 +101,7 @@ def make_keys(folder: Path) -> str:
 
 
 class Robot:
-    """Plant and knee, as they are on the network; what a rogue has said to them is kept."""
+    """The sessions of a plant and a knee, and the keys on which forged payloads reached them."""
 
     def __init__(self, rig: Rig, stack: ExitStack) -> None:
         self.rig = rig
@@ -109,11 +109,15 @@ class Robot:
         self.plant = self._joined(stack, plant_session(rig), plant_access("robot", JOINTS))
         knee = board_session(rig, 1, (0, 2)), board_access("robot", "knee", ("ankle", "hip"))
         self.knee = self._joined(stack, *knee)
-        here = keys.torque("robot", "knee"), keys.torque("robot", "ankle")
-        there = [attack.key for attack in ATTACKS.values() if attack.how == PUT]
+        plant_keys = keys.torque("robot", "knee"), keys.torque("robot", "ankle")
+        put_keys = [attack.key for attack in ATTACKS.values() if attack.how == PUT]
         self._declared: list[Any] = [
-            *(self.plant.declare_subscriber(key, self._hear) for key in here),
-            *(self.knee.declare_subscriber(key, self._hear) for key in there if key not in here),
+            *(self.plant.declare_subscriber(key, self._hear) for key in plant_keys),
+            *(
+                self.knee.declare_subscriber(key, self._hear)
+                for key in put_keys
+                if key not in plant_keys
+            ),
             *(
                 self.plant.declare_queryable(key, self._hear)
                 for key in (keys.control("robot"), keys.status("robot"), keys.ANY_ENROL)
@@ -121,7 +125,7 @@ class Robot:
         ]
 
     def speak(self) -> None:
-        """Say what the plant says to the knee, and the knee to the hip."""
+        """Send a genuine frame from the plant to the knee, and from the knee to the hip."""
         self.plant.put(keys.observation("robot", "knee"), SAID)
         self.knee.put(keys.link("robot", "knee", "hip"), SAID)
 
@@ -145,44 +149,44 @@ def robot(security: str, transport: str, folder: Path) -> Iterator[Robot]:
         yield Robot(rig_of(placed), stack)
 
 
-def rogue_session(rogue: Rogue, rig: Rig, folder: Path) -> zenoh.Session:
-    """Dial everybody, with what the rogue has, and no rules of its own."""
+def rogue_session(attacker: Rogue, rig: Rig, folder: Path) -> zenoh.Session:
+    """Connect to plant and knee with the attacker's credentials and without access rules."""
     config = terminal_session(rig)
     config["connect"]["endpoints"] = [rig.endpoint(0), rig.endpoint(2)]
     config["transport"]["unicast"]["max_sessions"] = 10
-    if rogue.security == "mtls":
+    if attacker.security == "mtls":
         assert rig.keys is not None
-        # The authority's certificate is no secret.
+        # The authority's certificate is public.
         tls = {
             "root_ca_certificate": str(pem_file(rig.keys, "ca")),
             "verify_name_on_connect": False,
         }
-        if rogue.certificate is not None:
-            known = make_keys(folder / "foreign") if rogue.foreign else rig.keys
-            own = str(pem_file(known, rogue.certificate))
-            tls |= {"enable_mtls": True, "connect_certificate": own, "connect_private_key": own}
+        if attacker.certificate is not None:
+            keys_folder = make_keys(folder / "foreign") if attacker.foreign else rig.keys
+            pem = str(pem_file(keys_folder, attacker.certificate))
+            tls |= {"enable_mtls": True, "connect_certificate": pem, "connect_private_key": pem}
         config["transport"]["link"] |= {"protocols": ["tls"], "tls": tls}
     return opened(config, rig)
 
 
 @pytest.mark.parametrize("transport", ["stream", "datagram"])
-@pytest.mark.parametrize("who", ROGUES)
-def test_a_rogue_can_do_what_the_table_says_and_nothing_else(
-    who: str, transport: str, tmp_path: Path
+@pytest.mark.parametrize("column", ROGUES)
+def test_attacker_can_do_exactly_the_operations_in_the_table(
+    column: str, transport: str, tmp_path: Path
 ) -> None:
-    rogue, told = ROGUES[who], table()[who]
-    assert set(told) == set(ATTACKS)
+    attacker, expected = ROGUES[column], table()[column]
+    assert set(expected) == set(ATTACKS)
     with (
-        robot(rogue.security, transport, tmp_path) as victim,
-        rogue_session(rogue, victim.rig, tmp_path) as session,
+        robot(attacker.security, transport, tmp_path) as victim,
+        rogue_session(attacker, victim.rig, tmp_path) as session,
     ):
-        overheard = set[str]()
+        intercepted = set[str]()
 
         def listen(sample: zenoh.Sample) -> None:
-            if sample.payload.to_bytes() == SAID:  # Else it is the rogue's own.
-                overheard.add(str(sample.key_expr))
+            if sample.payload.to_bytes() == SAID:  # Ignore the attacker's own payloads.
+                intercepted.add(str(sample.key_expr))
 
-        reliability = zenoh.Reliability.BEST_EFFORT  # A stream carries it reliably all the same.
+        reliability = zenoh.Reliability.BEST_EFFORT  # A stream still delivers it reliably.
         forgers = {
             attack.key: session.declare_publisher(attack.key, reliability=reliability)
             for attack in ATTACKS.values()
@@ -204,12 +208,12 @@ def test_a_rogue_can_do_what_the_table_says_and_nothing_else(
                     session.get(attack.key, zenoh.handlers.RingChannel(1), payload=FORGED)
             time.sleep(0.01)
             return {
-                what
-                for what, attack in ATTACKS.items()
-                if attack.key in (overheard if attack.how == LISTEN else victim.reached)
+                row
+                for row, attack in ATTACKS.items()
+                if attack.key in (intercepted if attack.how == LISTEN else victim.reached)
             }
 
-        possible = {what for what, can in told.items() if can == "yes"}
+        possible = {row for row, allowed in expected.items() if allowed == "yes"}
         eventually(lambda: try_all() >= possible)
         until_s = time.monotonic() + KEPT_OUT_S
         while time.monotonic() < until_s:
@@ -217,5 +221,5 @@ def test_a_rogue_can_do_what_the_table_says_and_nothing_else(
         assert try_all() == possible
 
 
-def test_the_table_has_every_rogue() -> None:
+def test_table_lists_every_attacker() -> None:
     assert list(table()) == list(ROGUES)

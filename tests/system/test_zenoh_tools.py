@@ -1,4 +1,4 @@
-"""Programs that know Zenoh and nothing of us look on: directly, and through a router."""
+"""Tests that generic Zenoh programs can observe a robot, directly and through a router."""
 
 import json
 import os
@@ -33,59 +33,59 @@ def statuses(session: zenoh.Session, selector: str = "dec/**") -> Iterator[dict[
             yield json.loads(reply.ok.payload.to_string())
 
 
-def test_any_program_can_ask_how_the_robot_is(tmp_path: Path) -> None:
+def test_any_zenoh_program_can_query_the_status(tmp_path: Path) -> None:
     run = Launched(tmp_path / "run", "--pace", "1")
     try:
         with opened(tools_config(find_rig(str(tmp_path / "run")))) as session:
             (status,) = statuses(session)
             assert [board["joint"] for board in status["boards"]] == ["ankle", "knee", "hip"]
-            eventually(lambda: any(now["tick"] > status["tick"] for now in statuses(session)))
-        assert os.environ.get("ZENOH_RUNTIME") != RUNTIME_THREADS, "its threads are its own"
+            eventually(lambda: any(later["tick"] > status["tick"] for later in statuses(session)))
+        assert os.environ.get("ZENOH_RUNTIME") != RUNTIME_THREADS, (
+            "the tool keeps its own thread settings"
+        )
     finally:
         run.kill()
 
 
 def test_a_router_shows_the_robot_to_its_clients(tmp_path: Path) -> None:
-    """Zenoh's library routes as `zenohd` does, which is made of it."""
+    """The Zenoh library routes like `zenohd`, which is built on it."""
     endpoint = "tcp/127.0.0.1:17447"
     file = tmp_path / "own.json5"
     file.write_text(f"{{connect: {{endpoints: ['{endpoint}']}}}}")
     router = {"mode": "router", "listen": {"endpoints": [endpoint]}, "scouting": ALONE}
     client = {"mode": "client", "connect": {"endpoints": [endpoint]}, "scouting": ALONE}
-    heard: list[zenoh.Sample] = []
+    received: list[zenoh.Sample] = []
     with opened(router):
         options = "--pace", "1", "--zenoh-config", str(file), "--set", "rig.security=open"
         run = Launched(tmp_path / "run", *options)
         try:
             with opened(client) as session:
-                _listening = session.declare_subscriber("dec/**", heard.append)
+                _listening = session.declare_subscriber("dec/**", received.append)
                 eventually(lambda: list(statuses(session, "dec/*/robot/status")))
-                eventually(lambda: len(heard) > 100)
+                eventually(lambda: len(received) > 100)
         finally:
             run.kill()
-    speakers = {str(sample.key_expr).split("/")[3] for sample in heard}
-    assert speakers == {"plant"}, "what boards say to each other reaches nobody else"
-    assert all(one.encoding == zenoh.Encoding.APPLICATION_OCTET_STREAM for one in heard)
+    senders = {str(sample.key_expr).split("/")[3] for sample in received}
+    assert senders == {"plant"}, "link frames are not routed to other peers"
+    assert all(sample.encoding == zenoh.Encoding.APPLICATION_OCTET_STREAM for sample in received)
 
 
 @pytest.mark.parametrize("text", ["{mode: 'client'}", "{"])
-def test_a_configuration_that_will_not_do_ends_the_run_in_one_line(
-    tmp_path: Path, text: str
-) -> None:
+def test_invalid_zenoh_configuration_is_reported_in_one_line(tmp_path: Path, text: str) -> None:
     file = tmp_path / "own.json5"
     file.write_text(text)
-    done = decmesh("run", "paper", "--out", str(tmp_path / "run"), "--zenoh-config", str(file))
-    assert done.returncode == ExitCode.BAD_INPUT
-    (line,) = done.stderr.splitlines()
+    result = decmesh("run", "paper", "--out", str(tmp_path / "run"), "--zenoh-config", str(file))
+    assert result.returncode == ExitCode.BAD_INPUT
+    (line,) = result.stderr.splitlines()
     assert str(file) in line
 
 
-def test_the_programs_of_the_chapter_do_what_they_say(
+def test_example_programs_of_the_manual_work(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """ROS 2 cannot be installed like a library, so what the program wants of it stands in."""
-    look_on, bridge = [
-        one.text for one in blocks(CHAPTERS / "zenoh-tools.md") if one.kind == "python"
+    """ROS 2 cannot be installed like a library, so the parts that the example uses are mocked."""
+    observer, bridge = [
+        block.text for block in blocks(CHAPTERS / "zenoh-tools.md") if block.kind == "python"
     ]
     published: list[Any] = []
     ros, messages = MagicMock(), MagicMock()
@@ -101,9 +101,9 @@ def test_the_programs_of_the_chapter_do_what_they_say(
     monkeypatch.chdir(tmp_path)
     run = Launched(tmp_path / "run", "--pace", "1")
     try:
-        asked = decmesh("status", "--zenoh-config", "--rig", str(tmp_path / "run"))
-        Path("look.json5").write_text(asked.stdout)
-        exec(look_on, {})  # noqa: S102 - our own text
+        printed = decmesh("status", "--zenoh-config", "--rig", str(tmp_path / "run"))
+        Path("look.json5").write_text(printed.stdout)
+        exec(observer, {})  # noqa: S102 - code from the manual
         exec(bridge, {})  # noqa: S102
     finally:
         run.kill()
