@@ -1,4 +1,4 @@
-"""`python -m plant_server --scenario paper`: the body that the boards drive."""
+"""Entry point of the plant process: `python -m plant_server --scenario paper`."""
 
 import argparse
 import json
@@ -76,20 +76,22 @@ def main() -> int:
 
 
 def board_command(scenario: str, settings: Sequence[str], joint: str) -> str:
-    """Give the command for the board of a joint that fits a plant started so, from any folder."""
+    """Return the command that starts a joint's board for this plant, from any directory."""
     deployed = deployed_board_command(joint)
     if deployed is not None:
         return deployed
-    place = os.path.abspath(scenario) if Path(scenario).exists() else scenario  # noqa: PTH100 - a link stays what it is called
-    words = ["python", "-m", "module_agent", joint, "--scenario", place]
-    return shlex.join([*words, *(word for setting in settings for word in ("--set", setting))])
+    source = os.path.abspath(scenario) if Path(scenario).exists() else scenario  # noqa: PTH100 - keeps symbolic links unresolved
+    argv = ["python", "-m", "module_agent", joint, "--scenario", source]
+    return shlex.join(
+        [*argv, *(argument for setting in settings for argument in ("--set", setting))]
+    )
 
 
 def serve(scenario: Scenario, options: PlantOptions) -> int:
-    """Run the plant over Zenoh; return the exit code.
+    """Run the plant over Zenoh and return the exit code.
 
-    Raises `stopping.StoppedError` when it is to stop before the run has begun, and `ScenarioError`
-    for a certificate or a configuration of Zenoh that will not do.
+    Raises `stopping.StoppedError` if the process is stopped before the run begins, and
+    `ScenarioError` for an invalid certificate or Zenoh configuration.
     """
     if options.spool is not None and (problem := create_spool_folder(options.spool)):
         _tell(problem)
@@ -134,7 +136,7 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
 
 
 def _registration(scenario: Scenario, options: PlantOptions) -> AbstractContextManager[None]:
-    """Make the plant known to commands such as `decmesh status`, unless its launcher has."""
+    """Register the plant for commands such as `decmesh status`, unless a launcher does so."""
     if options.progress:
         return nullcontext()
     folder = None if options.spool is None else options.spool.parent
@@ -156,7 +158,7 @@ def _tell(line: str) -> None:
 def _report(
     outcome: Outcome, lost: BoardLosses, scenario: Scenario, options: PlantOptions
 ) -> ExitCode:
-    """Say how the run ended, as far as no launcher does; return what it is to end with."""
+    """Print the outcome of the run, except the parts a launcher prints; return the exit code."""
     tick_s = scenario.run.tick_s
     if outcome.ending != COMPLETE:
         _tell(last_line(outcome, tick_s))

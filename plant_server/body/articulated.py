@@ -1,28 +1,33 @@
-"""Dynamics of bodies that are long or branch: the work grows with the links, not with their cube.
+"""Dynamics of long or branching bodies, at a cost linear in the number of segments.
 
-Articulated body (Featherstone), in the plane. From the top down, each link takes up what stands on
-its end, e from its joint. What a joint asks of the link below is linear in the acceleration a of
-the joint, and for what a brake holds also in the angular acceleration alpha of that link:
+This is Featherstone's articulated-body algorithm in the plane. The first pass runs from the top
+down and adds to each segment the subtree at its end, which is at e from its joint. The load that a
+joint puts on the parent segment is linear in the joint's acceleration a and, for a braked joint,
+also in the parent's angular acceleration alpha:
 
     force   F = P a + k alpha + p        moment   N = k.a + K alpha + n
 
-With s the first moment of the link's mass and J_0 the second, both seen from its joint, w its rate,
-x' what x becomes as the link turns, and t the torque at its joint less those at the next,
+Let s and J_0 be the first and second moments of the segment's mass about its joint, w its rate, x'
+the derivative of x with respect to its angle, and t the torque at its joint minus the torques at
+its children's joints. The segment's rotation follows from
 
     q = p - w^2 P e     h = s' + P e' + k     J = J_0 + e'.P e' + 2 e'.k + K
     J alpha = t - h.a - f               f = e'.q + n - w^2 k.e
 
-is how it turns. A free joint passes on a torque that is known, so alpha drops out:
+A free joint transmits a known torque, so alpha can be eliminated:
 
-    P <- P + m - h h^T / J     p <- q - w^2 s + h (t - f) / J     and no k, K, n
+    P <- P + m - h h^T / J     p <- q - w^2 s + h (t - f) / J     k = K = n = 0
 
-A braked one turns with the link below, or not at all on the ground, and so passes on
+A braked segment turns with its parent, or not at all if that is the ground, and so transmits
 
     P <- P + m     p <- q - w^2 s     k <- h     K <- J     n <- f - t
 
-From the ground up, alpha follows from a, and then what stands on the link has a <- a + e' alpha -
-e w^2. Gravity is a ground that accelerates upwards. The same equations with momenta for torques,
-and without rates and gravity, are those of an impact.
+The second pass runs from the ground up: alpha follows from a, and the segment's children get
+
+    a <- a + e' alpha - e w^2
+
+Gravity is modelled as an upward acceleration of the ground. With momenta in place of torques, and
+without rates and gravity, the same equations describe an impact.
 """
 
 from collections.abc import Sequence
@@ -40,54 +45,56 @@ ShortChain: type[Chain]
 try:
     from plant_server.body.chain_in_c import ChainInC as ShortChain
     from plant_server.body.tree_core import tree_accelerations_rad_s2
-except ImportError:  # There was no C compiler.
+except ImportError:  # Installed without a C compiler.
     ShortChain = Chain
 
 Piece = tuple[float, float, float, float, float, float, float, float]
-"""m, s_x, s_y, e_x, e_y, J_0, w^2, t: kg, kg m, m, kg m^2, rad^2/s^2, N m. A plain tuple, because
-each is made and taken apart again in every evaluation."""
+"""m, s_x, s_y, e_x, e_y, J_0, w^2, t in kg, kg m, m, kg m^2, rad^2/s^2, N m.
+
+A plain tuple for speed: it is built and unpacked in every evaluation.
+"""
 Carried = tuple[float, float, float, float, float, float, float, float, float]
-"""P_xx, P_xy, P_yy, p_x, p_y, k_x, k_y, K, n: what stands on the end of a link."""
+"""P_xx, P_xy, P_yy, p_x, p_y, k_x, k_y, K, n: the load of the subtree at a segment's end."""
 NOTHING: Carried = (0.0,) * 9
 
 
 class Tree(Linkage):
-    """Links of which any number may stand on one, with the answers of `Chain`, but for rounding.
+    """Solver for any tree of segments. It agrees with `Chain` up to rounding.
 
-    `Chain` is faster for a line of up to `LINKS_MAX` links, and the one to read first.
+    `Chain` is faster for an unbranched body of up to `LINKS_MAX` segments, and easier to read.
     """
 
     def __init__(
         self,
-        links: Sequence[Segment],
+        segments: Sequence[Segment],
         gravity_m_s2: float = GRAVITY_M_S2,
         structure: Structure | None = None,
         arithmetic: Arithmetic = LIBM,
     ) -> None:
-        super().__init__(links, gravity_m_s2, structure, arithmetic)
+        super().__init__(segments, gravity_m_s2, structure, arithmetic)
         self._free = [False] * self.size
         self._constants = [
             (
-                link.mass_kg,
-                link.mass_kg * link.com_m,
-                link.length_m,
-                link.inertia_kg_m2
-                + link.mass_kg * link.com_m * link.com_m
-                + ahead * link.com_forward_m,
+                segment.mass_kg,
+                segment.mass_kg * segment.com_m,
+                segment.length_m,
+                segment.inertia_kg_m2
+                + segment.mass_kg * segment.com_m * segment.com_m
+                + ahead * segment.com_forward_m,
                 ahead,
             )
-            for link, ahead in zip(self.links, self.ahead_kg_m, strict=True)
+            for segment, ahead in zip(self.links, self.ahead_kg_m, strict=True)
         ]
 
     def mass_matrix(self, angles_rad: Sequence[float]) -> list[list[float]]:
-        """M(q), as `Linkage.mass_matrix`: the impulses of one joint after the other."""
+        """Return M(q), column by column, from the impulses for a unit rate at each joint."""
         return [
             self.impulses_nms(angles_rad, [float(i == joint) for i in range(self.size)])
             for joint in range(self.size)
         ]
 
     def bias_nm(self, angles_rad: Sequence[float], rates_rad_s: Sequence[float]) -> list[float]:
-        """b(q, q'), as `Linkage.bias_nm`."""
+        """Return b(q, q')."""
         return self.inverse_nm(angles_rad, rates_rad_s, [0.0] * self.size)
 
     def accelerations_rad_s2(
@@ -96,7 +103,7 @@ class Tree(Linkage):
         rates_rad_s: Sequence[float],
         torques_nm: Sequence[float],
     ) -> list[float]:
-        """Joint accelerations, as `Linkage.accelerations_rad_s2`."""
+        """Solve for the joint accelerations."""
         return self.braked_accelerations_rad_s2(angles_rad, rates_rad_s, torques_nm, self._free)
 
     def braked_accelerations_rad_s2(
@@ -106,18 +113,18 @@ class Tree(Linkage):
         torques_nm: Sequence[float],
         braked: Sequence[bool],
     ) -> list[float]:
-        """Joint accelerations, as `Linkage.braked_accelerations_rad_s2`."""
-        pieces = self._pieces(angles_rad, rates_rad_s, self._on_links(torques_nm))
-        return self._turned(pieces, braked, self.gravity_m_s2)
+        """Solve for the joint accelerations; those of braked joints are exactly 0."""
+        terms = self._pieces(angles_rad, rates_rad_s, self._on_links(torques_nm))
+        return self._turned(terms, braked, self.gravity_m_s2)
 
     def braked_rates_rad_s(
         self, angles_rad: Sequence[float], rates_rad_s: Sequence[float], braked: Sequence[bool]
     ) -> list[float]:
-        """Joint rates after the brakes have closed, as `Linkage.braked_rates_rad_s`."""
-        still = [0.0] * self.size
-        pieces = self._pieces(angles_rad, still, still)
-        momenta = self._moments(pieces, self.structure.in_space(rates_rad_s), 0.0)
-        return self._turned(self._pieces(angles_rad, still, momenta), braked, 0.0)
+        """Solve for the joint rates after the impact of the brakes."""
+        zeros = [0.0] * self.size
+        terms = self._pieces(angles_rad, zeros, zeros)
+        momenta = self._moments(terms, self.structure.in_space(rates_rad_s), 0.0)
+        return self._turned(self._pieces(angles_rad, zeros, momenta), braked, 0.0)
 
     def inverse_nm(
         self,
@@ -125,34 +132,34 @@ class Tree(Linkage):
         rates_rad_s: Sequence[float],
         accelerations_rad_s2: Sequence[float],
     ) -> list[float]:
-        """Torques of a motion, as `Linkage.inverse_nm`."""
-        pieces = self._pieces(angles_rad, rates_rad_s, [0.0] * self.size)
-        turning = self.structure.in_space(accelerations_rad_s2)
-        return self.structure.gathered(self._moments(pieces, turning, self.gravity_m_s2))
+        """Return M(q) q'' + b(q, q')."""
+        terms = self._pieces(angles_rad, rates_rad_s, [0.0] * self.size)
+        alphas = self.structure.in_space(accelerations_rad_s2)
+        return self.structure.gathered(self._moments(terms, alphas, self.gravity_m_s2))
 
     def impulses_nms(
         self, angles_rad: Sequence[float], rate_changes_rad_s: Sequence[float]
     ) -> list[float]:
-        """Impulses at the joints, as `Linkage.impulses_nms`."""
-        still = [0.0] * self.size
-        pieces = self._pieces(angles_rad, still, still)
+        """Return M(q) dq'."""
+        zeros = [0.0] * self.size
+        terms = self._pieces(angles_rad, zeros, zeros)
         changes = self.structure.in_space(rate_changes_rad_s)
-        return self.structure.gathered(self._moments(pieces, changes, 0.0))
+        return self.structure.gathered(self._moments(terms, changes, 0.0))
 
     def _on_links(self, torques_nm: Sequence[float]) -> list[float]:
-        """Torques on the links' orientations: a joint turns its link, and back the one below."""
-        found = list(torques_nm)
+        """Return the net torque on each segment. A joint's reaction acts on the parent."""
+        net_nm = list(torques_nm)
         for parent, torque_nm in zip(self.structure.parents, torques_nm, strict=True):
             if parent != GROUND:
-                found[parent] -= torque_nm
-        return found
+                net_nm[parent] -= torque_nm
+        return net_nm
 
     def _pieces(
         self, angles_rad: Sequence[float], rates_rad_s: Sequence[float], loads_nm: Sequence[float]
     ) -> list[Piece]:
-        """Each link in its place; `loads_nm` are the torques on the orientations of the links."""
+        """Return each segment's terms in this state; `loads_nm` are the net segment torques."""
         sin, cos = self.arithmetic.sin, self.arithmetic.cos
-        pieces: list[Piece] = []
+        terms: list[Piece] = []
         thetas, omegas = self.in_space(angles_rad), self.in_space(rates_rad_s)
         for (mass, moment, length, inertia, ahead), theta, omega, load in zip(
             self._constants, thetas, omegas, loads_nm, strict=True
@@ -162,31 +169,31 @@ class Tree(Linkage):
             if ahead != 0.0:
                 sx += ahead * y
                 sy -= ahead * x
-            pieces.append((mass, sx, sy, length * x, length * y, inertia, omega * omega, load))
-        return pieces
+            terms.append((mass, sx, sy, length * x, length * y, inertia, omega * omega, load))
+        return terms
 
     def _turned(
-        self, pieces: Sequence[Piece], braked: Sequence[bool], rise_m_s2: float
+        self, terms: Sequence[Piece], braked: Sequence[bool], rise_m_s2: float
     ) -> list[float]:
-        """Joint accelerations on a ground that accelerates upwards; of braked joints exactly 0."""
+        """Return the joint accelerations for an upward ground acceleration; 0 if braked."""
         parents = self.structure.parents
         carried = [NOTHING] * (self.size + 1)
-        """By the links on whose ends it stands; last, as `GROUND` counts, what nobody asks for."""
-        answers = []
+        """The load at each segment's end. The last entry (index `GROUND`) is never read."""
+        responses = []
         for joint in range(self.size - 1, -1, -1):
-            answer, more = _taken_up(pieces[joint], carried[joint], held=braked[joint])
-            answers.append(answer)
-            there = carried[parents[joint]]
-            if there is not NOTHING:
-                more = tuple(map(add, there, more))
-            carried[parents[joint]] = more
+            response, load = _taken_up(terms[joint], carried[joint], held=braked[joint])
+            responses.append(response)
+            siblings = carried[parents[joint]]
+            if siblings is not NOTHING:
+                load = tuple(map(add, siblings, load))
+            carried[parents[joint]] = load
         ends = [(0.0, rise_m_s2, 0.0)] * (self.size + 1)
-        """Acceleration of the end of each link, and how it turns."""
+        """The linear acceleration of each segment's end, and its angular acceleration."""
         accelerations = []
-        for joint, (hx, hy, turning, free) in enumerate(reversed(answers)):
+        for joint, (hx, hy, inertia, net_nm) in enumerate(reversed(responses)):
             ax, ay, below = ends[parents[joint]]
-            _mass, _sx, _sy, ex, ey, _inertia, square, _load = pieces[joint]
-            alpha = below if braked[joint] else (free - hx * ax - hy * ay) / turning
+            _mass, _sx, _sy, ex, ey, _inertia, square, _load = terms[joint]
+            alpha = below if braked[joint] else (net_nm - hx * ax - hy * ay) / inertia
             ax += ey * alpha - ex * square
             ay -= ex * alpha + ey * square
             ends[joint] = ax, ay, alpha
@@ -194,17 +201,17 @@ class Tree(Linkage):
         return accelerations
 
     def _moments(
-        self, pieces: Sequence[Piece], accelerations_rad_s2: Sequence[float], rise_m_s2: float
+        self, terms: Sequence[Piece], accelerations_rad_s2: Sequence[float], rise_m_s2: float
     ) -> list[float]:
-        """The torques on the links' orientations that give these angular accelerations in space.
+        """Return the net segment torques that cause these angular accelerations in space.
 
-        Newton and Euler, link by link: accelerations from the ground up, forces from the top down.
+        Recursive Newton-Euler: accelerations from the ground up, then forces from the top down.
         """
         parents = self.structure.parents
         ends, motions = [(0.0, rise_m_s2)] * (self.size + 1), []
         for joint, alpha in enumerate(accelerations_rad_s2):
             ax, ay = ends[parents[joint]]
-            _mass, _sx, _sy, ex, ey, _inertia, square, _load = pieces[joint]
+            _mass, _sx, _sy, ex, ey, _inertia, square, _load = terms[joint]
             motions.append((ax, ay, alpha))
             ax += ey * alpha - ex * square
             ay -= ex * alpha + ey * square
@@ -212,7 +219,7 @@ class Tree(Linkage):
         moments, forces = [], [(0.0, 0.0)] * (self.size + 1)
         for joint in range(self.size - 1, -1, -1):
             (ax, ay, alpha), (fx, fy) = motions[joint], forces[joint]
-            mass, sx, sy, ex, ey, inertia, square, _load = pieces[joint]
+            mass, sx, sy, ex, ey, inertia, square, _load = terms[joint]
             moments.append(inertia * alpha + sy * ax - sx * ay + ey * fx - ex * fy)
             fx += mass * ax + sy * alpha - sx * square
             fy += mass * ay - sx * alpha - sy * square
@@ -222,7 +229,7 @@ class Tree(Linkage):
 
 
 class TreeInC(Tree):
-    """The same to the bit, with accelerations by `tree_core.c`: all boards wait for those."""
+    """A bit-identical `Tree` that computes the accelerations, its hot path, in `tree_core.c`."""
 
     def braked_accelerations_rad_s2(
         self,
@@ -231,7 +238,7 @@ class TreeInC(Tree):
         torques_nm: Sequence[float],
         braked: Sequence[bool],
     ) -> list[float]:
-        """Joint accelerations, as `Linkage.braked_accelerations_rad_s2`."""
+        """Solve for the joint accelerations; those of braked joints are exactly 0."""
         return tree_accelerations_rad_s2(
             self._packed,
             self.gravity_m_s2,
@@ -244,43 +251,43 @@ class TreeInC(Tree):
 
     @cached_property
     def _packed(self) -> bytes:
-        links = zip(self._constants, self.structure.parents, strict=True)
-        return b"".join(pack("6d", *constants, parent) for constants, parent in links)
+        segments = zip(self._constants, self.structure.parents, strict=True)
+        return b"".join(pack("6d", *constants, parent) for constants, parent in segments)
 
 
 def chain_of(
-    links: Sequence[Segment],
+    segments: Sequence[Segment],
     gravity_m_s2: float = GRAVITY_M_S2,
     structure: Structure | None = None,
     arithmetic: Arithmetic = LIBM,
 ) -> Linkage:
     """Return the fastest solver for this body."""
-    short = len(links) <= LINKS_MAX and (structure is None or structure.is_line)
+    short = len(segments) <= LINKS_MAX and (structure is None or structure.is_line)
     tree = Tree if ShortChain is Chain else TreeInC
     solver = ShortChain if short else tree
-    return solver(links, gravity_m_s2, structure, arithmetic)
+    return solver(segments, gravity_m_s2, structure, arithmetic)
 
 
 def _taken_up(
-    piece: Piece, carried: Carried, *, held: bool
+    terms: Piece, carried: Carried, *, held: bool
 ) -> tuple[tuple[float, float, float, float], Carried]:
-    """How a link answers the acceleration of its joint (h, J, t - f), and what the joint asks."""
-    mass, sx, sy, ex, ey, inertia, square, load = piece
-    xx, xy, yy, px, py, kx, ky, turned, moment = carried
-    # As a link turns forward, x grows with y and y falls with x: (x, y)' = (y, -x).
+    """Return a segment's response (h, J, t - f) and the load that it puts on its parent."""
+    mass, sx, sy, ex, ey, inertia, square, load = terms
+    xx, xy, yy, px, py, kx, ky, carried_inertia, moment = carried
+    # Forward rotation maps (x, y) to the derivative (x, y)' = (y, -x).
     wx, wy = xx * ey - xy * ex, xy * ey - yy * ex
     qx = px - square * (xx * ex + xy * ey)
     qy = py - square * (xy * ex + yy * ey)
     hx, hy = wx + sy + kx, wy - sx + ky
-    turning = inertia + ey * wx - ex * wy + (2.0 * (ey * kx - ex * ky) + turned)
-    free = load - ey * qx + ex * qy + (square * (kx * ex + ky * ey) - moment)
+    total_inertia = inertia + ey * wx - ex * wy + (2.0 * (ey * kx - ex * ky) + carried_inertia)
+    net_nm = load - ey * qx + ex * qy + (square * (kx * ex + ky * ey) - moment)
     qx -= square * sx
     qy -= square * sy
-    answer = hx, hy, turning, free
+    response = hx, hy, total_inertia, net_nm
     if held:
-        return answer, (xx + mass, xy, yy + mass, qx, qy, hx, hy, turning, -free)
-    gx, gy = hx / turning, hy / turning
+        return response, (xx + mass, xy, yy + mass, qx, qy, hx, hy, total_inertia, -net_nm)
+    gx, gy = hx / total_inertia, hy / total_inertia
     xx += mass - hx * gx
     xy -= hx * gy
     yy += mass - hy * gy
-    return answer, (xx, xy, yy, qx + gx * free, qy + gy * free, 0.0, 0.0, 0.0, 0.0)
+    return response, (xx, xy, yy, qx + gx * net_nm, qy + gy * net_nm, 0.0, 0.0, 0.0, 0.0)

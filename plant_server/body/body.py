@@ -1,10 +1,10 @@
-"""The body in motion: a chain, its state, and the fixed step that carries it over a tick.
+"""The built-in engine: the state of a body and its fixed-step integration.
 
-A joint is driven (or limp: driven by 0 N m), braked, or passive, until a command changes that.
-Braked, it is no joint: its angle is constant to the bit (S17, `clusters`). Passive, a
-spring and a damper act in it instead of its board. Besides, loads from outside may act, and each
-joint may have a spring and a damper of its own, beside whatever drives it (the paper's table I
-has them as 0). The ankle stands on a `Support`; level and at rest, unless it is given another.
+A joint is driven, braked or passive until a command changes its mode; a limp joint is driven with 0
+N m. A braked joint has no degree of freedom, so its angle stays exactly constant (S17, `clusters`).
+In a passive joint, a spring and a damper replace the motor. In any mode a joint may also have a
+built-in spring and damper (0 in table I of the paper), and external loads may act. The ankle stands
+on a `Support`, which is level and at rest by default.
 """
 
 from collections.abc import Sequence
@@ -25,34 +25,35 @@ except ImportError:  # Installed without a C compiler.
     from plant_server.body.runge_kutta import moved, weighted
 
 CHECKED_EVERY_TICKS = 16
-"""How often the motion is checked, and when the body falls."""
+"""Interval between calls of `check_motion`, which also runs when the body falls."""
 TURN_MAX_RAD = 1.0
-"""In a step of the integration."""
+"""The largest joint rotation allowed in one integration step."""
 
 
 class Body:
-    """A chain with joint angles and rates.
+    """A linkage with joint angles and rates.
 
-    A tick is `substeps` steps of the classical fourth-order Runge-Kutta method; the torques are
-    held in between. While `locked`, the body stays in its posture whatever acts on it.
-    It has fallen when its centre of mass is below `fallen_below` of its upright height. It has
-    diverged when its state is no number, or what no motion of the body can be (`check_motion`).
+    A tick is `substeps` steps of the classical fourth-order Runge-Kutta method with constant
+    torques. While `locked`, the body keeps its posture under any load.
+
+    The body has fallen when its centre of mass is below `fallen_below` of its upright height. It
+    has diverged when its state is non-finite or not physical (`check_motion`).
     """
 
     loads: ExternalLoads
-    """What acts from outside, in every tick until changed."""
+    """External loads, applied in every tick until they are replaced."""
     torques_nm: list[float]
-    """What the torque sensors show: the torque of the motor or of the passive element at the start
-    of the last tick. A brake and the joint's own spring hold beside the sensor, so a braked joint
-    shows 0.0."""
+    """Torque sensor readings: the motor's or passive element's torque at the start of the last
+    tick.
+
+    The brake and the joint's built-in spring bypass the sensor, so a braked joint reads 0.0.
+    """
     support: Support
-    """What it stands on, and how that goes on: at the start of a tick, and whoever moves it says
-    so anew for each."""
+    """The support's state at the start of a tick. To move it, set it before each step."""
     blows: Sequence[tuple[int, float]] = ()
-    """Joints that have come to a stop of theirs in the last tick, and what energy that took, J."""
+    """Joints that hit a stop in the last tick, and the energy lost in J."""
     foot_force_n: float
-    """Mean force under the foot over the last tick, at right angles to the sole, with the impact
-    of a brake in it."""
+    """Mean force normal to the sole over the last tick, including the impact of a brake."""
     foot: FootState | None = None
     tipping = False
     """The foot is fixed to the support."""
@@ -82,15 +83,15 @@ class Body:
         self._braked = [False] * chain.size
         self._springs: dict[int, Spring] = {}
         self._own = {joint: spring for joint, spring in enumerate(passive) if spring is not None}
-        """Springs and dampers of the joints themselves."""
+        """The joints' built-in springs and dampers, which act in every mode."""
         self._plain = True
         self._ankle_nm = 0.0
         self._ankle_impulse_nms = 0.0
         self._support_j = 0.0
-        """What the support has done in this tick."""
+        """Work done by the support in this tick."""
         self._rise_m_s = self._com_rise_m_s()
         self._momentum_kg_m_s: float | None = None
-        """Forward, in space, at the end of the last tick; None: the support did not move."""
+        """Forward momentum in space after the last tick; None until the support moves."""
         self._fallen_below = fallen_below
         upright_m = chain.com_m([0.0] * chain.size)[1]
         self._fallen_below_m = fallen_below * upright_m
@@ -99,20 +100,19 @@ class Body:
         )
         self._ticks = 0
         self.fallen = self.diverged = False
-        """How its motion has come to an end (S21): the centre of mass is too low, or what the
-        integration gives is no motion of the body. At most one of the two."""
+        """The reason why the motion has ended, if any (S21). At most one of them is true."""
         self._judge()
 
     @property
     def ended(self) -> bool:
-        """Whether its motion has come to an end."""
+        """Whether the body has fallen or diverged."""
         return self.fallen or self.diverged
 
     def refit(self, chain: Linkage) -> float:
-        """Go on as another chain of as many links; return the energy that came with it, J.
+        """Continue with another linkage of the same size; return the change of energy in J.
 
-        All joint angles and rates stay as they are (`protocol.robot.body_changes`). The energy
-        counts as work done on the body. The foot feels the other weight from the next tick on.
+        Joint angles and rates are preserved (`protocol.robot.body_changes`). The energy counts as
+        work done on the body. The foot force includes the new weight from the next tick.
         """
         assert chain.size == self.chain.size
         before_j = self.energy_j()
@@ -126,21 +126,21 @@ class Body:
         return gained_j
 
     def release(self, joint: int) -> None:
-        """Let the torque given to `step` drive the joint (0 N m: limp). Rates stay."""
+        """Let the torque passed to `step` drive the joint. Rates are preserved."""
         assert 0 <= joint < self.chain.size
         self._braked[joint] = False
         self._springs.pop(joint, None)
 
     def make_passive(self, joint: int, stiffness_nm_rad: float, damping_nm_s_rad: float) -> None:
-        """Put a spring, at rest at the present angle, and a damper in the board's place."""
+        """Replace the motor by a spring, at rest at the current angle, and a damper."""
         self.release(joint)
         self._springs[joint] = Spring(self.angles_rad[joint], stiffness_nm_rad, damping_nm_s_rad)
 
     def brake(self, joint: int) -> float:
-        """Stop the joint at once and hold it; return the kinetic energy lost in the impact, J.
+        """Lock a joint in a plastic impact; return the kinetic energy lost in J.
 
-        By Carnot's theorem that is the kinetic energy of the change of rates, which cannot come
-        out negative. Of a body that has flown apart it is 0.0.
+        By Carnot's theorem the loss is the kinetic energy of the change of rates, so it is never
+        negative. It is 0.0 if the body has diverged.
         """
         self.release(joint)
         return self._hold(joint)
@@ -151,7 +151,7 @@ class Body:
         self.brake(joint)
 
     def _hold(self, joint: int) -> float:
-        """As `brake`, whatever else acts in the joint."""
+        """Lock a joint like `brake`, but keep its passive element."""
         self._braked[joint] = True
         if self.rates_rad_s[joint] == 0.0:
             self.rates_rad_s[joint] = 0.0  # It may have been -0.0.
@@ -174,7 +174,7 @@ class Body:
         return max(0.0, lost_j) if isfinite(lost_j) else 0.0
 
     def _after_blow(self) -> tuple[list[float], list[float]]:
-        """Joint rates once all that is held has come to rest, and the impulses that did it."""
+        """Return the joint rates after the held joints have stopped, and the impulses."""
         chain, angles, before = self.chain, self._angles_in_space_rad(), self.rates_rad_s
         after = chain.braked_rates_rad_s(angles, before, self._braked)
         changes = [v - u for v, u in zip(after, before, strict=True)]
@@ -188,16 +188,16 @@ class Body:
             return
         self._plain = self._is_plain()
         step_s = self.tick_s / self.substeps
-        before_rad, before = self.angles_rad, self.support
-        if before is not LEVEL:
+        before_rad, support_before = self.angles_rad, self.support
+        if support_before is not LEVEL:
             self._begin_on_moving_support()
         try:
             self.torques_nm = list(torques_nm) if self._plain else self._sensed_nm(torques_nm)
             self._ankle_nm = self.torques_nm[0] if self._plain else self._through_ankle_nm()
             for _ in range(self.substeps):
                 self._runge_kutta(step_s)
-            self._energy.add(self._work_j(before_rad, before))
-        except (ValueError, ArithmeticError):  # It flew apart within the step.
+            self._energy.add(self._work_j(before_rad, support_before))
+        except (ValueError, ArithmeticError):  # The state overflowed within the step.
             self._fly_apart()
         self._ticks += 1
         self._judge()
@@ -210,11 +210,11 @@ class Body:
             self._leave_out_of_foot()
 
     def _is_plain(self) -> bool:
-        """Whether nothing acts but motors, and the support lies still."""
+        """Return whether only the motors and gravity act, on a support at rest."""
         impact = self._ankle_impulse_nms != 0.0
         moves = self.support is not LEVEL
-        held = self._springs or self._own or True in self._braked or impact or moves
-        return not (held or self.loads.acting)
+        has_extras = self._springs or self._own or True in self._braked or impact or moves
+        return not (has_extras or self.loads.acting)
 
     def _begin_on_moving_support(self) -> None:
         self._support_j = 0.0
@@ -222,7 +222,7 @@ class Body:
             self._momentum_kg_m_s = self._momentum_in_space_kg_m_s()
 
     def accelerations_rad_s2(self, torques_nm: Sequence[float]) -> list[float]:
-        """Joint accelerations at this moment with these torques of the motors, shape (n,)."""
+        """Return the current joint accelerations for these motor torques, shape (n,)."""
         self._plain = self._is_plain()
         return self._accelerations_rad_s2(
             self.angles_rad, self.rates_rad_s, torques_nm, self.support
@@ -235,26 +235,26 @@ class Body:
 
     @property
     def foot_cop_m(self) -> float:
-        """Centre of pressure that a massless foot under the ankle shows, forward of the ankle.
+        """Centre of pressure under a massless foot, forward of the ankle.
 
-        From the torque through the ankle, also when a brake bears it; the ground holds against
-        pushes at the height of the ankle, so without a moment.
+        It follows from the torque through the ankle, including that of a brake. The ground reacts
+        to pushes at the height of the ankle, so they add no moment.
         """
         return -self._ankle_nm / self.foot_force_n if self.foot_force_n > 0.0 else 0.0
 
     def orientations_rad(self) -> list[float]:
-        """Of each link in space, from the vertical."""
+        """Return the segment angles from the vertical."""
         return list(self.chain.in_space(self._angles_in_space_rad()))
 
-    def orientation(self, link: int) -> tuple[float, float]:
-        """That of one link, rad, and its rate, rad/s."""
+    def orientation(self, segment: int) -> tuple[float, float]:
+        """Return one segment's angle from the vertical in rad, and its rate in rad/s."""
         q, v = self._state_in_space()
-        return self.chain.orientation(q, v, link)
+        return self.chain.orientation(q, v, segment)
 
     def motion_in_space(self) -> tuple[list[float], list[float], list[float]]:
-        """Angles, rates and accelerations of the joints, the ankle's from the vertical.
+        """Return the joint angles, rates and accelerations, the ankle's from the vertical.
 
-        Accelerations are with what acted during the last tick; held until released: 0.
+        The accelerations use the torques and loads of the last tick, and are 0 before the first.
         """
         q, v = self._state_in_space()
         if self._ticks == 0:
@@ -264,27 +264,27 @@ class Body:
             accelerations[0] += self.support.tilt_rad_s2
         return q, v, accelerations
 
-    def specific_force_m_s2(self, link: int, at_m: float) -> tuple[float, float]:
+    def specific_force_m_s2(self, segment: int, at_m: float) -> tuple[float, float]:
         """Return acceleration minus gravity at a point of a segment: across it and along it."""
         q, v, a = self.motion_in_space()
-        return self.chain.specific_force_m_s2(q, v, a, self.support.translation_m_s2, link, at_m)
+        return self.chain.specific_force_m_s2(q, v, a, self.support.translation_m_s2, segment, at_m)
 
     def _angles_in_space_rad(self) -> list[float]:
-        """Joint angles, the ankle's from the vertical."""
+        """Return the joint angles, with the ankle's measured from the vertical."""
         support, angles = self.support, self.angles_rad
         return angles if support is LEVEL else support.angles_rad(angles)
 
     def _state_in_space(self) -> tuple[list[float], list[float]]:
-        """Those, and their rates."""
+        """Return the joint angles and rates, with the ankle's measured from the vertical."""
         support, q, v = self.support, self.angles_rad, self.rates_rad_s
         return (q, v) if support is LEVEL else (support.angles_rad(q), support.rates_rad_s(v))
 
     def _com_rise_m_s(self) -> float:
-        """Vertical velocity of the centre of mass."""
+        """Return the vertical velocity of the centre of mass."""
         return self.chain.com_rise_m_s(*self._state_in_space())
 
     def energy_j(self) -> float:
-        """Of links and springs."""
+        """Return the total energy of the segments and springs."""
         energy_j = self.chain.energy_j(*self._state_in_space())
         for springs in (self._springs, self._own):
             for joint, spring in springs.items():
@@ -292,10 +292,10 @@ class Body:
         return energy_j
 
     def check_motion(self) -> None:
-        """Let the body have diverged if it has energy that nothing gave it, or turns too fast.
+        """Set `diverged` if the energy balance is violated or a joint turns too fast.
 
-        What turns by a radian in a step is wrong by a hundredth after the step, for all forces turn
-        with it.
+        All forces rotate with the segments, so a rotation of one radian per step causes an error of
+        about 1 % in that step.
         """
         step_s = self.tick_s / self.substeps
         too_fast = max(map(fabs, self.rates_rad_s)) * step_s > TURN_MAX_RAD
@@ -303,8 +303,8 @@ class Body:
             self.fallen, self.diverged = False, True
 
     def _judge(self) -> None:
-        """Look whether the body has fallen or diverged."""
-        # A sum is no number as soon as one of its terms is none.
+        """Update `fallen` and `diverged`."""
+        # The sum is non-finite if any term is.
         if not isfinite(ordered_sum(self.angles_rad) + ordered_sum(self.rates_rad_s)):
             self.diverged = True
             return
@@ -314,13 +314,13 @@ class Body:
 
     @property
     def work_j(self) -> float:
-        """All that motors, loads from outside and the support have done, as seen from the ankle."""
+        """Total work of the motors, the external loads and the support, in the ankle's frame."""
         return self._energy.work_j
 
-    def _work_j(self, before_rad: Sequence[float], before: Support) -> float:
-        """What motors, loads and the support have done in a tick.
+    def _work_j(self, before_rad: Sequence[float], support_before: Support) -> float:
+        """Return the work of the motors, loads and support in the last tick.
 
-        Springs and brakes do none that counts.
+        Springs count as stored energy and brakes do no work.
         """
         turned_rad = map(sub, self.angles_rad, before_rad)
         if self._plain:
@@ -330,7 +330,9 @@ class Body:
             motors_nm[joint] = 0.0
         work_j = ordered_sum(map(mul, motors_nm, turned_rad))
         if self.loads.acting:
-            space_rad = before_rad if before is LEVEL else before.angles_rad(before_rad)
+            space_rad = (
+                before_rad if support_before is LEVEL else support_before.angles_rad(before_rad)
+            )
             work_j += self.loads.work_j(self.chain, space_rad, self._angles_in_space_rad())
         return work_j + self._support_j
 
@@ -339,7 +341,7 @@ class Body:
         self.diverged = True
 
     def _sensed_nm(self, torques_nm: Sequence[float]) -> list[float]:
-        """What acts in the joints, but for brakes, at the start of a tick."""
+        """Return the torque sensor readings at the start of a tick; 0 for braked joints."""
         sensed = [
             0.0 if braked else torque
             for braked, torque in zip(self._braked, torques_nm, strict=True)
@@ -352,10 +354,10 @@ class Body:
         return spring.torque_nm(self.angles_rad[joint], self.rates_rad_s[joint])
 
     def _leave_out_of_foot(self) -> None:
-        """Of the mean vertical force that the last tick took, leave what the sole does not feel.
+        """Convert the mean vertical force of the last tick to the force normal to the sole.
 
-        Others may lift the body. On a support that moves it is the force across the sole that is
-        felt; forward, the ground gives what the momentum in space gains, but for what others give.
+        External upward forces are subtracted. On a moving support the forward ground reaction also
+        contributes: it is the rate of change of the momentum in space minus the external forces.
         """
         if self.loads.acting:
             self.foot_force_n -= self.loads.up_n
@@ -375,7 +377,7 @@ class Body:
         return self.chain.momentum_kg_m_s(q, v) + carried
 
     def _through_ankle_nm(self) -> float:
-        """Torque from foot to shank at the start of a tick, and the last impact in its mean."""
+        """Return the ankle torque at the start of a tick, plus the last impact spread over it."""
         torque_nm = self.torques_nm[0] + self.passive_nm(0)
         if self._braked[0]:
             torque_nm = self._through_joints_nm()[0]
@@ -383,7 +385,7 @@ class Body:
         return torque_nm + impulse_nms / self.tick_s
 
     def _through_joints_nm(self) -> list[float]:
-        """All that passes through each joint at this moment, what holds it included."""
+        """Return the current total torque through each joint, including constraint torques."""
         q, v, support = self.angles_rad, self.rates_rad_s, self.support
         accelerations = self._accelerations_rad_s2(q, v, self.torques_nm, support)
         return self._borne_nm(*self._state_in_space(), accelerations, support)
@@ -395,16 +397,16 @@ class Body:
         accelerations_rad_s2: Sequence[float],
         support: Support,
     ) -> list[float]:
-        """All that passes through each joint in a motion; the ankle's angle and rate are in space.
+        """Return the total torque through each joint for the given motion.
 
-        Its acceleration is that of the joint.
+        The ankle's angle and rate are in space; its acceleration is relative to the support.
         """
         chain = self.chain
-        borne_nm = chain.inverse_nm(angles_rad, rates_rad_s, accelerations_rad_s2)
-        borne_nm = list(map(sub, borne_nm, self.loads.torques_nm(chain, angles_rad)))
+        transmitted_nm = chain.inverse_nm(angles_rad, rates_rad_s, accelerations_rad_s2)
+        transmitted_nm = list(map(sub, transmitted_nm, self.loads.torques_nm(chain, angles_rad)))
         if support is LEVEL:
-            return borne_nm
-        return list(map(sub, borne_nm, support.torques_nm(chain, angles_rad)))
+            return transmitted_nm
+        return list(map(sub, transmitted_nm, support.torques_nm(chain, angles_rad)))
 
     def _support_w(
         self,
@@ -413,7 +415,7 @@ class Body:
         accelerations_rad_s2: Sequence[float],
         support: Support,
     ) -> float:
-        """What the support gives the body in a second, at any stage of a step."""
+        """Return the power that the support delivers to the body at a Runge-Kutta stage."""
         q, v = support.angles_rad(angles_rad), support.rates_rad_s(rates_rad_s)
         if self._braked[0]:
             ankle_nm = self._borne_nm(q, v, accelerations_rad_s2, support)[0]
@@ -432,20 +434,20 @@ class Body:
         torques_nm: Sequence[float],
         support: Support,
     ) -> list[float]:
-        """Joint accelerations with whatever acts on the body, at any stage of a step."""
+        """Return the joint accelerations under all loads at a Runge-Kutta stage."""
         chain = self.chain
         if self._plain:
             return chain.accelerations_rad_s2(angles_rad, rates_rad_s, torques_nm)
         q, v = angles_rad, rates_rad_s
         if support is not LEVEL:
             q, v = support.angles_rad(angles_rad), support.rates_rad_s(rates_rad_s)
-        outside_nm = self.loads.torques_nm(chain, q)
+        external_nm = self.loads.torques_nm(chain, q)
         if support is not LEVEL:
-            outside_nm = list(map(add, outside_nm, support.torques_nm(chain, q)))
-        torques = list(map(add, torques_nm, outside_nm))
+            external_nm = list(map(add, external_nm, support.torques_nm(chain, q)))
+        torques = list(map(add, torques_nm, external_nm))
         for joint, spring in self._springs.items():
             torque_nm = spring.torque_nm(angles_rad[joint], rates_rad_s[joint])
-            torques[joint] = torque_nm + outside_nm[joint]
+            torques[joint] = torque_nm + external_nm[joint]
         for joint, spring in self._own.items():
             torques[joint] += spring.torque_nm(angles_rad[joint], rates_rad_s[joint])
         if any(self._braked):
@@ -458,23 +460,23 @@ class Body:
         if self._plain:
             self.angles_rad, self.rates_rad_s = self.chain.free_step(q, v, tau, step_s)
             return
-        now = midway = then = self.support
-        if now is not LEVEL:
-            midway, then = now.ahead(half), now.ahead(step_s)
+        start = midway = end = self.support
+        if start is not LEVEL:
+            midway, end = start.ahead(half), start.ahead(step_s)
         acceleration = self._accelerations_rad_s2
-        a1 = acceleration(q, v, tau, now)
+        a1 = acceleration(q, v, tau, start)
         q2, v2 = moved(q, v, half), moved(v, a1, half)
         a2 = acceleration(q2, v2, tau, midway)
         q3, v3 = moved(q, v2, half), moved(v, a2, half)
         a3 = acceleration(q3, v3, tau, midway)
         q4, v4 = moved(q, v3, step_s), moved(v, a3, step_s)
-        a4 = acceleration(q4, v4, tau, then)
+        a4 = acceleration(q4, v4, tau, end)
         sixth = step_s / 6.0
-        if now is not LEVEL:
+        if start is not LEVEL:
             power = self._support_w
             middle_w = power(q2, v2, a2, midway) + power(q3, v3, a3, midway)
-            ends_w = power(q, v, a1, now) + power(q4, v4, a4, then)
+            ends_w = power(q, v, a1, start) + power(q4, v4, a4, end)
             self._support_j += sixth * (ends_w + 2.0 * middle_w)
-        self.support = then
+        self.support = end
         self.angles_rad = moved(q, weighted(v, v2, v3, v4), sixth)
         self.rates_rad_s = moved(v, weighted(a1, a2, a3, a4), sixth)

@@ -1,25 +1,28 @@
-"""Dynamics of a planar chain of rigid links on a joint fixed to the ground.
+"""Dynamics of a planar chain of rigid segments whose first joint is fixed to the ground.
 
     M(q) q'' + b(q, q') = tau
 
-Any number of links. Coordinates are joint angles q, from the ground up; the work is done in the
-links' orientations in space theta_i = q_0 + ... + q_i, from the vertical, forward positive, where
-mass matrix and bias are short (Goldstein; the same equations as in Alexandrov et al. 2005):
+The coordinates are the joint angles q, from the ground up. The solver works in the segments'
+orientations theta_i = q_0 + ... + q_i (from the vertical, forward positive), in which the equations
+are compact (Goldstein; the same as in Alexandrov et al. 2005):
 
     A_ij cos(theta_i - theta_j) theta''_j + A_ij sin(theta_i - theta_j) theta'_j^2
         - B_i g sin(theta_i) = tau_i - tau_(i+1)
 
-with B_i = m_i c_i + l_i (mass above link i), A_ii = I_i + m_i c_i^2 + l_i^2 (mass above link i)
-and A_ij = l_j B_i for j < i. Scalar Python: for three links it is twice as fast as numpy, and does
-the same floating-point operations on every run. The work grows with the cube of the links:
-`plant_server.body.articulated` has the same equations for long chains.
+    B_i  = m_i c_i + l_i (mass above segment i)
+    A_ii = I_i + m_i c_i^2 + l_i^2 (mass above segment i)
+    A_ij = l_j B_i for j < i
+
+The code is scalar Python: for three segments that is twice as fast as NumPy, and every run performs
+the same floating-point operations. Any number of segments works, but the cost is cubic, so long
+chains use `plant_server.body.articulated`.
 
 A centre of mass may lie f_i in front of the line from joint to joint. With C_i = m_i f_i, and
-D_ij = l_j C_i for j < i, that adds m_i f_i^2 to A_ii and makes
+D_ij = l_j C_i for j < i, this adds m_i f_i^2 to A_ii and replaces
 
-    A cos - D sin    of A cos        A sin + D cos    of A sin        B sin + C cos    of B sin
+    A cos  by  A cos - D sin        A sin  by  A sin + D cos        B sin  by  B sin + C cos
 
-Where f_i is 0, nothing of it is reckoned.
+These terms are skipped if f_i is 0.
 """
 
 from collections.abc import Sequence
@@ -56,7 +59,7 @@ class Chain(Linkage):
             for j, inertia in enumerate(inertias):
                 full[i][j] -= inertia * sin(thetas[i] - thetas[j])
                 full[j][i] = full[i][j]
-        # theta_i counts every joint below it, so each joint gathers all links above it.
+        # A joint turns every segment above it, so its entries are sums over those segments.
         return [
             [ordered_sum(full[a][b] for a in range(i, n) for b in range(j, n)) for j in range(n)]
             for i in range(n)
@@ -65,7 +68,7 @@ class Chain(Linkage):
     def bias_nm(self, angles_rad: Sequence[float], rates_rad_s: Sequence[float]) -> list[float]:
         """Return b(q, q')."""
         _, forces = self._equations(angles_rad, rates_rad_s, [0.0] * self.size)
-        # The links' equations carry tau_i - tau_(i+1); summing from the top gives tau_i.
+        # The segment equations contain tau_i - tau_(i+1); summing from the top gives tau_i.
         return [-force for force in accumulate(reversed(forces))][::-1]
 
     def accelerations_rad_s2(
@@ -124,24 +127,24 @@ class Chain(Linkage):
 
     @cached_property
     def _inertias(self) -> list[list[float]]:
-        """Lower triangle of A_ij: as many numbers as a long chain would not want to hold."""
+        """Lower triangle of A_ij. Its size is quadratic in the number of segments."""
         square = self.arithmetic.square
         rows = [
             [self.links[j].length_m * self.moments_kg_m[i] for j in range(i)]
             + [
-                link.inertia_kg_m2
-                + link.mass_kg * square(link.com_m)
-                + square(link.length_m) * above_kg
+                segment.inertia_kg_m2
+                + segment.mass_kg * square(segment.com_m)
+                + square(segment.length_m) * above_kg
             ]
-            for i, (link, above_kg) in enumerate(zip(self.links, self._above_kg, strict=True))
+            for i, (segment, above_kg) in enumerate(zip(self.links, self._above_kg, strict=True))
         ]
-        for row, link, ahead in zip(rows, self.links, self.ahead_kg_m, strict=True):
-            row[-1] += ahead * link.com_forward_m
+        for row, segment, ahead in zip(rows, self.links, self.ahead_kg_m, strict=True):
+            row[-1] += ahead * segment.com_forward_m
         return rows
 
     @cached_property
     def _across(self) -> dict[int, Across]:
-        """Of the links with a C_i: D_ij for all j < i, and C_i g."""
+        """D_ij for all j < i, and C_i g, for each segment with a non-zero C_i."""
         return {
             i: ([below.length_m * ahead for below in self.links[:i]], self.gravity_m_s2 * ahead)
             for i, ahead in enumerate(self.ahead_kg_m)
@@ -154,7 +157,7 @@ class Chain(Linkage):
         rates_rad_s: Sequence[float],
         torques_nm: Sequence[float],
     ) -> tuple[list[list[float]], list[float]]:
-        """Lower triangle of the mass matrix and right-hand side, in orientations of the links."""
+        """Return the mass matrix (lower triangle) and right-hand side in segment orientations."""
         sin, cos = self.arithmetic.sin, self.arithmetic.cos
         sines: list[float] = []
         cosines: list[float] = []
@@ -164,22 +167,22 @@ class Chain(Linkage):
         theta = omega = 0.0
         above = [*torques_nm[1:], 0.0]
         for i, row in enumerate(self._inertias):
-            across = self._across.get(i)
+            off_axis = self._across.get(i)
             theta += angles_rad[i]
             omega += rates_rad_s[i]
             sine, cosine, square = sin(theta), cos(theta), omega * omega
             force = torques_nm[i] - above[i] + self._weights[i] * sine
-            if across is not None:
-                force += across[1] * cosine
+            if off_axis is not None:
+                force += off_axis[1] * cosine
             entries = []
             for j in range(i):
                 inertia = row[j]
                 sine_j, cosine_j = sines[j], cosines[j]
                 coupling = inertia * (sine * cosine_j - cosine * sine_j)
                 entry = inertia * (cosine * cosine_j + sine * sine_j)
-                if across is not None:
-                    coupling += across[0][j] * (cosine * cosine_j + sine * sine_j)
-                    entry -= across[0][j] * (sine * cosine_j - cosine * sine_j)
+                if off_axis is not None:
+                    coupling += off_axis[0][j] * (cosine * cosine_j + sine * sine_j)
+                    entry -= off_axis[0][j] * (sine * cosine_j - cosine * sine_j)
                 entries.append(entry)
                 force -= coupling * squares[j]
                 forces[j] += coupling * square

@@ -4,7 +4,7 @@ def moved(values: Sequence[float], rates: Sequence[float], time_s: float, /) -> 
 def weighted(*stages: Sequence[float]) -> list[float]: ...
 
 class Equations:
-    # Its other methods are typed by those of `Chain` that they stand in for.
+    # The other methods take their types from the `Chain` methods that they override.
     def take_constants(
         self,
         lengths_m: Sequence[float],

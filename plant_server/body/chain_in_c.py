@@ -1,6 +1,6 @@
-"""A short chain that C answers for (`chain_core.c`), with the bits of `Chain`.
+"""The solver for short chains in C (`chain_core.c`), bit-identical to `Chain`.
 
-This module cannot be imported where there was no C compiler when decmesh was installed.
+Importing this module fails if decmesh was installed without a C compiler.
 """
 
 from collections.abc import Sequence
@@ -13,20 +13,20 @@ from protocol.robot.structure import Structure
 
 
 class ChainInC(Equations, Chain):
-    """A line of up to `LINKS_MAX` links. What it is asked seldom, `Chain` answers."""
+    """A chain of up to `LINKS_MAX` segments. Rarely used methods are inherited from `Chain`."""
 
     def __init__(
         self,
-        links: Sequence[Segment],
+        segments: Sequence[Segment],
         gravity_m_s2: float = GRAVITY_M_S2,
         structure: Structure | None = None,
         arithmetic: Arithmetic = LIBM,
     ) -> None:
-        super().__init__(links, gravity_m_s2, structure, arithmetic)
+        super().__init__(segments, gravity_m_s2, structure, arithmetic)
         self.take_constants(
-            [link.length_m for link in links],
-            [link.com_m for link in links],
-            [link.com_forward_m for link in links],
+            [segment.length_m for segment in segments],
+            [segment.com_m for segment in segments],
+            [segment.com_forward_m for segment in segments],
             self.moments_kg_m,
             self.ahead_kg_m,
             [row[-1] for row in self._inertias],

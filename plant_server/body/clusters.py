@@ -1,26 +1,26 @@
-"""Accelerations of links, each on its own or held together by brakes.
+"""Linear solver for the segment accelerations, with or without braked joints.
 
-    A x = b        A the mass matrix of link orientations, positive; b the forces on them
+    A x = b        A: positive definite mass matrix in segment orientations; b: generalised forces
 
-A brake holds a link to the one below it, the lowest brake to the ground: the links between two
-free joints are one rigid *cluster* and turn alike, those that are held to the ground not at all.
-With x = P u, where P has one column per cluster, d'Alembert's principle gives
+A brake fixes a segment to the one below it, or the first segment to the ground. The segments
+between two free joints form a rigid *cluster* with one rate, and segments fixed to the ground do
+not turn. With x = P u, where P has one column per cluster, d'Alembert's principle gives
 
     P^T A P u = P^T b
 
-so rows, columns and forces are summed over clusters, and those of the ground are left out. The
-brake takes the coordinate away instead of pulling at it: nothing is stiff, nothing drifts. The
-same equations with momenta for b are those of a plastic impact, which turns rates at once.
+so rows, columns and forces are summed over each cluster, and those of the ground are dropped. A
+brake removes a coordinate instead of adding a force, so there is no stiffness and no drift. With
+momenta for b, the same equations describe a plastic impact.
 """
 
 from collections.abc import Sequence
 
 GROUND = -1
-"""The cluster of the links that are held to the ground."""
+"""The cluster number of the segments that are fixed to the ground."""
 
 
 def clusters(braked: Sequence[bool]) -> list[int]:
-    """The cluster of each link, from the ground up, for the brakes of the joints below them."""
+    """Return the cluster number of each segment, from the ground up."""
     numbers = []
     number = GROUND
     for held in braked:
@@ -33,30 +33,33 @@ def clusters(braked: Sequence[bool]) -> list[int]:
 def solve_held(
     lower: Sequence[Sequence[float]], right: Sequence[float], cluster_of: Sequence[int]
 ) -> list[float]:
-    """Solve A x = b with one x per cluster and none for the ground; A by its lower triangle.
+    """Solve A x = b with one x per cluster and x = 0 for the ground; A is a lower triangle.
 
-    With every link a cluster of its own it is `solve`, to the bit.
+    Without braked joints the result is bit-identical to that of `solve`.
     """
     size = cluster_of[-1] + 1
     matrix = [[0.0] * (i + 1) for i in range(size)]
     forces = [0.0] * size
-    for i, into in enumerate(cluster_of):
-        if into == GROUND:
+    for i, cluster in enumerate(cluster_of):
+        if cluster == GROUND:
             continue
-        forces[into] += right[i]
-        row = matrix[into]
+        forces[cluster] += right[i]
+        row = matrix[cluster]
         for j in range(i + 1):
             other = cluster_of[j]
             if other == GROUND:
                 continue
-            # Off the diagonal, the triangle's entry stands for its mirror image too.
-            row[other] += 2.0 * lower[i][j] if other == into and j < i else lower[i][j]
+            # An off-diagonal entry also represents its symmetric counterpart.
+            row[other] += 2.0 * lower[i][j] if other == cluster and j < i else lower[i][j]
     solution = solve(matrix, forces)
-    return [0.0 if into == GROUND else solution[into] for into in cluster_of]
+    return [0.0 if cluster == GROUND else solution[cluster] for cluster in cluster_of]
 
 
 def solve(lower: list[list[float]], right: list[float]) -> list[float]:
-    """Solve A x = b by L D L^T, for positive A given by its lower triangle; overwrites both."""
+    """Solve A x = b by L D L^T, given the lower triangle of A; overwrite both arguments.
+
+    A must be positive definite.
+    """
     n = len(right)
     pivots: list[float] = []
     for i in range(n):
@@ -85,14 +88,14 @@ def solve(lower: list[list[float]], right: list[float]) -> list[float]:
 
 
 def differences(thetas: list[float]) -> list[float]:
-    """Joint values from those of the links; overwrites them. Of links held together: exactly 0."""
+    """Convert segment values to joint values in place; exactly 0 within a cluster."""
     for i in range(len(thetas) - 1, 0, -1):
         thetas[i] -= thetas[i - 1]
     return thetas
 
 
 def product(lower: Sequence[Sequence[float]], vector: Sequence[float]) -> list[float]:
-    """A x, for symmetric A given by its lower triangle."""
+    """Return A x for a symmetric A given by its lower triangle."""
     result: list[float] = []
     for i, row in enumerate(lower):
         total = row[i] * vector[i]

@@ -1,9 +1,9 @@
-"""Disturbances: what acts on the body from outside, tick by tick: pushes and wrenches for a while.
+"""External loads on the body: pushes and wrenches of limited duration.
 
-A push is a horizontal force at a link's centre of mass. A wrench is a force and a moment at any
-point of a link, times a stimulus: in each tick that is its value in the middle of the tick. What
-the body stands on, and how that moves, is `plant_server.body.support`. The body asks for joint
-torques alone, so it need not know what kinds of disturbance there are.
+A push is a horizontal force at a segment's centre of mass. A wrench is a force and a moment at any
+point of a segment, scaled by a stimulus that is sampled in the middle of each tick. The body only
+needs the equivalent joint torques, so it does not depend on the kinds of disturbance. For the
+motion of the support, see `plant_server.body.support`.
 """
 
 from collections.abc import Sequence
@@ -15,18 +15,18 @@ from protocol.robot.events import Disturbance, Push, Wrench
 
 
 class Contact(NamedTuple):
-    """A force and a moment on a point of a link, the same throughout a tick."""
+    """A force and a moment at a point of a segment, constant during a tick."""
 
     link: int
     at_m: float
-    """From the link's joint."""
+    """Distance from the segment's joint."""
     forward_n: float
     up_n: float
     moment_nm: float
     """Forward positive."""
 
     def torques_nm(self, chain: Linkage, angles_rad: Sequence[float]) -> list[float]:
-        """Joint torques that would do the same, (n,): J^T of force and moment."""
+        """Return the equivalent joint torques, J^T (force, moment), shape (n,)."""
         sin, cos = chain.arithmetic.sin, chain.arithmetic.cos
         torque_nm, torques_nm = self.moment_nm, [0.0] * chain.size
         thetas = list(chain.in_space(angles_rad))
@@ -40,31 +40,31 @@ class Contact(NamedTuple):
     def work_j(
         self, chain: Linkage, before_rad: Sequence[float], after_rad: Sequence[float]
     ) -> float:
-        """Force times way, and moment times turn."""
+        """Return the work done between two postures."""
         sin, cos = chain.arithmetic.sin, chain.arithmetic.cos
-        work_j = theta = later = 0.0
+        work_j = theta = theta_after = 0.0
         for i in reversed(chain.structure.way_down(self.link)):
             theta += before_rad[i]
-            later += after_rad[i]
+            theta_after += after_rad[i]
             lever_m = self.at_m if i == self.link else chain.links[i].length_m
-            swing, rise = sin(later) - sin(theta), cos(later) - cos(theta)
+            swing, rise = sin(theta_after) - sin(theta), cos(theta_after) - cos(theta)
             work_j += lever_m * (self.forward_n * swing + self.up_n * rise)
-        return work_j + self.moment_nm * (later - theta)
+        return work_j + self.moment_nm * (theta_after - theta)
 
 
 class ExternalLoads:
-    """What acts on a body of n links from outside, the same throughout a tick."""
+    """The external loads on a body of n segments, constant during a tick."""
 
     def __init__(self, forces_n: Sequence[float], contacts: Sequence[Contact] = ()) -> None:
         self.forces_n = list(forces_n)
-        """Horizontal force on each link at its centre of mass, (n,), forward positive."""
+        """Horizontal force at each segment's centre of mass, shape (n,), forward positive."""
         self.contacts = tuple(contacts)
         self.acting = any(self.forces_n) or len(self.contacts) > 0
-        """Whether there is anything."""
+        """Whether there is a non-zero push or any contact."""
 
     @property
     def forward_n(self) -> float:
-        """All horizontal forces together."""
+        """Sum of the horizontal forces."""
         total_n = ordered_sum(self.forces_n)
         for contact in self.contacts:
             total_n += contact.forward_n
@@ -72,24 +72,24 @@ class ExternalLoads:
 
     @property
     def up_n(self) -> float:
-        """All vertical forces together."""
+        """Sum of the vertical forces."""
         total_n = 0.0
         for contact in self.contacts:
             total_n += contact.up_n
         return total_n
 
     def torques_nm(self, chain: Linkage, angles_rad: Sequence[float]) -> list[float]:
-        """Joint torques that would do the same, (n,); the angles are those from the vertical."""
+        """Return the equivalent joint torques, shape (n,). The ankle's angle is in space."""
         torques_nm = chain.push_torques_nm(angles_rad, self.forces_n)
         for contact in self.contacts:
-            more_nm = contact.torques_nm(chain, angles_rad)
-            torques_nm = [a + b for a, b in zip(torques_nm, more_nm, strict=True)]
+            contact_nm = contact.torques_nm(chain, angles_rad)
+            torques_nm = [a + b for a, b in zip(torques_nm, contact_nm, strict=True)]
         return torques_nm
 
     def work_j(
         self, chain: Linkage, before_rad: Sequence[float], after_rad: Sequence[float]
     ) -> float:
-        """What they do on the way from one posture to another, as seen from the ankle."""
+        """Return the work done between two postures, in the ankle's frame."""
         work_j = chain.push_work_j(before_rad, after_rad, self.forces_n)
         for contact in self.contacts:
             work_j += contact.work_j(chain, before_rad, after_rad)
@@ -97,19 +97,19 @@ class ExternalLoads:
 
 
 class Disturbances:
-    """Those under way on a body of some links; several on one link add up."""
+    """The active pushes and wrenches. Loads on the same segment add up."""
 
-    def __init__(self, links: int, tick_s: float, arithmetic: Arithmetic = LIBM) -> None:
+    def __init__(self, segments: int, tick_s: float, arithmetic: Arithmetic = LIBM) -> None:
         self._arithmetic = arithmetic
-        self._none = ExternalLoads([0.0] * links)
+        self._none = ExternalLoads([0.0] * segments)
         self._tick_s = tick_s
         self._pushes: list[tuple[int, float, int]] = []
-        """Link, force in N, and how many ticks are left."""
+        """Segment, force in N and remaining ticks."""
         self._wrenches: list[tuple[Wrench, int]] = []
-        """Each with how many ticks have passed."""
+        """Wrench and elapsed ticks."""
 
     def begin(self, disturbance: Disturbance) -> None:
-        """Let one act from the next tick that passes."""
+        """Apply a disturbance from the next call of `next_loads`."""
         match disturbance:
             case Push():
                 self._pushes.append((disturbance.link, disturbance.force_n, disturbance.ticks))
@@ -119,38 +119,38 @@ class Disturbances:
                 assert_never(disturbance)
 
     def next_loads(self) -> ExternalLoads:
-        """Return what acts during a tick, which thereby has passed."""
+        """Return the loads for one tick and advance by that tick."""
         if not (self._pushes or self._wrenches):
             return self._none
         forces_n = [0.0] * len(self._none.forces_n)
-        for link, force_n, _ticks in self._pushes:
-            forces_n[link] += force_n
+        for segment, force_n, _ticks in self._pushes:
+            forces_n[segment] += force_n
         self._pushes = [
-            (link, force_n, ticks - 1) for link, force_n, ticks in self._pushes if ticks > 1
+            (segment, force_n, ticks - 1) for segment, force_n, ticks in self._pushes if ticks > 1
         ]
         if not self._wrenches:
             return ExternalLoads(forces_n)
         return ExternalLoads(forces_n, self._next_contacts())
 
     def _next_contacts(self) -> list[Contact]:
-        """What wrenches do during a tick, which thereby has passed."""
-        contacts, under_way = [], []
+        """Return the wrenches' contacts for one tick and advance by that tick."""
+        contacts, active = [], []
         for wrench, ticks in self._wrenches:
             stimulus = wrench.stimulus
-            share = stimulus.at((ticks + 0.5) * self._tick_s, self._arithmetic).value
+            scale = stimulus.at((ticks + 0.5) * self._tick_s, self._arithmetic).value
             contacts.append(
                 Contact(
                     wrench.link,
                     wrench.at_m,
-                    share * wrench.forward_n,
-                    share * wrench.up_n,
-                    share * wrench.moment_nm,
+                    scale * wrench.forward_n,
+                    scale * wrench.up_n,
+                    scale * wrench.moment_nm,
                 )
             )
             end_s = stimulus.duration_s
             if (ticks + 1) * self._tick_s < end_s or stimulus.at(
                 end_s, self._arithmetic
             ).value != 0.0:
-                under_way.append((wrench, ticks + 1))
-        self._wrenches = under_way
+                active.append((wrench, ticks + 1))
+        self._wrenches = active
         return contacts

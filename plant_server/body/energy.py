@@ -1,40 +1,41 @@
-"""The energy of a body, kept account of: whether some has appeared from nowhere.
+"""The energy balance of a body, used to detect a diverging integration.
 
-    E - W       E the energy of links and springs, W the work of motors, of loads from outside, and
-                of a support that moves (`support`)
+    E - W       E: energy of the segments and springs
+                W: work of the motors, the external loads and a moving support (`support`)
 
-is constant but for what dampers and the impacts of brakes take from it. So it never rises; where it
-does, the integration has made it up. A torque that is held through a tick does exactly its product
-with the angle that the joint has turned, and so W costs a few multiplications a tick; E is asked
-for now and then.
+is constant except for the losses in dampers and impacts, so any rise is an integration error. The
+work of a torque that is constant during a tick is exactly its product with the joint's rotation, so
+W costs a few multiplications per tick. E is only evaluated periodically.
 """
 
 from math import fabs
 
 SHARE_MAX = 1e-3
-"""How much may appear, of the energy to lie down with and of all work done. A step that is short
-enough (`step_size`) keeps to a tenth of that, and what diverges soon has any multiple."""
+"""The allowed rise of E - W, as a fraction of the initial energy, the upright energy and all work.
+
+A short enough step (`step_size`) stays below a tenth of this; a diverging run soon far exceeds it.
+"""
 
 
 class EnergyBalance:
-    """Of one body, from the start of its motion."""
+    """The energy balance of one body since the start of its motion."""
 
     def __init__(self, energy_j: float, *, upright_j: float) -> None:
         self._least_j = energy_j
-        """The least that E - W has been."""
+        """The minimum of E - W so far."""
         self.work_j = 0.0
-        """All that has been done on the body."""
+        """Total work done on the body."""
         self._turnover_j = fabs(energy_j) + fabs(upright_j)
 
     def add(self, work_j: float) -> None:
-        """Count the work of a tick."""
+        """Add the work of a tick."""
         self.work_j += work_j
         self._turnover_j += fabs(work_j)
 
     def is_broken(self, energy_j: float) -> bool:
-        """Whether a body with this energy has more of it than it can have; of no number: yes."""
-        left_j = energy_j - self.work_j
-        if not left_j <= self._least_j + SHARE_MAX * self._turnover_j:
+        """Return whether this energy exceeds the balance or is NaN; track the minimum of E - W."""
+        balance_j = energy_j - self.work_j
+        if not balance_j <= self._least_j + SHARE_MAX * self._turnover_j:
             return True
-        self._least_j = min(self._least_j, left_j)
+        self._least_j = min(self._least_j, balance_j)
         return False

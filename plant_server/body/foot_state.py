@@ -7,12 +7,12 @@ class FootState(NamedTuple):
     """A free foot at the start of a tick. Positions are in space, from the ankle's initial one."""
 
     tilt_rad: float = 0.0
-    """From the horizontal, positive with the toes down."""
+    """Angle from the horizontal, positive with the toes down."""
     tilt_rad_s: float = 0.0
     forward_m: float = 0.0
-    """Of the ankle."""
+    """Horizontal position of the ankle."""
     up_m: float = 0.0
-    """Of the ankle."""
+    """Vertical position of the ankle."""
     slip_m: float = 0.0
     """Displacement of the ankle along the support."""
     force_n: float = 0.0

@@ -98,11 +98,11 @@ class FreeBody:
 
     def _configure(self, joint: int) -> None:
         """Pass a joint's brake and springs on to the model. Parallel springs act as one."""
-        own, other = self._own[joint], self._springs.get(joint, NO_SPRING)
-        stiffness = own.stiffness_nm_rad + other.stiffness_nm_rad
-        preload_nm = own.torque_nm(0.0, 0.0) + other.torque_nm(0.0, 0.0)
+        built_in, passive = self._own[joint], self._springs.get(joint, NO_SPRING)
+        stiffness = built_in.stiffness_nm_rad + passive.stiffness_nm_rad
+        preload_nm = built_in.torque_nm(0.0, 0.0) + passive.torque_nm(0.0, 0.0)
         rest_rad = preload_nm / stiffness if stiffness else 0.0
-        damping = own.damping_nm_s_rad + other.damping_nm_s_rad
+        damping = built_in.damping_nm_s_rad + passive.damping_nm_s_rad
         self.model.set_spring(self._coordinates[joint], rest_rad, stiffness, damping)
         self.model.hold(self._coordinates[joint], held=joint in self._braked)
         # Off the ground, a damper at the ankle acts on the light foot alone.
@@ -161,23 +161,23 @@ class FreeBody:
         """Return the torque of the joint's own spring, damper and sliding friction."""
         rate_rad_s = self.rates_rad_s[joint]
         direction = (rate_rad_s > STUCK_RAD_S) - (rate_rad_s < -STUCK_RAD_S)
-        own_nm = self._own[joint].torque_nm(self.angles_rad[joint], rate_rad_s)
-        return own_nm - direction * self._friction_nm[joint]
+        spring_nm = self._own[joint].torque_nm(self.angles_rad[joint], rate_rad_s)
+        return spring_nm - direction * self._friction_nm[joint]
 
     def orientations_rad(self) -> list[float]:
         """Return the segment angles from the vertical."""
         return list(self.chain.in_space(self._in_space[0]))
 
-    def orientation(self, link: int) -> tuple[float, float]:
+    def orientation(self, segment: int) -> tuple[float, float]:
         """Return one segment's angle from the vertical, and its rate."""
         q, v, _ = self._in_space
-        return self.chain.orientation(q, v, link)
+        return self.chain.orientation(q, v, segment)
 
-    def specific_force_m_s2(self, link: int, at_m: float) -> tuple[float, float]:
+    def specific_force_m_s2(self, segment: int, at_m: float) -> tuple[float, float]:
         """Return acceleration minus gravity at a point of a segment: across it and along it."""
         (q, v, a), (forward_m_s2, up_m_s2) = self._in_space, self._ankle_m_s2
-        across, along = self.chain.specific_force_m_s2(q, v, a, forward_m_s2, link, at_m)
-        theta, _ = self.chain.orientation(q, v, link)
+        across, along = self.chain.specific_force_m_s2(q, v, a, forward_m_s2, segment, at_m)
+        theta, _ = self.chain.orientation(q, v, segment)
         return across - up_m_s2 * sin(theta), along + up_m_s2 * cos(theta)
 
     def step(self, torques_nm: Sequence[float]) -> None:
@@ -212,15 +212,15 @@ class FreeBody:
         wrenches, rows = self.model.wrenches, self.model.segments
         wrenches[:] = 0.0
         wrenches[rows, 0] = self.loads.forces_n
-        for link, at_m, forward_n, up_n, moment_nm in self.loads.contacts:
-            theta, omega = self.orientation(link)
+        for segment, at_m, forward_n, up_n, moment_nm in self.loads.contacts:
+            theta, omega = self.orientation(segment)
             theta += 0.5 * self._tick_s * omega
-            sheet = self.chain.links[link]
-            along_m, across_m = at_m - sheet.com_m, -sheet.com_forward_m
+            spec = self.chain.links[segment]
+            along_m, across_m = at_m - spec.com_m, -spec.com_forward_m
             x_m = along_m * sin(theta) + across_m * cos(theta)
             z_m = along_m * cos(theta) - across_m * sin(theta)
             about_com_nm = moment_nm + z_m * forward_n - x_m * up_n
-            wrenches[rows[link]] += forward_n, 0.0, up_n, 0.0, about_com_nm, 0.0
+            wrenches[rows[segment]] += forward_n, 0.0, up_n, 0.0, about_com_nm, 0.0
         self._loaded = self.loads.acting
 
     def _step_with_support(self) -> None:
@@ -239,9 +239,9 @@ class FreeBody:
         model.rates[:SLIP] = end.translation_m_s, end.tilt_rad_s
 
     def _accelerate_support(self, after_s: float) -> None:
-        then = self.support.ahead(after_s)
-        self.model.forces[TRANSLATION] = PRESCRIBED_ARMATURE * then.translation_m_s2
-        self.model.forces[TILT] = PRESCRIBED_ARMATURE * then.tilt_rad_s2
+        support = self.support.ahead(after_s)
+        self.model.forces[TRANSLATION] = PRESCRIBED_ARMATURE * support.translation_m_s2
+        self.model.forces[TILT] = PRESCRIBED_ARMATURE * support.tilt_rad_s2
 
     def _read_state(self) -> None:
         """Copy the state from the model, and detect a fall."""

@@ -28,9 +28,9 @@ TRIES_PER_JOINT = 16
 class FrictionBody(StoppedBody):
     """A body whose joints may have dry friction and end stops."""
 
-    def __init__(self, chain: Linkage, *, friction_nm: Sequence[float], **others: Any) -> None:
+    def __init__(self, chain: Linkage, *, friction_nm: Sequence[float], **kwargs: Any) -> None:
         """Take the friction torque of each joint, and the arguments of `StoppedBody`."""
-        super().__init__(chain, **others)
+        super().__init__(chain, **kwargs)
         self._friction_nm = {joint: limit for joint, limit in enumerate(friction_nm) if limit}
         self._stuck: set[int] = set()
         self._tries = TRIES_PER_JOINT * chain.size
@@ -51,14 +51,14 @@ class FrictionBody(StoppedBody):
         return lost_j
 
     def _sensed_nm(self, torques_nm: Sequence[float]) -> list[float]:
-        """The motor of a stuck joint still acts."""
+        """Report the motor torque of stuck joints too, because their motors still act."""
         sensed = super()._sensed_nm(torques_nm)
         for joint in self._stuck.difference(self._springs):
             sensed[joint] = torques_nm[joint]
         return sensed
 
     def _through_ankle_nm(self) -> float:
-        """The torque through a resting ankle depends on the joints that break away in this tick."""
+        """Settle first: the torque through a resting ankle depends on which joints break away."""
         if self.rates_rad_s[0] == 0.0:
             self._settle(())
         return super()._through_ankle_nm()
@@ -109,8 +109,8 @@ class FrictionBody(StoppedBody):
 
     def _slide(self, joint: int, direction: int) -> None:
         if joint in self._friction_nm:
-            own = self._own.get(joint, NO_SPRING)
-            self._own[joint] = own._replace(sliding_nm=direction * self._friction_nm[joint])
+            spring = self._own.get(joint, NO_SPRING)
+            self._own[joint] = spring._replace(sliding_nm=direction * self._friction_nm[joint])
 
     def _settle(self, kept: Collection[int]) -> list[float]:
         """Decide which resting joints start to move, except `kept`; return the accelerations.

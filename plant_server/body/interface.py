@@ -76,8 +76,8 @@ class SimulatedBody(Protocol):
     def orientations_rad(self) -> list[float]:
         """Return the segment angles from the vertical."""
 
-    def orientation(self, link: int) -> tuple[float, float]:
+    def orientation(self, segment: int) -> tuple[float, float]:
         """Return one segment's angle from the vertical, and its rate."""
 
-    def specific_force_m_s2(self, link: int, at_m: float) -> tuple[float, float]:
+    def specific_force_m_s2(self, segment: int, at_m: float) -> tuple[float, float]:
         """Return acceleration minus gravity at a point of a segment: across it and along it."""

@@ -19,36 +19,36 @@ class Linkage(ABC):
 
     def __init__(
         self,
-        links: Sequence[Segment],
+        segments: Sequence[Segment],
         gravity_m_s2: float = GRAVITY_M_S2,
         structure: Structure | None = None,
         arithmetic: Arithmetic = LIBM,
     ) -> None:
         self.arithmetic = arithmetic
-        self.links = tuple(links)
+        self.links = tuple(segments)
         self.size = len(self.links)
         self.structure = structure or in_line(self.size)
         self.gravity_m_s2 = gravity_m_s2
-        masses = [link.mass_kg for link in self.links]
+        masses = [segment.mass_kg for segment in self.links]
         self.mass_kg = self.structure.gathered(masses)[0]
         above = self.structure.above(masses)
         moments = [
-            link.mass_kg * link.com_m + link.length_m * mass
-            for link, mass in zip(self.links, above, strict=True)
+            segment.mass_kg * segment.com_m + segment.length_m * mass
+            for segment, mass in zip(self.links, above, strict=True)
         ]
         self.moments_kg_m = moments
-        """B_i: how much each link and all above it weigh upon its joint, by gravity."""
-        self.ahead_kg_m = [link.mass_kg * link.com_forward_m for link in self.links]
-        """C_i: what each link weighs across the line to the next joint."""
+        """B_i: the first moment about its joint of each segment and the mass at its end."""
+        self.ahead_kg_m = [segment.mass_kg * segment.com_forward_m for segment in self.links]
+        """C_i: the first moment of each segment perpendicular to its axis."""
         self._above_kg = above
 
     @abstractmethod
     def mass_matrix(self, angles_rad: Sequence[float]) -> list[list[float]]:
-        """M(q), shape (n, n), in joint coordinates, kg m^2."""
+        """Return M(q) in joint coordinates, shape (n, n), in kg m^2."""
 
     @abstractmethod
     def bias_nm(self, angles_rad: Sequence[float], rates_rad_s: Sequence[float]) -> list[float]:
-        """b(q, q'), shape (n,): the torques that give no acceleration, gravity included, N m."""
+        """Return b(q, q'), the torques for zero acceleration under gravity, shape (n,)."""
 
     @abstractmethod
     def accelerations_rad_s2(
@@ -57,7 +57,7 @@ class Linkage(ABC):
         rates_rad_s: Sequence[float],
         torques_nm: Sequence[float],
     ) -> list[float]:
-        """Joint accelerations q'' for joint torques tau, shape (n,)."""
+        """Return the joint accelerations q'' for joint torques tau, shape (n,)."""
 
     @abstractmethod
     def braked_accelerations_rad_s2(
@@ -67,19 +67,20 @@ class Linkage(ABC):
         torques_nm: Sequence[float],
         braked: Sequence[bool],
     ) -> list[float]:
-        """Joint accelerations while some joints are braked: theirs are exactly 0.0.
+        """Return the joint accelerations with some joints braked; theirs are exactly 0.0.
 
-        Braked joints must be at rest. Their torques act within a rigid piece, so they do nothing.
+        Braked joints must be at rest. Their torques are internal to a rigid cluster and have no
+        effect.
         """
 
     @abstractmethod
     def braked_rates_rad_s(
         self, angles_rad: Sequence[float], rates_rad_s: Sequence[float], braked: Sequence[bool]
     ) -> list[float]:
-        """Joint rates after the brakes have closed at once: those of the braked are exactly 0.0.
+        """Return the joint rates after the brakes close; braked joints get exactly 0.0.
 
-        A plastic impact: only braked joints take an impulse, so the momenta conjugate to the free
-        angles stay, which makes the new rates the nearest ones in kinetic energy.
+        The impact is plastic. Only braked joints take an impulse, so the momenta conjugate to the
+        free angles are conserved, and the new rates are the nearest in the kinetic-energy norm.
         """
 
     @abstractmethod
@@ -89,13 +90,13 @@ class Linkage(ABC):
         rates_rad_s: Sequence[float],
         accelerations_rad_s2: Sequence[float],
     ) -> list[float]:
-        """M(q) q'' + b(q, q'): the torques of a motion, those that brakes bear included, N m."""
+        """Return M(q) q'' + b(q, q'): the joint torques of a motion, including brake torques."""
 
     @abstractmethod
     def impulses_nms(
         self, angles_rad: Sequence[float], rate_changes_rad_s: Sequence[float]
     ) -> list[float]:
-        """M(q) dq': the angular impulses at the joints that change the rates at once, N m s."""
+        """Return M(q) dq': the joint impulses that cause these changes of rate, in N m s."""
 
     def free_step(
         self,
@@ -110,46 +111,47 @@ class Linkage(ABC):
         )
 
     def in_space(self, joints: Sequence[float]) -> Iterable[float]:
-        """Orientations of the links from the angles of the joints, or their rates."""
+        """Convert joint angles (or rates) to segment orientations (or rates) in space."""
         return self.structure.in_space(joints)
 
     def orientation(
-        self, angles_rad: Sequence[float], rates_rad_s: Sequence[float], link: int
+        self, angles_rad: Sequence[float], rates_rad_s: Sequence[float], segment: int
     ) -> tuple[float, float]:
-        """Of one link in space, and its rate."""
-        return list(self.in_space(angles_rad))[link], list(self.in_space(rates_rad_s))[link]
+        """Return one segment's angle from the vertical, and its rate."""
+        return list(self.in_space(angles_rad))[segment], list(self.in_space(rates_rad_s))[segment]
 
     def push_torques_nm(
         self, angles_rad: Sequence[float], forces_n: Sequence[float]
     ) -> list[float]:
-        """Joint torques of horizontal forces, forward positive, at the links' centres of mass.
+        """Return the joint torques J^T F of forward forces at the segments' centres of mass.
 
-        J^T F: on the orientation of link i, F_i pulls at its centre of mass and the forces above
-        pull at its end, both by cos(theta_i); a joint carries all links above it.
+        On segment i, F_i acts at the centre of mass and the forces above act at the end, both with
+        a lever proportional to cos(theta_i). A joint's torque is the sum over all segments above
+        it.
         """
         sin, cos = self.arithmetic.sin, self.arithmetic.cos
         above_n = self.structure.above(forces_n)
         thetas = list(self.in_space(angles_rad))
         loads_nm = [
-            (link.com_m * own_n + link.length_m * carried_n) * cos(theta)
-            for link, own_n, carried_n, theta in zip(
+            (segment.com_m * force_n + segment.length_m * carried_n) * cos(theta)
+            for segment, force_n, carried_n, theta in zip(
                 self.links, forces_n, above_n, thetas, strict=True
             )
         ]
-        for i, link in enumerate(self.links):
-            if link.com_forward_m != 0.0:
-                loads_nm[i] -= link.com_forward_m * forces_n[i] * sin(thetas[i])
+        for i, segment in enumerate(self.links):
+            if segment.com_forward_m != 0.0:
+                loads_nm[i] -= segment.com_forward_m * forces_n[i] * sin(thetas[i])
         return self.structure.gathered(loads_nm)
 
     def push_work_j(
         self, before_rad: Sequence[float], after_rad: Sequence[float], forces_n: Sequence[float]
     ) -> float:
-        """Work of such forces, held while the joints turn: force times way, link by link."""
+        """Return the work of constant forward forces at the centres of mass between postures."""
         sin, cos = self.arithmetic.sin, self.arithmetic.cos
         work_j = 0.0
-        ways_m = [0.0] * (self.size + 1)
-        """Of the ends of the links, and last, as `GROUND` counts, of the ground."""
-        for i, (link, parent, theta, later, force_n) in enumerate(
+        displacements_m = [0.0] * (self.size + 1)
+        """Forward displacement of each segment's end; the last entry is for `GROUND`."""
+        for i, (segment, parent, theta, theta_after, force_n) in enumerate(
             zip(
                 self.links,
                 self.structure.parents,
@@ -159,19 +161,19 @@ class Linkage(ABC):
                 strict=True,
             )
         ):
-            swing, way_m = sin(later) - sin(theta), ways_m[parent]
-            work_j += force_n * (way_m + link.com_m * swing)
-            if link.com_forward_m != 0.0:
-                work_j += force_n * link.com_forward_m * (cos(later) - cos(theta))
-            ways_m[i] = way_m + link.length_m * swing
+            swing, displacement_m = sin(theta_after) - sin(theta), displacements_m[parent]
+            work_j += force_n * (displacement_m + segment.com_m * swing)
+            if segment.com_forward_m != 0.0:
+                work_j += force_n * segment.com_forward_m * (cos(theta_after) - cos(theta))
+            displacements_m[i] = displacement_m + segment.length_m * swing
         return work_j
 
     def energy_j(self, angles_rad: Sequence[float], rates_rad_s: Sequence[float]) -> float:
-        """Kinetic plus potential energy; potential counts from the ground joint."""
+        """Return kinetic plus potential energy, with heights measured from the ground joint."""
         sin, cos = self.arithmetic.sin, self.arithmetic.cos
         energy = 0.0
-        ends = [(0.0, 0.0, 0.0)] * (self.size + 1)  # Of the links, and last of the ground.
-        for i, (link, parent, theta, omega) in enumerate(
+        ends = [(0.0, 0.0, 0.0)] * (self.size + 1)  # The last entry is for `GROUND`.
+        for i, (segment, parent, theta, omega) in enumerate(
             zip(
                 self.links,
                 self.structure.parents,
@@ -182,23 +184,25 @@ class Linkage(ABC):
         ):
             forward_m_s, rise_m_s, height_m = ends[parent]
             sine, cosine = sin(theta), cos(theta)
-            x = forward_m_s + link.com_m * cosine * omega
-            y = rise_m_s - link.com_m * sine * omega
-            if link.com_forward_m != 0.0:
-                x -= link.com_forward_m * sine * omega
-                y -= link.com_forward_m * cosine * omega
-                energy -= link.mass_kg * self.gravity_m_s2 * link.com_forward_m * sine
-            energy += 0.5 * (link.mass_kg * (x * x + y * y) + link.inertia_kg_m2 * omega * omega)
-            energy += link.mass_kg * self.gravity_m_s2 * (height_m + link.com_m * cosine)
+            x = forward_m_s + segment.com_m * cosine * omega
+            y = rise_m_s - segment.com_m * sine * omega
+            if segment.com_forward_m != 0.0:
+                x -= segment.com_forward_m * sine * omega
+                y -= segment.com_forward_m * cosine * omega
+                energy -= segment.mass_kg * self.gravity_m_s2 * segment.com_forward_m * sine
+            energy += 0.5 * (
+                segment.mass_kg * (x * x + y * y) + segment.inertia_kg_m2 * omega * omega
+            )
+            energy += segment.mass_kg * self.gravity_m_s2 * (height_m + segment.com_m * cosine)
             ends[i] = (
-                forward_m_s + link.length_m * cosine * omega,
-                rise_m_s - link.length_m * sine * omega,
-                height_m + link.length_m * cosine,
+                forward_m_s + segment.length_m * cosine * omega,
+                rise_m_s - segment.length_m * sine * omega,
+                height_m + segment.length_m * cosine,
             )
         return energy
 
     def com_m(self, angles_rad: Sequence[float]) -> tuple[float, float]:
-        """Centre of mass of the chain, (forward, up) of the ground joint."""
+        """Return the body's centre of mass as (forward, up) from the ground joint."""
         sin, cos = self.arithmetic.sin, self.arithmetic.cos
         x_m = y_m = 0.0
         for moment, ahead, theta in zip(
@@ -212,7 +216,7 @@ class Linkage(ABC):
         return x_m / self.mass_kg, y_m / self.mass_kg
 
     def com_rise_m_s(self, angles_rad: Sequence[float], rates_rad_s: Sequence[float]) -> float:
-        """Vertical velocity of the centre of mass."""
+        """Return the vertical velocity of the centre of mass."""
         sin, cos = self.arithmetic.sin, self.arithmetic.cos
         rise = 0.0
         thetas, omegas = self.in_space(angles_rad), self.in_space(rates_rad_s)
@@ -225,7 +229,7 @@ class Linkage(ABC):
         return rise / self.mass_kg
 
     def momentum_kg_m_s(self, angles_rad: Sequence[float], rates_rad_s: Sequence[float]) -> float:
-        """Forward momentum of the chain as seen from the ground joint."""
+        """Return the body's forward momentum relative to the ground joint."""
         sin, cos = self.arithmetic.sin, self.arithmetic.cos
         momentum = 0.0
         thetas, omegas = self.in_space(angles_rad), self.in_space(rates_rad_s)
@@ -243,22 +247,23 @@ class Linkage(ABC):
         rates_rad_s: Sequence[float],
         accelerations_rad_s2: Sequence[float],
         ground_m_s2: float,
-        link: int,
+        segment: int,
         at_m: float,
     ) -> tuple[float, float]:
-        """Acceleration less gravity of a place on a link: across it, forward, and along it, up.
+        """Return acceleration minus gravity at a point of a segment: across it and along it.
 
-        The ground joint is accelerated forward by `ground_m_s2`.
+        Across is positive forward and along is positive up. `ground_m_s2` is the forward
+        acceleration of the ground joint.
         """
         sin, cos = self.arithmetic.sin, self.arithmetic.cos
         thetas, omegas = list(self.in_space(angles_rad)), list(self.in_space(rates_rad_s))
         alphas = list(self.in_space(accelerations_rad_s2))
         x_m_s2, y_m_s2 = ground_m_s2, self.gravity_m_s2
         sine = cosine = 0.0
-        for i in reversed(self.structure.way_down(link)):
-            lever_m = at_m if i == link else self.links[i].length_m
+        for i in reversed(self.structure.way_down(segment)):
+            lever_m = at_m if i == segment else self.links[i].length_m
             sine, cosine = sin(thetas[i]), cos(thetas[i])
-            turning, inward = alphas[i], omegas[i] * omegas[i]
-            x_m_s2 += lever_m * (turning * cosine - inward * sine)
-            y_m_s2 -= lever_m * (turning * sine + inward * cosine)
+            alpha, omega_squared = alphas[i], omegas[i] * omegas[i]
+            x_m_s2 += lever_m * (alpha * cosine - omega_squared * sine)
+            y_m_s2 -= lever_m * (alpha * sine + omega_squared * cosine)
         return x_m_s2 * cosine - y_m_s2 * sine, x_m_s2 * sine + y_m_s2 * cosine

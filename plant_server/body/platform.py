@@ -1,8 +1,8 @@
-"""The platform: what moves the support, stimulus by stimulus.
+"""The platform, which moves the support according to stimuli.
 
-Each command begins a stimulus in its tick. Those under way add up, and one that is over stays where
-it has ended. So where the support is in a tick follows from the commands before it and from nothing
-else, and nobody has to record it.
+Each command starts a stimulus in its tick. Active stimuli add up, and a finished one keeps its
+final value. The support's motion therefore depends only on earlier commands and need not be
+recorded.
 """
 
 from typing import NamedTuple, assert_never
@@ -14,58 +14,60 @@ from protocol.robot.stimuli import Stimulus
 
 
 class Drive(NamedTuple):
-    """One stimulus and how large it is, in rad or m."""
+    """A stimulus and its amplitude in rad or m."""
 
     first_tick: int
     size: float
     stimulus: Stimulus
 
     def at(self, time_s: float, arithmetic: Arithmetic) -> tuple[float, float]:
-        """Place and rate at a time since it began."""
+        """Return the position and rate at a time after the start of the stimulus."""
         value, rate_per_s, _ = self.stimulus.at(time_s, arithmetic)
         return self.size * value, self.size * rate_per_s
 
 
 class Axis:
-    """One way for the support to move: all that drives it there."""
+    """One degree of freedom of the support, with the stimuli that drive it."""
 
     def __init__(self, tick_s: float, arithmetic: Arithmetic) -> None:
         self._arithmetic = arithmetic
         self._tick_s = tick_s
         self._drives: list[Drive] = []
         self._left = 0.0
-        """Where those that are over have left it."""
+        """The sum of the final values of the finished stimuli."""
 
     def begin(self, drive: Drive) -> None:
-        """Let one begin, and let go of those that are over by then."""
-        under_way = []
-        for former in self._drives:
-            if (drive.first_tick - former.first_tick) * self._tick_s < former.stimulus.duration_s:
-                under_way.append(former)
+        """Start a stimulus, and fold those that have finished into the offset."""
+        active = []
+        for earlier in self._drives:
+            if (drive.first_tick - earlier.first_tick) * self._tick_s < earlier.stimulus.duration_s:
+                active.append(earlier)
             else:
-                self._left += former.at(former.stimulus.duration_s, self._arithmetic)[0]
-        self._drives = [*under_way, drive]
+                self._left += earlier.at(earlier.stimulus.duration_s, self._arithmetic)[0]
+        self._drives = [*active, drive]
 
     def at(self, tick: int) -> tuple[float, float]:
-        """Place and rate at the start of a tick, not before the last that began."""
-        place, rate = self._left, 0.0
+        """Return position and rate at the start of a tick, at or after the latest `begin`."""
+        position, rate = self._left, 0.0
         for drive in self._drives:
-            more, faster = drive.at((tick - drive.first_tick) * self._tick_s, self._arithmetic)
-            place += more
-            rate += faster
-        return place, rate
+            drive_position, drive_rate = drive.at(
+                (tick - drive.first_tick) * self._tick_s, self._arithmetic
+            )
+            position += drive_position
+            rate += drive_rate
+        return position, rate
 
 
 class Platform:
-    """Moves a support. It does nothing until the first command."""
+    """The source of the support's motion. It is at rest until the first command."""
 
     def __init__(self, tick_s: float, arithmetic: Arithmetic = LIBM) -> None:
         self.moves = False
-        """Whether there has been a command."""
+        """Whether a command has been received."""
         self._tilt, self._translation = Axis(tick_s, arithmetic), Axis(tick_s, arithmetic)
 
     def begin(self, tick: int, command: SupportCommand) -> None:
-        """Let a stimulus begin in a tick; those of the warm-up wait for the release."""
+        """Start a stimulus in a tick; during warm-up it is deferred to tick 0."""
         self.moves = True
         first_tick = max(tick, 0)
         match command:
@@ -77,7 +79,7 @@ class Platform:
                 assert_never(command)
 
     def at(self, tick: int) -> Support:
-        """Where the support is at the start of a tick, and how fast."""
+        """Return the support's position and rate at the start of a tick."""
         tilt_rad, tilt_rad_s = self._tilt.at(tick)
         translation_m, translation_m_s = self._translation.at(tick)
         return Support(

@@ -1,25 +1,25 @@
-"""How many steps a tick needs, so that the integration follows the fastest motion of a body.
+"""The number of integration steps per tick needed to resolve a body's fastest mode.
 
-Near a posture the body obeys  M q'' + D q' + K q = tau  with springs and gravity in K and dampers
-in D. A motion e^(lambda t) of it is multiplied, in a step h of the classical Runge-Kutta method, by
+Near a posture the body obeys  M q'' + D q' + K q = tau,  with springs and gravity in K and dampers
+in D. A step h of the classical Runge-Kutta method multiplies a mode e^(lambda t) by
 
     R(x) = 1 + x + x^2/2 + x^3/6 + x^4/24        x = lambda h
 
-where it should be by e^x: a share of x^5/120 is missing. After a time t the motion is wrong by
-|lambda| t |x|^4 / 120 of itself. Three kinds of motion are looked at:
+instead of e^x, a relative error of x^5/120. After a time t the relative error of the mode is
+|lambda| t |x|^4 / 120. Three kinds of mode limit the step:
 
-    of springs      for as long as the run, or until dampers have taken it away
-    of gravity      until the body lies, or its boards have caught it
-    damped down     |x| <= 1, well within the region of stability, which ends at 2.78
+    spring modes      accurate for the whole run, or until damping has removed them
+    gravity modes     accurate until the body has fallen or the boards have caught it
+    overdamped modes  |x| <= 1, well within the stability region, which ends at 2.78
 
-What is damped down is over after a few steps, and as the method keeps linear invariants, here
-lambda q + q', the angle that is left of it is right however long they are.
+An overdamped mode decays within a few steps. The method preserves linear invariants, here
+lambda q + q', so the remaining angle is correct for any such step.
 
-No eigenvalue is computed. For each motion, with its shape as v, v*(lambda^2 M + lambda D + K)v = 0,
-so the largest quotients v*Dv / v*Mv and v*Kv / v*Mv bound all of them (Rayleigh). Joints that are
-braked together take shapes away and add none, so the bound holds for them too. Joints move each
-other most when the body is straight, which it is at upright; the posture at the start is looked at
-besides. The foot and the motors hold their torques through a tick, and so have no part in this.
+No eigenvalues are computed. Each mode with shape v satisfies v*(lambda^2 M + lambda D + K)v = 0, so
+the largest Rayleigh quotients v*Dv / v*Mv and v*Kv / v*Mv bound all modes. Braking a joint only
+removes shapes, so the bounds still hold. The joints are most strongly coupled when the body is
+straight, so the upright posture is examined, as well as the initial one. The foot and the motors
+hold their torques constant during a tick and do not affect the step.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -34,26 +34,29 @@ from protocol.robot.hardware import GRAVITY_M_S2, Segment
 from protocol.robot.structure import Structure
 
 ERROR_MAX = 2e-5
-"""Of a motion's largest excursion. The result of a run keeps within 1e-4 of the exact one: what the
-boards make of an error of the body may be larger than it is."""
+"""The allowed error, relative to a mode's amplitude.
+
+The boards can amplify an error of the body; this keeps a run within 1e-4 of the exact result.
+"""
 DAMPED_MAX = 1.0
-"""|x| of what is damped down: R(-1) is 0.375, and e^-1 is 0.368."""
+"""The largest |x| for overdamped modes: R(-1) is 0.375, and e^-1 is 0.368."""
 FALL_RAD = 10.0
-"""How far the phase of a motion under gravity goes before it lies or is caught."""
+"""The phase |lambda| t that a gravity mode reaches before the body falls or is caught."""
 ITERATIONS_MAX = 60
-"""Of the power method, whose quotients grow towards the largest."""
+"""Iteration limit of the power method, whose quotients rise towards the largest."""
 CLOSE = 5e-3
-"""It ends where they hardly grow any more: the fourth root of what is left counts."""
+"""Relative growth at which the power method stops. Step counts need little precision."""
 
 Cause = Literal["stiffness", "damping", "gravity"]
 Resistance = Callable[[Sequence[float]], list[float]]
-"""From joint angles, or rates, to the joint torques that act against them."""
+"""A map from joint angles or rates to the opposing joint torques."""
 
 
 class Element(NamedTuple):
-    """A spring and a damper in a joint. What comes second in a joint acts beside the first or not.
+    """A spring and a damper in a joint.
 
-    So a joint's own are first, and then those that stand in for a board.
+    The first element of a joint always acts; later ones may act in parallel with it. So list the
+    built-in elements before those that replace a motor.
     """
 
     joint: int
@@ -62,29 +65,29 @@ class Element(NamedTuple):
 
 
 class Fastest(NamedTuple):
-    """The largest quotient v*Kv / v*Mv of any shape v, and the joint that has most part in it."""
+    """The largest quotient v*Kv / v*Mv of any shape v, and the joint that contributes most."""
 
     quotient: float
     joint: int
 
 
 class StepDemand(NamedTuple):
-    """What the most demanding motion asks of the steps."""
+    """The step rate that a mode requires."""
 
     steps_per_s: float
     cause: Cause
     joint: int
-    """Which joint takes the greatest part in it."""
+    """The joint that contributes most to the mode."""
     rate_rad_s: float
-    """How fast it is: |lambda|."""
+    """The mode's |lambda|."""
 
     def substeps(self, tick_s: float) -> int:
-        """How many steps a tick needs."""
+        """Return the number of steps that a tick needs."""
         return max(1, ceil(self.steps_per_s * tick_s))
 
 
 def step_demand(
-    links: Sequence[Segment],
+    segments: Sequence[Segment],
     elements: Sequence[Element],
     *,
     initial_angles_rad: Sequence[float],
@@ -92,8 +95,8 @@ def step_demand(
     structure: Structure | None = None,
     arithmetic: Arithmetic = LIBM,
 ) -> StepDemand:
-    """Say how short a step the body needs, whichever of the elements act."""
-    chain = chain_of(links, 0.0, structure, arithmetic)  # Its accelerations are M^-1 tau.
+    """Return the step rate that the body needs, for any combination of active elements."""
+    chain = chain_of(segments, 0.0, structure, arithmetic)  # Accelerations are M^-1 tau.
     upright = [0.0] * chain.size
     postures = [upright] if list(initial_angles_rad) == upright else [upright, initial_angles_rad]
     demands = [
@@ -107,50 +110,52 @@ def step_demand(
 def _demands(
     chain: Linkage, angles_rad: Sequence[float], elements: Sequence[Element], duration_s: float
 ) -> Iterator[StepDemand]:
-    """What motions near one posture ask for, each of its kind."""
+    """Yield the step rate required by each kind of mode near one posture."""
     size = chain.size
     stiffness, damping = [0.0] * size, [0.0] * size
     for joint, stiffness_nm_rad, damping_nm_s_rad in elements:
         stiffness[joint] += stiffness_nm_rad
         damping[joint] += damping_nm_s_rad
-    falling = _fastest(chain, angles_rad, _weight(chain))
-    sprung = _fastest(chain, angles_rad, lambda shape: list(map(mul, stiffness, shape)))
-    damped = _fastest(chain, angles_rad, lambda shape: list(map(mul, damping, shape)))
-    rate = sqrt(falling.quotient)
-    yield _demand(chain, "gravity", falling.joint, rate, FALL_RAD)
-    rate = sqrt(sprung.quotient)
+    gravity_mode = _fastest(chain, angles_rad, _weight(chain))
+    spring_mode = _fastest(chain, angles_rad, lambda shape: list(map(mul, stiffness, shape)))
+    damped_mode = _fastest(chain, angles_rad, lambda shape: list(map(mul, damping, shape)))
+    rate = sqrt(gravity_mode.quotient)
+    yield _demand(chain, "gravity", gravity_mode.joint, rate, FALL_RAD)
+    rate = sqrt(spring_mode.quotient)
     yield _demand(
-        chain, "stiffness", sprung.joint, rate, min(rate * duration_s, _turns(elements, rate))
+        chain, "stiffness", spring_mode.joint, rate, min(rate * duration_s, _turns(elements, rate))
     )
-    half = 0.5 * damped.quotient
-    rate = half + sqrt(half * half + sprung.quotient) if half else 0.0
-    yield StepDemand(rate / DAMPED_MAX, "damping", damped.joint, rate)
+    half = 0.5 * damped_mode.quotient
+    rate = half + sqrt(half * half + spring_mode.quotient) if half else 0.0
+    yield StepDemand(rate / DAMPED_MAX, "damping", damped_mode.joint, rate)
 
 
 def _demand(
     chain: Linkage, cause: Cause, joint: int, rate_rad_s: float, phase_rad: float
 ) -> StepDemand:
-    """Steps such that the phase, when it has gone so far, is wrong by `ERROR_MAX` at most."""
+    """Return the step rate that keeps the error within `ERROR_MAX` up to `phase_rad`."""
     steps_per_s = rate_rad_s * chain.arithmetic.fourth_root(phase_rad / (120.0 * ERROR_MAX))
     return StepDemand(steps_per_s, cause, joint, rate_rad_s)
 
 
 def _turns(elements: Sequence[Element], rate_rad_s: float) -> float:
-    """Phase of a motion of springs times what the dampers have left of it, at its greatest.
+    """Return the maximum over time of a spring mode's phase times its remaining amplitude.
 
-    Where each joint has k <= r d, v*Dv >= v*Kv / r, and so Re lambda <= -|lambda|^2 / 2r.
+    If every joint has k <= r d, then v*Dv >= v*Kv / r, and so Re lambda <= -|lambda|^2 / 2r.
     """
-    together: dict[int, list[tuple[float, float]]] = {}
+    by_joint: dict[int, list[tuple[float, float]]] = {}
     for joint, stiffness, damping in elements:
-        ways = together.setdefault(joint, [])
-        ways += [(k + stiffness, d + damping) for k, d in ways or [(0.0, 0.0)]]
-    ratios = [k / d if d else inf for ways in together.values() for k, d in ways if k]
+        combinations = by_joint.setdefault(joint, [])
+        combinations += [(k + stiffness, d + damping) for k, d in combinations or [(0.0, 0.0)]]
+    ratios = [
+        k / d if d else inf for combinations in by_joint.values() for k, d in combinations if k
+    ]
     return 2.0 * max(ratios, default=0.0) / (e * rate_rad_s) if rate_rad_s else 0.0
 
 
 def _fastest(chain: Linkage, angles_rad: Sequence[float], resistance: Resistance) -> Fastest:
-    """Find the shape that K moves most, as M^-1 K turns any other into it (the power method)."""
-    still = [0.0] * chain.size
+    """Find the fastest mode by the power method on M^-1 K."""
+    zeros = [0.0] * chain.size
     shape = [(1.0 + i / chain.size) * (-1.0 if i % 2 else 1.0) for i in range(chain.size)]
     quotient = 0.0
     for _ in range(ITERATIONS_MAX):
@@ -158,18 +163,18 @@ def _fastest(chain: Linkage, angles_rad: Sequence[float], resistance: Resistance
         scale = ordered_sum(map(mul, shape, torques))
         if scale <= 0.0:
             break
-        moved = chain.accelerations_rad_s2(angles_rad, still, torques)
-        before, quotient = quotient, ordered_sum(map(mul, moved, torques)) / scale
-        largest = max(map(abs, moved))
-        shape = [part / largest for part in moved]
-        if quotient - before <= CLOSE * quotient:
+        response = chain.accelerations_rad_s2(angles_rad, zeros, torques)
+        previous, quotient = quotient, ordered_sum(map(mul, response, torques)) / scale
+        largest = max(map(abs, response))
+        shape = [part / largest for part in response]
+        if quotient - previous <= CLOSE * quotient:
             break
-    parts = list(map(mul, shape, resistance(shape)))
-    return Fastest(quotient, parts.index(max(parts)))
+    contributions = list(map(mul, shape, resistance(shape)))
+    return Fastest(quotient, contributions.index(max(contributions)))
 
 
 def _weight(chain: Linkage) -> Resistance:
-    """What gravity does near upright, where it does most, as if it drew the links back."""
+    """Return gravity's stiffness near upright, its maximum, with the sign of a spring."""
     weights = [
         GRAVITY_M_S2 * (chain.arithmetic.hypot(moment, ahead) if ahead else moment)
         for moment, ahead in zip(chain.moments_kg_m, chain.ahead_kg_m, strict=True)

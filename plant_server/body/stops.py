@@ -1,11 +1,10 @@
-"""Joints with stops: a body whose joints turn so far and no further.
+"""End stops that limit the range of joints.
 
-Rule 1: at its stop a joint loses its rate at once, and nothing bounces (restitution 0). That is the
-        blow of a brake: the same impulse, the same energy lost (`Body.brake`).
-Rule 2: it is held there for as long as something presses it on, and is free as soon as the stop
-        would have to pull. So the stop does no work.
-Rule 3: the step of the integration in which a joint arrives ends when it does, and another goes on
-        from there.
+Rule 1: a joint that hits its stop loses its rate in a plastic impact (restitution 0), with the same
+        impulse and energy loss as `Body.brake`.
+Rule 2: the joint is held while it is pressed against the stop, and released as soon as the stop
+        would have to pull. The stop therefore does no work.
+Rule 3: an integration step is split at the instant of the impact.
 """
 
 from collections.abc import Mapping, Sequence
@@ -17,28 +16,28 @@ from plant_server.body.linkage import Linkage
 from plant_server.body.support import LEVEL, Support
 
 CLOSE_RAD = 1e-9
-"""A joint has arrived that is no further from its stop."""
+"""A joint within this distance of its stop is in contact."""
 TRIES_MAX = 60
-"""To find when it arrives: halving a step so often leaves nothing of it."""
+"""Iteration limit of the search for the instant of impact."""
 
 
 class Stops(NamedTuple):
-    """Between which angles a joint turns."""
+    """The range of a joint's angle."""
 
     low_rad: float = -inf
     high_rad: float = inf
 
     def beyond_rad(self, angle_rad: float) -> float:
-        """How far an angle is beyond the nearer stop; negative: how far it is from it."""
+        """Return the distance beyond the nearer stop, which is negative within the range."""
         return max(angle_rad - self.high_rad, self.low_rad - angle_rad)
 
     def side(self, angle_rad: float) -> float:
-        """Which stop is the nearer one: 1.0 the high, -1.0 the low."""
+        """Return 1.0 if the high stop is nearer, or -1.0 for the low stop."""
         return 1.0 if angle_rad - self.high_rad >= self.low_rad - angle_rad else -1.0
 
 
 class StepStart(NamedTuple):
-    """The state from which a step of the integration begins."""
+    """The state at the start of an integration step."""
 
     angles_rad: list[float]
     rates_rad_s: list[float]
@@ -47,7 +46,7 @@ class StepStart(NamedTuple):
 
 
 class StoppedBody(Body):
-    """A body whose joints may have stops; without any it moves as `Body` does, to the bit."""
+    """A body whose joints may have stops. Without stops it is bit-identical to `Body`."""
 
     def __init__(
         self,
@@ -72,22 +71,22 @@ class StoppedBody(Body):
             passive=passive,
             support=support,
         )
-        self._stops = {joint: found for joint, found in enumerate(stops) if found is not None}
+        self._stops = {joint: limits for joint, limits in enumerate(stops) if limits is not None}
         self._pressed: dict[int, float] = {}
-        """Joints that lie at a stop, and at which: 1.0 the high one, -1.0 the low one."""
+        """The joints resting on a stop, and the side: 1.0 for high, -1.0 for low."""
 
     def release(self, joint: int) -> None:
-        """As `Body.release`; what is still pressed on its stop is held again at once."""
+        """Release a joint. If it is still pressed against its stop, the next step holds it."""
         self._pressed.pop(joint, None)
         super().release(joint)
 
     def step(self, torques_nm: Sequence[float]) -> None:
-        """As `Body.step`."""
+        """Integrate one tick and collect the impacts on stops in `blows`."""
         self.blows = []
         super().step(torques_nm)
 
     def _sensed_nm(self, torques_nm: Sequence[float]) -> list[float]:
-        """A motor goes on beside a stop."""
+        """Report the motor torque of joints at a stop too, because their motors still act."""
         sensed = super()._sensed_nm(torques_nm)
         for joint in self._pressed:
             if joint not in self._springs:
@@ -95,9 +94,9 @@ class StoppedBody(Body):
         return sensed
 
     def _runge_kutta(self, step_s: float) -> None:
-        """A step, in as many parts as joints arrive at their stops in it."""
+        """Take a step, split at each impact on a stop."""
         self._let_go()
-        # The blow of one may drive another off, which arrives again: most often not at once.
+        # An impact can drive another joint off its stop, which may then hit it again.
         for _ in range(2 * len(self._stops)):
             joint, taken_s = self._until_arrival(step_s)
             if joint is None:
@@ -107,7 +106,7 @@ class StoppedBody(Body):
         super()._runge_kutta(step_s)
 
     def _let_go(self) -> None:
-        """Free the joints that their stops would have to pull."""
+        """Release the joints whose stops would have to pull."""
         if not self._pressed:
             return
         through_nm = self._through_joints_nm()
@@ -126,7 +125,7 @@ class StoppedBody(Body):
         self._pressed[joint] = self._stops[joint].side(self.angles_rad[joint])
 
     def _after_blow(self) -> tuple[list[float], list[float]]:
-        """As `Body._after_blow`; who would have to be pulled for it leaves its stop."""
+        """Solve the impact, releasing each joint whose stop would have to pull."""
         while True:
             after, impulses = super()._after_blow()
             pulled = [
@@ -138,14 +137,14 @@ class StoppedBody(Body):
                 self._free(joint)
 
     def _until_arrival(self, step_s: float) -> tuple[int | None, float]:
-        """Go on until a joint arrives, and say which and after what time; None: none does."""
+        """Integrate up to the first impact; return its joint (or None) and the elapsed time."""
         start = StepStart(self.angles_rad, self.rates_rad_s, self.support, self._support_j)
         allowed_rad = {
             joint: max(0.0, stops.beyond_rad(self.angles_rad[joint]))
             for joint, stops in self._stops.items()
             if not self._braked[joint]
         }
-        """How far beyond a stop a joint may be: rounding may have it begin there."""
+        """The tolerated penetration: rounding can leave a joint slightly beyond its stop."""
         super()._runge_kutta(step_s)
         arriving = [joint for joint in allowed_rad if self._beyond(allowed_rad, [joint])[0] > 0.0]
         if not arriving:
@@ -153,12 +152,12 @@ class StoppedBody(Body):
         before_s, after_s, after_rad = 0.0, step_s, self._beyond(allowed_rad, arriving)[0]
         self._go_on(start, before_s)
         before_rad, joint = self._beyond(allowed_rad, arriving)
-        for turn in range(TRIES_MAX):
+        for iteration in range(TRIES_MAX):
             if before_rad >= -CLOSE_RAD:
                 break
-            # Where a straight line would be close enough, and halfway now and then.
-            straight = (before_rad + 0.5 * CLOSE_RAD) / (before_rad - after_rad)
-            middle_s = before_s + (straight if turn % 3 else 0.5) * (after_s - before_s)
+            # Regula falsi, aimed just short of the stop, with a bisection every third iteration.
+            fraction = (before_rad + 0.5 * CLOSE_RAD) / (before_rad - after_rad)
+            middle_s = before_s + (fraction if iteration % 3 else 0.5) * (after_s - before_s)
             self._go_on(start, middle_s)
             middle_rad, nearest = self._beyond(allowed_rad, arriving)
             if middle_rad > 0.0:
@@ -169,14 +168,14 @@ class StoppedBody(Body):
         return joint, before_s
 
     def _beyond(self, allowed_rad: Mapping[int, float], joints: Sequence[int]) -> tuple[float, int]:
-        """Which of some joints is the furthest beyond what it may be, and how far."""
+        """Return the largest penetration beyond the tolerated one, and its joint."""
         return max(
             (self._stops[joint].beyond_rad(self.angles_rad[joint]) - allowed_rad[joint], joint)
             for joint in joints
         )
 
     def _go_on(self, start: StepStart, time_s: float) -> None:
-        """Be where a step of that length leads from a moment."""
+        """Restore the state `start` and integrate from it for `time_s`."""
         self.angles_rad, self.rates_rad_s, self.support, self._support_j = start
         if time_s > 0.0:
             super()._runge_kutta(time_s)

@@ -1,4 +1,4 @@
-"""How long a frame occupies a bus.
+"""The time for which a frame occupies a bus.
 
 CAN frames have the fields of ISO 11898-1:2015, including the three bits of intermission. In the
 worst case, a stuff bit follows the first five bits of the stuffed part and then every four.

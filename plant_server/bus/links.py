@@ -17,7 +17,7 @@ RUN_ID_MAX = 2**32 - 1
 
 
 class BusLayout(NamedTuple):
-    """All that determines a robot's bus, apart from its traffic."""
+    """The parameters of a robot's bus that do not depend on its traffic."""
 
     settings: BusSettings
     tick_s: float

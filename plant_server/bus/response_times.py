@@ -45,25 +45,25 @@ def completion_ns(fragments_ns: tuple[int, ...], higher: Sequence[Stream]) -> in
     return _response_ns(Stream(ONCE_NS, fragments_ns), higher, 0)
 
 
-def _response_ns(own: Stream, higher: Sequence[Stream], blocking_ns: int) -> int | None:
-    level = [*higher, own]
-    if sum(Fraction(one.cost_ns, one.period_ns) for one in level) >= 1:
+def _response_ns(target: Stream, higher: Sequence[Stream], blocking_ns: int) -> int | None:
+    level = [*higher, target]
+    if sum(Fraction(stream.cost_ns, stream.period_ns) for stream in level) >= 1:
         return None
-    cost_ns, last_ns = own.cost_ns, own.fragments_ns[-1]
+    cost_ns, last_ns = target.cost_ns, target.fragments_ns[-1]
     busy_ns = cost_ns
     while (longer_ns := blocking_ns + _demand_ns(level, busy_ns)) != busy_ns:
         busy_ns = longer_ns
-        if busy_ns > INSTANCES_MAX * own.period_ns:
+        if busy_ns > INSTANCES_MAX * target.period_ns:
             return None
     worst_ns = wait_ns = 0
-    for instance in range(-(-busy_ns // own.period_ns)):
+    for instance in range(-(-busy_ns // target.period_ns)):
         before_ns = blocking_ns + (instance + 1) * cost_ns - last_ns
         # A message that becomes ready just as the line is freed takes part in the arbitration.
         while (longer_ns := before_ns + _demand_ns(higher, wait_ns + 1)) != wait_ns:
             wait_ns = longer_ns
-        worst_ns = max(worst_ns, wait_ns + last_ns - instance * own.period_ns)
+        worst_ns = max(worst_ns, wait_ns + last_ns - instance * target.period_ns)
     return worst_ns
 
 
 def _demand_ns(streams: Sequence[Stream], interval_ns: int) -> int:
-    return sum(-(-interval_ns // one.period_ns) * one.cost_ns for one in streams)
+    return sum(-(-interval_ns // stream.period_ns) * stream.cost_ns for stream in streams)

@@ -1,10 +1,10 @@
 """The bus of a lockstep robot, tick by tick (S25).
 
-Link frames travel directly between the boards, as always. The plant learns their sizes from the
-receipts in the torque frames, schedules them, and tells each board in its next observation which
-frames have arrived. The bus depends on nothing else, so it can be recomputed from a recording.
+Link frames still travel directly between the boards. The plant reads their sizes from the receipts
+in the torque frames, schedules them, and lists the frames that have arrived in each board's next
+observation. The bus depends on nothing else, so it can be recomputed from a recording.
 
-Rule 1: a link carries frames only while both of its boards answer. When one leaves or is replaced,
+Rule 1: a link carries frames only while both of its boards respond. When one leaves or is replaced,
         the link's queue is emptied.
 Rule 2: a frame that has arrived by the end of tick k is consumed in tick k + 1.
 Rule 3: the bus is idle during warm-up, in which every frame arrives at once.
@@ -23,7 +23,7 @@ from protocol.wire.frames import TorqueFrame
 
 
 class BusStatus(Enum):
-    """What the bus did with a frame."""
+    """The delivery status of a frame on the bus."""
 
     DELIVERED = auto()
     DROPPED = auto()
@@ -40,7 +40,7 @@ class BusTick(NamedTuple):
     settled: dict[tuple[Link, int], BusStatus]
     """By link and sending tick, the frames whose status became known."""
     transmissions: list[Transmission]
-    """Those that started."""
+    """The transmissions that started in the tick."""
     load: float
     """Share of the tick in which the busiest line was busy."""
 
@@ -63,7 +63,7 @@ class LinkTally:
 
 
 def starves(bus: BusSettings, gap_ticks: int) -> bool:
-    """Whether a gap between arrivals exceeds the sending interval by a frame's whole lifetime."""
+    """Return whether a gap in arrivals exceeds the sending interval by a frame's lifetime."""
     return gap_ticks >= bus.every_ticks + AGE_TICKS_MAX
 
 
@@ -168,6 +168,6 @@ class RobotBus:
         for line, start_ns, stop_ns, _frame in transmissions:
             busy_ns[line] += min(stop_ns, end_ns) - start_ns
             self._free_ns[line] = max(self._free_ns[line], stop_ns)
-        for line, more_ns in enumerate(busy_ns):
-            self._busy_ns[line] += more_ns
+        for line, line_busy_ns in enumerate(busy_ns):
+            self._busy_ns[line] += line_busy_ns
         return max(busy_ns) / self.tick_ns

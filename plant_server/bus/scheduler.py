@@ -1,4 +1,4 @@
-"""Decides when each frame is on the bus and when it arrives.
+"""The bus scheduler, which decides when each frame is transmitted and when it arrives.
 
     scheduler = BusScheduler(settings, {(1, 0): 64, (0, 1): 32}, tick_ns=1_000_000)
     scheduler.submit(BusFrame(sender=1, receiver=0, size_bytes=64, ready_ns=0))
@@ -169,7 +169,7 @@ class _Arbiter:
         self.upcoming: deque[BusFrame] = deque()
         self.queues: dict[Link, deque[BusFrame]] = {link: deque() for link in links}
         self._fragments_sent: dict[Link, int] = {}
-        """Of each link whose first queued frame has started."""
+        """Fragments sent so far, for each link whose first queued frame has started."""
         self._queued = 0
         self._ending: Delivery | None = None
         """The frame whose last fragment is on the line."""

@@ -1,10 +1,10 @@
-"""The accelerometer of an IMU: the specific force at its place, in the frame of its link.
+"""The IMU's accelerometer, which measures specific force in the frame of its segment.
 
-    f = a - g        a: acceleration of the place in space; g: gravity, downward
+    f = a - g        a: acceleration of the sensor in space; g: gravity, downward
 
-Rule: it is that of the moment in which the other sensors are read, with all that acted during the
-      tick before: the torques that the torque sensors show, loads from outside, brakes, the
-      support. A body that has yet to be released is held, so it is at rest.
+It is sampled at the same instant as the other sensors, under everything that acted in the previous
+tick: the sensed joint torques, external loads, brakes and the support. Before its release the body
+is at rest.
 """
 
 from math import nan
@@ -12,12 +12,12 @@ from math import nan
 from plant_server.body.interface import SimulatedBody
 
 
-def specific_force_m_s2(body: SimulatedBody, link: int, at_m: float) -> tuple[float, float]:
-    """Across the link, forward, and along it, upward, at a place so far from its joint.
+def specific_force_m_s2(body: SimulatedBody, segment: int, at_m: float) -> tuple[float, float]:
+    """Return the specific force at `at_m` from the joint: across the segment and along it.
 
-    Of a body that is flying apart it may be no number.
+    Across is positive forward and along is positive up. Both may be NaN if the body has diverged.
     """
     try:
-        return body.specific_force_m_s2(link, at_m)
+        return body.specific_force_m_s2(segment, at_m)
     except (ValueError, ArithmeticError):
         return nan, nan

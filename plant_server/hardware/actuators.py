@@ -1,11 +1,11 @@
-"""Actuators: what the motors make of the torques that boards ask for.
+"""Motor models, which turn the boards' torque commands into applied torques.
 
-    what a board asks for -> its limit -> whole steps -> rate limit -> lag -> what the foot can bear
+    command -> torque limit -> quantisation -> rate limit -> lag -> foot limit
 
-Rule 1: a torque that is no number is never applied. The last valid one stands in for it for as many
-        ticks as the motor's data sheet says, then none.
-Rule 2: an ideal motor costs nothing: it gives what it is asked for, within its limit.
-Rule 3: a motor that nobody drives is off, at once: its torque is 0 and it starts again from there.
+Rule 1: a non-finite torque is never applied. The last valid command is held for the motor's
+        `hold_ticks`, and then the torque is 0.
+Rule 2: an ideal motor is not simulated: it applies the command, within its limit.
+Rule 3: an undriven motor switches off at once. Its torque is 0, and it restarts from 0.
 """
 
 from collections.abc import Collection, Sequence
@@ -20,63 +20,65 @@ SAFE_TORQUE_NM = 0.0
 
 
 class Motor:
-    """One motor; its only memory is the torque that it gives.
+    """A motor with quantisation, a rate limit and a first-order lag.
 
-    Through its lag T it answers a command u that is held for a tick h with
+    With time constant T, its response to a command u that is held for a tick is
 
         tau(t) = u + (tau_0 - u) e^(-t/T)
 
-    The body moves under one torque for the whole tick. So it gets the mean, which has the impulse
-    of that curve; the end of the curve is where the next tick begins.
+    The body is integrated with a constant torque per tick, so it gets the mean of this curve, which
+    has the same impulse. The next tick starts from the end of the curve.
     """
 
-    def __init__(self, sheet: MotorSpec, *, tick_s: float, arithmetic: Arithmetic = LIBM) -> None:
-        self._step_nm = sheet.torque_step_nm
-        rate = sheet.torque_rate_nm_s
+    def __init__(self, spec: MotorSpec, *, tick_s: float, arithmetic: Arithmetic = LIBM) -> None:
+        self._step_nm = spec.torque_step_nm
+        rate = spec.torque_rate_nm_s
         self._change_nm_max = None if rate is None else rate * tick_s
         self._end_share = self._mean_share = 1.0
-        """How much of the way to the command is gone at the end of a tick, and in its mean."""
-        if sheet.lag_s:
-            self._end_share = -arithmetic.expm1(-tick_s / sheet.lag_s)
-            self._mean_share = 1.0 - self._end_share * sheet.lag_s / tick_s
+        """The step response at the end of a tick, and its mean over the tick."""
+        if spec.lag_s:
+            self._end_share = -arithmetic.expm1(-tick_s / spec.lag_s)
+            self._mean_share = 1.0 - self._end_share * spec.lag_s / tick_s
         self._slewed_nm = self._reached_nm = 0.0
 
-    def torque_nm(self, asked_nm: float) -> float:
-        """The mean torque of a tick."""
+    def torque_nm(self, command_nm: float) -> float:
+        """Advance by one tick and return the mean torque."""
         if self._step_nm:
-            asked_nm = self._step_nm * floor(asked_nm / self._step_nm + 0.5)
-        most = self._change_nm_max
-        if most is not None:
-            asked_nm = min(max(asked_nm, self._slewed_nm - most), self._slewed_nm + most)
-        self._slewed_nm = asked_nm
+            command_nm = self._step_nm * floor(command_nm / self._step_nm + 0.5)
+        change_max_nm = self._change_nm_max
+        if change_max_nm is not None:
+            command_nm = min(
+                max(command_nm, self._slewed_nm - change_max_nm), self._slewed_nm + change_max_nm
+            )
+        self._slewed_nm = command_nm
         if self._mean_share == 1.0:
-            self._reached_nm = asked_nm
-            return asked_nm
-        way_nm = asked_nm - self._reached_nm
-        mean_nm = self._reached_nm + self._mean_share * way_nm
-        self._reached_nm += self._end_share * way_nm
+            self._reached_nm = command_nm
+            return command_nm
+        error_nm = command_nm - self._reached_nm
+        mean_nm = self._reached_nm + self._mean_share * error_nm
+        self._reached_nm += self._end_share * error_nm
         return mean_nm
 
     def stop(self) -> None:
-        """Nobody drives it."""
+        """Switch the motor off, which resets its torque to 0."""
         self._slewed_nm = self._reached_nm = 0.0
 
 
 class Actuators:
-    """The motors of all joints, and what is asked of them."""
+    """The motors of all joints and their current torque commands."""
 
     def __init__(
         self,
         limits_nm: Sequence[float],
-        motor_sheets: Sequence[MotorSpec],
+        motor_specs: Sequence[MotorSpec],
         foot: FootSpec | None,
         *,
         tick_s: float,
         arithmetic: Arithmetic = LIBM,
     ) -> None:
-        """One limit for each joint, and a data sheet; without any, all motors are ideal.
+        """Take a limit and a spec per joint; with no specs, all motors are ideal.
 
-        `foot`: None if the ground takes any torque.
+        `foot` is None if the ground can bear any ankle torque.
         """
         self.saturated = 0
         self.invalid_torques = 0
@@ -84,26 +86,26 @@ class Actuators:
         self._tick_s, self._arithmetic = tick_s, arithmetic
         self._asked_nm = [0.0] * len(limits_nm)
         self._invalid_ticks = [0] * len(limits_nm)
-        sheets = motor_sheets or (IDEAL,) * len(limits_nm)
-        self._hold_ticks = [sheet.hold_ticks for sheet in sheets]
+        specs = motor_specs or (IDEAL,) * len(limits_nm)
+        self._hold_ticks = [spec.hold_ticks for spec in specs]
         self._motors = {
-            joint: Motor(sheet, tick_s=tick_s, arithmetic=arithmetic)
-            for joint, sheet in enumerate(sheets)
-            if not sheet.ideal
+            joint: Motor(spec, tick_s=tick_s, arithmetic=arithmetic)
+            for joint, spec in enumerate(specs)
+            if not spec.ideal
         }
         self._foot = None if foot is None else Foot(foot)
         self.tipping = False
-        """Whether the ankle was asked for more than the foot can bear."""
+        """Whether the ankle torque exceeded the foot's limit in the last tick."""
 
-    def install(self, joint: int, limit_nm: float, sheet: MotorSpec) -> None:
+    def install(self, joint: int, limit_nm: float, spec: MotorSpec) -> None:
         """Replace a joint's motor by that of a module."""
-        self._limits_nm[joint], self._hold_ticks[joint] = limit_nm, sheet.hold_ticks
+        self._limits_nm[joint], self._hold_ticks[joint] = limit_nm, spec.hold_ticks
         self._motors.pop(joint, None)
-        if not sheet.ideal:
-            self._motors[joint] = Motor(sheet, tick_s=self._tick_s, arithmetic=self._arithmetic)
+        if not spec.ideal:
+            self._motors[joint] = Motor(spec, tick_s=self._tick_s, arithmetic=self._arithmetic)
 
     def ask(self, joint: int, torque_nm: float) -> None:
-        """Take what a board asks for: saturated, or in place of no number what stands in for it."""
+        """Set a joint's torque command, saturated. If it is non-finite, apply rule 1."""
         if isfinite(torque_nm):
             self._invalid_ticks[joint] = 0
             limit = self._limits_nm[joint]
@@ -118,22 +120,22 @@ class Actuators:
             self._asked_nm[joint] = SAFE_TORQUE_NM
 
     def forget(self, joint: int) -> None:
-        """The board that asked is gone."""
+        """Clear the command of a board that has left."""
         self._asked_nm[joint] = 0.0
         self._invalid_ticks[joint] = 0
 
     def torques_nm(self, body: SimulatedBody, undriven: Collection[int]) -> list[float]:
-        """The torques of a tick, in which nobody drives some joints."""
-        asked = self._asked_nm.copy()
+        """Advance by one tick and return the applied torques; 0 for `undriven` joints."""
+        torques = self._asked_nm.copy()
         for joint in undriven:
-            asked[joint] = 0.0
+            torques[joint] = 0.0
         for joint, motor in self._motors.items():
             if joint not in undriven:
-                asked[joint] = motor.torque_nm(asked[joint])
+                torques[joint] = motor.torque_nm(torques[joint])
             else:
                 motor.stop()
         if self._foot is not None:
             driven = 0 not in undriven
-            asked[0] = self._foot.pass_on(asked[0], body) if driven else self._foot.lift()
+            torques[0] = self._foot.pass_on(torques[0], body) if driven else self._foot.lift()
             self.tipping = self._foot.tipping
-        return asked
+        return torques

@@ -1,11 +1,11 @@
-"""Sensor faults: what a broken sensor shows in place of its reading.
+"""Fault injection for sensors.
 
-Rule 1: a fault starts in the tick of its command, and ends by itself or by another command. It sits
-        where the sensor is read, so boards cannot tell it from the truth but by what it says.
-Rule 2: chance is drawn from seed, board and tick. A run with faults can be played again.
+Rule 1: a fault starts in the tick of its command and ends when it expires or is replaced. It is
+        applied to the readings, so a board can detect it only from their values.
+Rule 2: random values are drawn from seed, board and tick, so a run with faults can be replayed.
 
-The kinds are those that PX4 injects into an autopilot's sensors. What a sensor has shown before the
-fault is not kept: a delayed sensor stands still until its delay has passed, then runs behind.
+The fault kinds follow PX4's failure injection. Readings from before a fault are not kept, so a
+delayed sensor repeats its first value until the delay has passed, and lags from then on.
 """
 
 from collections import deque
@@ -29,77 +29,83 @@ Values = tuple[float, ...]
 
 
 class ActiveFault(NamedTuple):
-    """What is wrong with a sensor, since when, and until which tick (None: for good)."""
+    """A sensor's fault and its duration; `until_tick` is None if it is permanent."""
 
     kind: FaultKind
     amount: float
     since_tick: int
     until_tick: int | None
     memory: deque[Values]
-    """What the sensor has shown before, as far as the kind needs it."""
+    """Earlier readings, as many as the kind of fault needs."""
 
 
 class SensorFaults:
-    """Faults of the sensors of one board, which `has` them by these names, read `every_ticks`."""
+    """The faults of one board, whose sensors are named in `has` and read `every_ticks`."""
 
     def __init__(
-        self, has: Sequence[SensorName], chance: RandomStream, *, every_ticks: int = 1
+        self, has: Sequence[SensorName], random: RandomStream, *, every_ticks: int = 1
     ) -> None:
         self._has = has
-        self._chance = chance
+        self._chance = random
         self._every_ticks = every_ticks
         self._faults: dict[SensorName, ActiveFault] = {}
 
     def obey(self, tick: int, command: SensorFault) -> None:
-        """Let a sensor be faulty from a tick on, for some ticks or for good."""
+        """Start or clear a fault in a tick. A duration of 0 ticks makes it permanent."""
         kind, amount, sensor = command.fault, command.amount, command.sensor
         for name in self._has if sensor == ALL else (sensor,):
             self._faults.pop(name, None)
             if kind != "ok":
-                kept = self._readings_in(amount) + 1 if kind == "delayed" else 1
+                history = self._readings_in(amount) + 1 if kind == "delayed" else 1
                 until_tick = tick + command.ticks if command.ticks else None
-                self._faults[name] = ActiveFault(kind, amount, tick, until_tick, deque(maxlen=kept))
+                self._faults[name] = ActiveFault(
+                    kind, amount, tick, until_tick, deque(maxlen=history)
+                )
 
     def active(self, tick: int) -> dict[SensorName, FaultKind]:
-        """Which sensors are faulty in a tick, and how."""
+        """Return the kind of fault of each sensor that is faulty in a tick."""
         self._expire(tick)
         return {name: fault.kind for name, fault in self._faults.items()}
 
     def apply(self, tick: int, readings: Readings) -> Readings:
-        """What the board gets in place of its readings; call it once in each tick."""
+        """Return the readings with the faults applied. Call this once per sample."""
         self._expire(tick)
-        shown = list(readings)
+        faulty = list(readings)
         for name, fault in self._faults.items():
-            places = PLACES[name]
-            now = tuple(readings[place] for place in places)
-            for place, value in zip(places, self._shown(tick, fault, places, now), strict=True):
-                shown[place] = value
-        return Readings(*shown)
+            indices = PLACES[name]
+            values = tuple(readings[index] for index in indices)
+            for index, value in zip(
+                indices, self._shown(tick, fault, indices, values), strict=True
+            ):
+                faulty[index] = value
+        return Readings(*faulty)
 
     def _readings_in(self, ticks: float) -> int:
-        """How many readings so many ticks are, at least one."""
+        """Convert ticks to a number of readings, at least 1."""
         return max(1, int(ticks) // self._every_ticks)
 
     def _expire(self, tick: int) -> None:
-        over = [
+        expired = [
             name
             for name, fault in self._faults.items()
             if fault.until_tick is not None and fault.until_tick <= tick
         ]
-        for name in over:
+        for name in expired:
             del self._faults[name]
 
-    def _shown(self, tick: int, fault: ActiveFault, places: tuple[int, ...], now: Values) -> Values:
+    def _shown(
+        self, tick: int, fault: ActiveFault, indices: tuple[int, ...], values: Values
+    ) -> Values:
         match fault.kind:
             case "ok":
-                return now
+                return values
             case "off":
-                return (NO_NUMBER,) * len(now)
+                return (NO_NUMBER,) * len(values)
             case "garbage":
-                return tuple(self._garbage(tick, place) for place in places)
+                return tuple(self._garbage(tick, index) for index in indices)
             case "intermittent":
-                gone = self._chance.uniform(tick, INTERMITTENT) < fault.amount
-                return (NO_NUMBER,) * len(now) if gone else now
+                dropped = self._chance.uniform(tick, INTERMITTENT) < fault.amount
+                return (NO_NUMBER,) * len(values) if dropped else values
             case "slow":
                 readings = (tick - fault.since_tick) // self._every_ticks
                 fresh = readings % self._readings_in(fault.amount) == 0
@@ -110,8 +116,8 @@ class SensorFaults:
             case _:
                 assert_never(fault.kind)
         if fresh or not fault.memory:
-            fault.memory.append(now)
+            fault.memory.append(values)
         return fault.memory[0]
 
-    def _garbage(self, tick: int, place: int) -> float:
-        return (2.0 * self._chance.uniform(tick, GARBAGE + place) - 1.0) * FULL_SCALES[place]
+    def _garbage(self, tick: int, index: int) -> float:
+        return (2.0 * self._chance.uniform(tick, GARBAGE + index) - 1.0) * FULL_SCALES[index]

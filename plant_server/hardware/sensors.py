@@ -1,13 +1,14 @@
-"""Sensors: what one board can see of the body, and nothing else.
+"""Sensor models. Each board measures only its own joint and segment.
 
-    the body -> its board's clock -> steps, bias, noise -> faults -> rate by difference -> the board
+    body -> board clock -> quantisation, bias, noise -> faults -> differentiation -> board
 
-Rule 1: an exact sensor costs nothing: a board that has no others, and no fault, gets the body's own
-        numbers.
-Rule 2: all chance is drawn from seed, board and tick, here, before the readings are sent. So they
-        are the same in processes and in the twin, and nobody has to record them.
-Rule 3: readings are taken once in a tick, in realtime once in each of a board's periods: some
-        sensors remember the last one.
+Rule 1: exact sensors are not simulated. A board with exact sensors and no fault gets the true
+        values.
+Rule 2: random values are drawn here, from seed, board and tick, before the readings are sent. They
+        are therefore the same in separate processes and in an in-process run, and need not be
+        recorded.
+Rule 3: the sensors are read once per tick, or once per board period in realtime, because some of
+        them have state.
 """
 
 from collections.abc import Collection, Sequence
@@ -40,9 +41,10 @@ FOOT: Final[SensorName] = "foot"
 def truth(
     body: SimulatedBody, board: int, has: frozenset[SensorName], imu_height_m: float
 ) -> tuple[float, ...]:
-    """Read the joint of a board, and IMU and force plate if it has them; 0 if it has not.
+    """Return a board's true readings; those of a missing IMU or force plate are 0.
 
-    The fields of `Readings`, which would cost as much again for every board. A test compares each.
+    The result is a plain tuple of the fields of `Readings`, because constructing that would double
+    the cost. A test checks the order.
     """
     imu_rad = imu_rad_s = foot_force_n = foot_cop_m = across_m_s2 = along_m_s2 = 0.0
     if IMU in has:
@@ -64,9 +66,9 @@ def truth(
 
 
 class Differentiator:
-    """A rate from an angle: its difference over the time since the last one, then a low-pass.
+    """A rate estimate from an angle: a backward difference followed by a low-pass filter.
 
-    The low-pass is a first-order lag, exact for an input that stays the same between two ticks.
+    The filter is a first-order lag, exact for an input that is constant between samples.
     """
 
     def __init__(self, *, tick_s: float, filter_s: float, arithmetic: Arithmetic = LIBM) -> None:
@@ -77,7 +79,7 @@ class Differentiator:
         self._rate_rad_s = 0.0
 
     def rate_rad_s(self, tick: int, rad: float) -> float:
-        """The rate at a tick. Of what is no number: no number, and nothing remembered."""
+        """Return the rate at a tick. A non-finite angle is passed through and not stored."""
         if not isfinite(rad):
             return rad
         if self._last is not None:
@@ -90,18 +92,18 @@ class Differentiator:
         return self._rate_rad_s
 
     def restart(self) -> None:
-        """Forget: another board has come."""
+        """Reset the state for a new board."""
         self._last, self._rate_rad_s = None, 0.0
 
 
 class Instruments:
-    """The sensors of a board as its data sheet has them, read when its clock says so."""
+    """One board's sensors with the errors of their spec, sampled by the board's clock."""
 
     def __init__(
         self,
-        sheet: SensorSpec,
+        spec: SensorSpec,
         clock: Clock,
-        chance: RandomStream,
+        random: RandomStream,
         *,
         has: Collection[SensorName],
         tick_s: float,
@@ -109,92 +111,92 @@ class Instruments:
         arithmetic: Arithmetic = LIBM,
     ) -> None:
         self._arithmetic = arithmetic
-        self.sheet = sheet
+        self.sheet = spec
         self._has = has
         self._clock = clock
-        self._chance = chance
+        self._chance = random
         self._tick_s = tick_s
-        # A noise density times this is the deviation of one reading.
+        # This factor converts a noise density to the standard deviation of one reading.
         per_reading = 1.0 / sqrt(tick_s * every_ticks)
         self._noises = [
             (field, density * per_reading, purpose)
-            for field, density, purpose in noises(sheet)
+            for field, density, purpose in noises(spec)
             if READINGS[field].sensor in has
         ]
-        """Readings with noise, its deviation, and what it is drawn for."""
+        """Field, standard deviation and random-stream purpose of each noisy reading."""
         self.differentiator = (
-            Differentiator(tick_s=tick_s, filter_s=sheet.joint_rate_filter_s, arithmetic=arithmetic)
-            if sheet.differentiates
+            Differentiator(tick_s=tick_s, filter_s=spec.joint_rate_filter_s, arithmetic=arithmetic)
+            if spec.differentiates
             else None
         )
 
     def measure(self, tick: int, truth: Readings) -> Readings:
-        """What the sensors say of the truth, rates by difference left out."""
-        sheet = self.sheet
+        """Apply clock error, quantisation, bias and noise to the true readings."""
+        spec = self.sheet
         age_s = self._clock.age_ticks(tick) * self._tick_s
-        joint_rad = truth.joint_rad - age_s * truth.joint_rad_s + sheet.encoder_offset_rad
-        step = sheet.encoder_step_rad
+        joint_rad = truth.joint_rad - age_s * truth.joint_rad_s + spec.encoder_offset_rad
+        step = spec.encoder_step_rad
         if step and isfinite(joint_rad):
             joint_rad = step * floor(joint_rad / step + 0.5)
-        taken = truth._replace(joint_rad=joint_rad)
+        readings = truth._replace(joint_rad=joint_rad)
         if IMU in self._has:
-            taken = taken._replace(
-                imu_rad=truth.imu_rad - age_s * truth.imu_rad_s + sheet.imu_bias_rad,
-                imu_rad_s=truth.imu_rad_s + sheet.imu_rate_bias_rad_s,
-                imu_across_m_s2=truth.imu_across_m_s2 + sheet.imu_force_bias_m_s2,
+            readings = readings._replace(
+                imu_rad=truth.imu_rad - age_s * truth.imu_rad_s + spec.imu_bias_rad,
+                imu_rad_s=truth.imu_rad_s + spec.imu_rate_bias_rad_s,
+                imu_across_m_s2=truth.imu_across_m_s2 + spec.imu_force_bias_m_s2,
             )
         if not self._noises:
-            return taken
+            return readings
         noisy = {
-            field: getattr(taken, field)
+            field: getattr(readings, field)
             + deviation * self._chance.normal(tick, purpose, self._arithmetic)
             for field, deviation, purpose in self._noises
         }
-        return taken._replace(**noisy)
+        return readings._replace(**noisy)
 
 
 class Sensors:
-    """The sensors of the whole body, each read by its board alone."""
+    """The sensors of all boards."""
 
     def __init__(
         self,
         names: Sequence[tuple[SensorName, ...]],
-        sheets: Sequence[SensorSpec],
-        clock_sheets: Sequence[ClockSpec],
+        specs: Sequence[SensorSpec],
+        clock_specs: Sequence[ClockSpec],
         *,
         ticks_per_period: Sequence[int],
         seed: int,
         tick_s: float,
         arithmetic: Arithmetic = LIBM,
     ) -> None:
-        """Of each board: sensors, their data sheet, its clock's, how often it reads them.
+        """Take each board's sensor names, sensor spec, clock spec and sampling period.
 
-        No sheets: all of them are exact.
+        With empty specs, all sensors are exact.
         """
-        self._has = [frozenset(of) for of in names]
-        self._imu_heights_m = [sheet.imu_height_m for sheet in sheets] or [0.0] * len(names)
+        self._has = [frozenset(board_sensors) for board_sensors in names]
+        self._imu_heights_m = [spec.imu_height_m for spec in specs] or [0.0] * len(names)
         self._ticks_per_period = ticks_per_period
         self._seed = seed
         self._instruments: dict[int, Instruments] = {}
         self._faults: dict[int, SensorFaults] = {}
         self._tick_s, self._arithmetic = tick_s, arithmetic
         self._special: set[int] = set()
-        """Boards that do not simply get the truth."""
-        for board, (sheet, clock_sheet) in enumerate(zip(sheets, clock_sheets, strict=True)):
-            self.install(board, sheet, clock_sheet)
+        """Boards whose readings may differ from the true values."""
+        for board, (spec, clock_spec) in enumerate(zip(specs, clock_specs, strict=True)):
+            self.install(board, spec, clock_spec)
 
-    def install(self, board: int, sheet: SensorSpec, clock_sheet: ClockSpec = STEADY) -> None:
+    def install(self, board: int, spec: SensorSpec, clock_spec: ClockSpec = STEADY) -> None:
         """Give a joint new sensors, without faults."""
-        self._imu_heights_m[board] = sheet.imu_height_m
+        self._imu_heights_m[board] = spec.imu_height_m
         self._faults.pop(board, None)
         self._instruments.pop(board, None)
         self._special.discard(board)
-        if sheet == EXACT and clock_sheet == STEADY:
+        if spec == EXACT and clock_spec == STEADY:
             return
         self._special.add(board)
         self._instruments[board] = Instruments(
-            sheet,
-            Clock(clock_sheet, seed=self._seed, board=board, tick_s=self._tick_s),
+            spec,
+            Clock(clock_spec, seed=self._seed, board=board, tick_s=self._tick_s),
             RandomStream(seed=self._seed, board=board),
             has=self._has[board],
             tick_s=self._tick_s,
@@ -203,40 +205,40 @@ class Sensors:
         )
 
     def read(self, body: SimulatedBody, board: int, tick: int) -> tuple[float, ...]:
-        """What a board senses in a tick: the fields of `Readings`."""
+        """Return a board's readings in a tick, as the fields of `Readings`."""
         exact = truth(body, board, self._has[board], self._imu_heights_m[board])
         if board not in self._special:
             return exact
-        taken = Readings._make(exact)
+        readings = Readings._make(exact)
         instruments = self._instruments.get(board)
         if instruments is not None:
-            taken = instruments.measure(tick, taken)
+            readings = instruments.measure(tick, readings)
         if board in self._faults:
-            taken = self._faults[board].apply(tick, taken)
+            readings = self._faults[board].apply(tick, readings)
         if instruments is not None and instruments.differentiator is not None:
-            rate_rad_s = instruments.differentiator.rate_rad_s(tick, taken.joint_rad)
-            taken = taken._replace(joint_rad_s=rate_rad_s)
-        return taken
+            rate_rad_s = instruments.differentiator.rate_rad_s(tick, readings.joint_rad)
+            readings = readings._replace(joint_rad_s=rate_rad_s)
+        return readings
 
     def restart(self, board: int) -> None:
-        """A joint has another board: what its sensors remember is of the one before."""
+        """Reset the state of a joint's sensors for a new board."""
         instruments = self._instruments.get(board)
         if instruments is not None and instruments.differentiator is not None:
             instruments.differentiator.restart()
 
     def obey(self, tick: int, command: SensorFault) -> None:
-        """Let a sensor fail, or be whole again. The fault is the joint's: it outlives its board."""
+        """Start or clear a sensor fault. It belongs to the joint and outlasts its board."""
         board = command.board
         if board not in self._faults:
-            chance = RandomStream(seed=self._seed, board=board)
+            random = RandomStream(seed=self._seed, board=board)
             self._faults[board] = SensorFaults(
                 [name for name in SENSORS if name in self._has[board]],
-                chance,
+                random,
                 every_ticks=self._ticks_per_period[board],
             )
             self._special.add(board)
         self._faults[board].obey(tick, command)
 
     def faults(self, board: int, tick: int) -> dict[SensorName, FaultKind]:
-        """Which sensors of a board are faulty in a tick, and how."""
+        """Return the kind of fault of each of a board's faulty sensors."""
         return self._faults[board].active(tick) if board in self._faults else {}

@@ -1,7 +1,6 @@
-"""Board processes, as the plant's process meets them: who is here, who may drive, what they say.
+"""The plant's view of the board processes: enrolment, hot-plugging and incoming messages.
 
-Everything that the network brings, on whichever thread, goes through one queue to the one thread
-that thinks, and is handled here.
+Network callbacks on all threads put their events into one queue. The main thread handles them here.
 """
 
 import time
@@ -43,14 +42,14 @@ from protocol.wire.frames import (
 )
 
 TELL_AFTER_S = 0.5
-"""A wait shorter than this is not worth a line."""
+"""Shorter waits are not logged."""
 HINT_AFTER_S = 10.0
 """Zenoh does not report rejected peers, so a long wait names credentials as a likely cause."""
 LOOK_EVERY_S = 0.02
 
 
 class BoardProcesses:
-    """The processes of one rig's boards."""
+    """The board processes of one rig."""
 
     def __init__(
         self,
@@ -73,20 +72,20 @@ class BoardProcesses:
         self.watch = PlantWatch(self.joints, plugs)
         self.control = Control(driver, self.watch)
         self.answered_ns = [0] * len(self.joints)
-        """When the torque frame of each board was taken in this tick; 0: none was."""
+        """The time at which each board's torque frame was accepted in this tick; 0 if none was."""
         self._starts = [0] * len(self.joints)
-        """How many processes of each joint the launcher was asked to start."""
+        """The number of times that a process was requested for each joint."""
         self._offers = ModuleOffers(driver.plant)
         self.holders = Holders(network.peers)
         self._newcomers: set[int] = set()
         network.events.could_use = self._could_use
 
     def connected(self, board: int) -> bool:
-        """Whether a board is enrolled, and hears and is heard by the plant and its neighbours."""
+        """Return whether a board is enrolled and linked to the plant and its neighbours."""
         return self.enrolment.linked(board) and self.network.reaches(board)
 
     def wait_for(self, board: int) -> None:
-        """Let boards in until this one is here, and hears and is heard."""
+        """Handle events until a board is connected."""
         started_s = time.monotonic()
         while not self.connected(board):
             self._handle_next()
@@ -101,13 +100,13 @@ class BoardProcesses:
                 self.console.tell(line)
 
     def admit(self, board: int) -> None:
-        """Give a joint to the board that is enrolled for it."""
+        """Assign a joint to the board that is enrolled for it."""
         self._newcomers.discard(board)
         self.plugs.end(board)
         self.driver.plant.admit(board, self.enrolment.seats[board].incarnation)
 
     def admit_newcomers(self) -> None:
-        """Let in whoever has come unannounced, and is connected."""
+        """Admit connected boards that enrolled between ticks and await no scheduled plug."""
         for board in sorted(self._newcomers) if self._newcomers else ():
             due = self.connected(board) and not self.driver.plant.agenda.expects_plug(board)
             if due and self._offers.prepare(board):
@@ -116,7 +115,7 @@ class BoardProcesses:
                 self._tell_back(board)
 
     def start(self, board: int) -> None:
-        """Have a board's process started, by the launcher or by people."""
+        """Ask the launcher or the user to start a board's process."""
         self._starts[board] += 1
         self.plugs.started_by_hand.discard(board)
         self.plugs.begin(board, "plug", time.monotonic())
@@ -129,9 +128,9 @@ class BoardProcesses:
             self._tell_people(board, "plug")
 
     def comes(self, board: int) -> bool:
-        """Let boards in until one that was started is here; tell whether it is.
+        """Handle events until a started board is connected; return whether it is.
 
-        It is not when the launcher says that it has come to nothing, or when it takes too long.
+        Returns False if the launcher reports that the process has ended, or after the timeout.
         """
         started_s = time.monotonic()
         while not self.connected(board):
@@ -146,13 +145,13 @@ class BoardProcesses:
         return True
 
     def look_at_plugs(self) -> None:
-        """Give up boards that take too long to come or go, or of which the launcher says so."""
+        """Abandon plugs and unplugs that have timed out or that the launcher reports as failed."""
         while not self.from_launcher.empty():
-            word, joint, number, why = self.from_launcher.get().split(maxsplit=3)
+            verb, joint, number, reason = self.from_launcher.get().split(maxsplit=3)
             board = self.joints.index(joint)
             current = int(number) == self._starts[board]
-            if word == "ended" and current and self.plugs.starting(board):
-                self.console.tell(self.plugs.fail(board, why))
+            if verb == "ended" and current and self.plugs.starting(board):
+                self.console.tell(self.plugs.fail(board, reason))
         for board in self.plugs.overdue(time.monotonic()):
             if self.plugs.starting(board):
                 self.console.ask(f"kill {self.joints[board]}")
@@ -162,17 +161,17 @@ class BoardProcesses:
     def _tell_back(self, board: int) -> None:
         plant = self.driver.plant
         module = plant.sockets.modules.get(board)
-        news = "is back" if module is None else f"has module {module.name}"
-        self.console.tell(f"{self.joints[board]} {news} at tick {plant.tick}")
+        change = "is back" if module is None else f"has module {module.name}"
+        self.console.tell(f"{self.joints[board]} {change} at tick {plant.tick}")
 
     def kill(self, board: int) -> None:
-        """Have a board's process ended, by the launcher or by people."""
+        """Ask the launcher or the user to end a board's process."""
         self.plugs.begin(board, "unplug", time.monotonic())
         self.console.ask(f"kill {self.joints[board]}")
         self._tell_people(board, "unplug")
 
     def wait_until_gone(self, board: int) -> None:
-        """Wait until a board that is to be unplugged has left the roster, or is given up."""
+        """Wait until an unplugged board has left the roster, or until the timeout."""
         started_s = time.monotonic()
         while self.driver.plant.roster.present(board) and self.plugs.ending(board):
             self._handle_next()
@@ -181,23 +180,23 @@ class BoardProcesses:
                 joint = self.joints[board]
                 self.console.tell(f"waiting for {joint} to be unplugged: end its process")
 
-    def _tell_people(self, board: int, what: What) -> None:
-        to_do = self.plugs.to_do(board, what)
-        if to_do is not None:
-            self.console.tell(f"tick {self.driver.plant.tick}: {to_do}")
+    def _tell_people(self, board: int, action: What) -> None:
+        instruction = self.plugs.to_do(board, action)
+        if instruction is not None:
+            self.console.tell(f"tick {self.driver.plant.tick}: {instruction}")
 
-    def say_goodbye(self, reason: str, patience_s: float) -> None:
-        """Tell the boards that the run is over, and give them time to hear it."""
+    def say_goodbye(self, reason: str, timeout_s: float) -> None:
+        """Announce the end of the run and wait up to a timeout for the boards to leave."""
         self.control.ended = True
         self.network.end(encode(End(self.enrolment.run_id, shortened(reason))))
-        deadline_s = time.monotonic() + patience_s
+        deadline_s = time.monotonic() + timeout_s
         while any(seat.boot is not None for seat in self.enrolment.seats):
             if time.monotonic() > deadline_s:
                 return
             self._handle_next()
 
     def handle(self, event: "zenoh.Sample | Event") -> None:
-        """Take what the network has brought."""
+        """Dispatch an event from the network."""
         if not isinstance(event, tuple):
             self.take_torque(event)
             return
@@ -216,21 +215,21 @@ class BoardProcesses:
             self._keep_trace(content)
 
     def take_torque(self, sample: zenoh.Sample) -> None:
-        """Take what has come as a board's answer."""
+        """Pass a torque frame to the driver and note the time if it is accepted."""
         board = self.network.torque_keys[str(sample.key_expr)]
         if self.driver.answer(board, sample.payload.to_bytes()):
             self.answered_ns[board] = time.monotonic_ns()
 
     def _could_use(self, sample: zenoh.Sample) -> int | None:
-        """Which board's a torque frame is, if it may be one that is waited for."""
+        """Return the board of a torque frame if the driver may be waiting for it, else None."""
         payload = sample.payload.to_bytes()
-        if not is_sealed(payload):  # Most of a storm: the rest costs ten times as much.
+        if not is_sealed(payload):  # Rejects most of a flood at a tenth of the cost of decoding.
             return None
         board = self.network.torque_keys[str(sample.key_expr)]
         return board if self.driver.could_use(board, payload) else None
 
     def stalled(self, sample: zenoh.Sample) -> StallReport | None:
-        """Read what a board says that cannot go on; None, and counted, if it cannot be read."""
+        """Decode a board's stall report. Count it and return None if it is invalid."""
         try:
             return decode(StallReport, sample.payload.to_bytes())
         except ProtocolError as error:
@@ -238,13 +237,13 @@ class BoardProcesses:
             return None
 
     def look_for_storms(self) -> None:
-        """Tell of storms of frames that cannot be used, now and then."""
+        """Log floods of invalid frames, if a check is due."""
         now_s = time.monotonic()
         if now_s > self.watch.storms.due_s:
             self.watch.tell_storms(now_s, self.driver.plant, self.console.tell)
 
     def board_of(self, sample: zenoh.Sample) -> int:
-        """Which board a sample is of."""
+        """Return the index of the board that sent a sample."""
         return self.joints.index(keys.joint_of(str(sample.key_expr)))
 
     def _handle_next(self) -> None:
@@ -261,16 +260,16 @@ class BoardProcesses:
                 self.console.tell_seldom(ENROLMENT_REQUESTS, line)
                 self.watch.count(ENROLMENT_REQUESTS, error.reason)
                 return
-            named = b"" if query.attachment is None else query.attachment.to_bytes()
-            session, _, module = named.partition(b" ")
+            attachment = b"" if query.attachment is None else query.attachment.to_bytes()
+            session, _, module = attachment.partition(b" ")
             reply = self.enrolment.decide(request, partial(self._offers.objection, line=module))
             taken = reply.verdict == EnrolmentVerdict.JOINT_TAKEN
             if taken and not self.holders.defends(request.joint, request.boot, time.monotonic()):
                 return  # The board repeats its request.
             if reply.verdict != EnrolmentVerdict.ACCEPTED:
-                known = request.joint if request.joint in self.joints else None
+                joint = request.joint if request.joint in self.joints else None
                 line = f"rejected a board for {request.joint}: {reply.reason}"
-                self.console.tell_seldom((known, reply.verdict), line)
+                self.console.tell_seldom((joint, reply.verdict), line)
             else:
                 board = self.joints.index(request.joint)
                 self.holders.enrolled(request.joint, session.decode(errors="replace") or None)
@@ -281,7 +280,7 @@ class BoardProcesses:
             query.reply(key, encode_enrolment(reply))
 
     def _obey(self, query: zenoh.Query) -> None:
-        """Answer a terminal, or a program that asks how the robot is."""
+        """Reply to a control client's request or to a plain status query."""
         with query:
             self._update_watch()
             status, control = keys.status(self.enrolment.rig), keys.control(self.enrolment.rig)
@@ -302,7 +301,7 @@ class BoardProcesses:
         watch.unlinked = [board for board in waiting if not self.connected(board)]
 
     def _fail(self, sample: zenoh.Sample) -> None:
-        """A board has failed; it says so in parts."""
+        """Collect one part of a board's fault report, and log the report once it is complete."""
         board = self.board_of(sample)
         failure = self.driver.report(board, sample.payload.to_bytes())
         if failure is not None:
@@ -310,7 +309,7 @@ class BoardProcesses:
             self.console.tell(f"{self.joints[board]} has failed in tick {tick}: {failure}")
 
     def _keep_trace(self, sample: zenoh.Sample) -> None:
-        """A board tells what it has lived through, as far as nobody can compute it."""
+        """Record a board's trace or forwarded frame, which a replay cannot recompute."""
         board, payload = self.board_of(sample), sample.payload.to_bytes()
         if self.driver.take_trace(board, payload) and self.recorder is not None:
             self.recorder.keep_realtime(board, payload)
@@ -337,7 +336,7 @@ class BoardProcesses:
 
 
 def _request_of(query: zenoh.Query) -> EnrolmentRequest:
-    """Read who wants to be let in. Raises `ProtocolError`, also if the key is another joint's."""
+    """Decode an enrolment request. Raises `ProtocolError`, also for another joint's key."""
     request = decode_request(b"" if query.payload is None else query.payload.to_bytes())
     key = str(query.key_expr)
     if key not in (keys.ENROL, keys.enrol(request.joint)):

@@ -1,4 +1,4 @@
-"""The plant's console: its user reads standard error, its launcher reads standard output."""
+"""The plant's console: standard error is for the user, standard output for the launcher."""
 
 import sys
 import time
@@ -12,9 +12,10 @@ TELL_EVERY_S, TELL_EVERY_S_MAX = 1.0, 60.0
 
 
 class Console:
-    """Lines of one plant process, or of a twin; without a `launcher` nobody reads how far it is.
+    """The output of a plant process or an in-process run. Progress goes to `launcher`, if any.
 
-    `by_hand`: the launcher has started this process alone, and people start and end the boards.
+    With `by_hand`, the launcher has started only this process, and the user starts and ends the
+    boards.
     """
 
     def __init__(self, launcher: TextIO | None, *, by_hand: bool = False) -> None:
@@ -24,37 +25,37 @@ class Console:
         self._shown_s = 0.0
         self._last_line = ""
         self._seldom: dict[Hashable, tuple[float, float, int]] = {}
-        """Of each kind, when a line is due, how long after the last, and how many are left out."""
+        """For each kind of line: the next allowed time, the interval and the suppressed count."""
 
     def tell(self, line: str) -> None:
-        """Tell the user, once."""
+        """Print a line for the user, unless it repeats the previous one."""
         if line != self._last_line:
             self._last_line = line
             print(f"plant: {one_line(line)}", file=sys.stderr, flush=True)
 
     def tell_seldom(self, kind: Hashable, line: str) -> None:
-        """Tell the user, but of each kind ever more seldom, and how many were left out."""
+        """Log a line with exponential backoff per kind, and count the suppressed lines."""
         now_s = time.monotonic()
-        due_s, every_s, more = self._seldom.get(kind, (now_s, TELL_EVERY_S, 0))
+        due_s, every_s, suppressed = self._seldom.get(kind, (now_s, TELL_EVERY_S, 0))
         if now_s < due_s:
-            self._seldom[kind] = due_s, every_s, more + 1
+            self._seldom[kind] = due_s, every_s, suppressed + 1
             return
-        every_s = min(2.0 * every_s, TELL_EVERY_S_MAX) if more else TELL_EVERY_S
+        every_s = min(2.0 * every_s, TELL_EVERY_S_MAX) if suppressed else TELL_EVERY_S
         self._seldom[kind] = now_s + every_s, every_s, 0
-        self.tell(f"{line}; {more} similar lines suppressed" if more else line)
+        self.tell(f"{line}; {suppressed} similar lines suppressed" if suppressed else line)
 
     def say(self, line: str) -> None:
-        """Tell the launcher, if there is one."""
+        """Send a line to the launcher, if there is one."""
         if self.launcher is not None:
             print(line, file=self.launcher, flush=True)
 
     def ask(self, request: str) -> None:
-        """Ask for a process to be started or ended, whoever does that here."""
+        """Ask the launcher to start or end a process, if it manages the boards."""
         if self.launches:
             self.say(request)
 
     def show(self, tick: int, released_s: float | None) -> None:
-        """Tell the launcher how far the run is, now and then."""
+        """Send the run's progress to the launcher, at most once per `SHOW_EVERY_S`."""
         if self.launcher is None or released_s is None:
             return
         now_s = time.monotonic()

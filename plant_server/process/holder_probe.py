@@ -21,7 +21,7 @@ CLAIM_LAPSES_S = 2.0
 """A claimant repeats its request every 100 ms."""
 CLAIMS_MAX = 1024
 SCAN_VALID_S = 0.05
-"""A flood of claims must not cause a scan of all connections each."""
+"""A scan of the connections is reused for this long, so a flood of claims stays cheap."""
 
 
 class Peer(NamedTuple):
@@ -75,15 +75,15 @@ class Holders:
         scanned_s, peers = self._scanned
         age_s = now_s - claim.since_s
         connections = [peer.connection for peer in self._candidates(joint, peers)]
-        known = [one for one in connections if one is not None]
+        inspectable = [connection for connection in connections if connection is not None]
         if age_s >= PROBE_S:
-            for one in known:
-                if one.unreachable:
-                    self._reset(one)
-        if not known:
+            for connection in inspectable:
+                if connection.unreachable:
+                    self._reset(connection)
+        if not inspectable:
             return age_s >= PROBE_S
-        if len(known) < len(connections) or any(
-            scanned_s - one.silent_s < claim.since_s for one in known
+        if len(inspectable) < len(connections) or any(
+            scanned_s - connection.silent_s < claim.since_s for connection in inspectable
         ):
             claim.answering_since_s = None
             return age_s >= UNDECIDED_S
@@ -92,7 +92,7 @@ class Holders:
         return now_s - claim.answering_since_s >= CONFIRM_S
 
     def contested(self, joint: str, now_s: float) -> bool:
-        """Whether another board has claimed a joint recently."""
+        """Return whether another board has claimed a joint recently."""
         claims = (claim for (claimed, _), claim in self._claims.items() if claimed == joint)
         return any(
             now_s - claim.repeated_s <= CLAIM_LAPSES_S and now_s - claim.since_s < UNDECIDED_S

@@ -1,7 +1,6 @@
-"""Ticks of a plant process in lockstep: open, wait for every board, close.
+"""The plant's loop in lockstep: open a tick, wait for every board, close the tick.
 
-At a pace, this thread waits between two ticks for the wall clock as well, and looks at once at what
-comes meanwhile.
+A paced run also waits for the wall clock between ticks, and handles events while it waits.
 """
 
 import time
@@ -20,14 +19,17 @@ from protocol.robot.events import Plug, Unplug, Why
 
 STALL_AFTER_S = 1.0
 CHORES_EVERY_S = 0.005
-"""Code that runs once between two waits finds its caches cold: for ten ticks at one go, recording
-takes little longer than for one."""
+"""The interval of recording and flood checks.
+
+Code that runs once between two waits has cold caches, so recording ten ticks at once takes little
+longer than recording one.
+"""
 LOOK_AGAIN_S = 1.0
-"""How long the queue is waited for at a time, while the body is held."""
+"""The longest single wait on the event queue while the run is paced or paused."""
 
 
 class PlantLockstepLoop:
-    """Plays a plant that waits for its boards."""
+    """Runs a plant that waits for its boards in every tick."""
 
     def __init__(
         self,
@@ -40,28 +42,28 @@ class PlantLockstepLoop:
         self.lockstep = lockstep
         self.boards = boards
         self.released_s: float | None = None
-        """When tick 0 released the body."""
+        """The time at which tick 0 released the body."""
         self._network = boards.network
         self._recorder = boards.recorder
         self._patience_s = patience_s
         self._pace = pace
         self._look_every_s = min(patience_s or STALL_AFTER_S, STALL_AFTER_S)
-        near = lockstep.plant.roster.near
-        self._order = sorted(range(len(near)), key=lambda board: -len(near[board]))
-        """Who has most frames to put is waited for longest, and so is told first."""
+        adjacency = lockstep.plant.roster.near
+        self._order = sorted(range(len(adjacency)), key=lambda board: -len(adjacency[board]))
+        """Boards with more neighbours take longer to reply, so they are served first."""
         self._chores_s = 0.0
         self._silence = Silence()
         self._starved: dict[int, int] = {}
-        """Boards that say whose frame they wait for."""
+        """For each stalled board, the neighbour whose frame it is waiting for."""
 
     def play(self) -> None:
-        """Play one tick, and what comes before it."""
+        """Wait until the next tick is due, apply its command and run it."""
         self._wait_until_due()
         self._boundary()
         self._tick()
 
     def finish(self) -> None:
-        """Tell by how much the run did not keep its pace. It may be the host, or a board."""
+        """Log how far the run fell behind its pace, because of a slow host or board."""
         pace = self._pace
         if pace.kept_throughout and pace.slipped_s > 0.0:
             self.boards.console.tell(
@@ -76,7 +78,7 @@ class PlantLockstepLoop:
                 self.boards.handle(self._network.events.get(timeout=min(wait_s, LOOK_AGAIN_S)))
 
     def _boundary(self) -> None:
-        """Between two ticks: boards come and go."""
+        """Apply the command that is due, and admit or remove boards, between two ticks."""
         plant, boards = self.lockstep.plant, self.boards
         match plant.begin():
             case None:
@@ -101,21 +103,21 @@ class PlantLockstepLoop:
         for board, payload in lockstep.open(self._order):
             self._network.observe(board, payload)
         self._wait_for_answers()
-        walls = opened_ns, tuple(boards.answered_ns), time.monotonic_ns()
-        with signals_deferred:  # A body that is half way to the next tick is no ending.
+        wall_times = opened_ns, tuple(boards.answered_ns), time.monotonic_ns()
+        with signals_deferred:  # A run must not stop with a half-integrated tick.
             record = lockstep.close()
             if self._recorder is not None:
-                self._recorder.keep(record, walls)
+                self._recorder.keep(record, wall_times)
         boards.console.show(record.tick, self.released_s)
 
     def _wait_for_answers(self) -> None:
-        """Do what can wait while the boards think; then take what comes until all have answered."""
+        """Do housekeeping while the boards compute, then handle events until all have replied."""
         lockstep, boards, events = self.lockstep, self.boards, self._network.events
         now_s = time.monotonic()
         if now_s >= self._chores_s:
             self._do_chores()
         self._silence.begin(now_s)
-        look_s = now_s + self._look_every_s
+        check_s = now_s + self._look_every_s
         events.open_tick()
         while lockstep.waiting:
             try:
@@ -128,8 +130,8 @@ class PlantLockstepLoop:
                 else:
                     boards.take_torque(event)
             now_s = time.monotonic()
-            if now_s >= look_s:
-                look_s = now_s + self._look_every_s
+            if now_s >= check_s:
+                check_s = now_s + self._look_every_s
                 self._do_chores()
                 self._lose_patience(now_s)
         events.close_tick()
@@ -137,22 +139,22 @@ class PlantLockstepLoop:
         boards.watch.late = []
 
     def _do_chores(self) -> None:
-        """Record the ticks that are over, and look for storms: now and then, and at long waits."""
+        """Record the completed ticks and check for floods."""
         self._chores_s = time.monotonic() + CHORES_EVERY_S
         if self._recorder is not None:
             self._recorder.write(self._network.reports())
         self.boards.look_for_storms()
 
     def _handle(self, event: Event) -> None:
-        """Take what comes besides torques while a tick is open."""
+        """Handle an event other than a torque frame while a tick is open."""
         if event[0] == STALLED:
             self._starve(event[1])
         else:
             self.boards.handle(event)
-            self._excuse_orphans()  # Somebody may have gone.
+            self._excuse_orphans()  # A board may have left.
 
     def _starve(self, sample: zenoh.Sample) -> None:
-        """A board waits for a frame, which never comes if its sender is gone; or it hangs."""
+        """Handle a stall report: the board is stuck, or waits for a neighbour's frame."""
         frame = self.boards.stalled(sample)
         if frame is None:
             return
@@ -173,13 +175,13 @@ class PlantLockstepLoop:
             self._excuse_orphans()
 
     def _lose_patience(self, now_s: float) -> None:
-        """A tick takes long: say who is waited for; without endless patience, go on."""
+        """Log the late boards, then retransmit their observations or apply the timeout."""
         lockstep, joints, silence = self.lockstep, self.boards.joints, self._silence
         slow = lockstep.waiting_for
         if slow and now_s - silence.opened_s >= self._look_every_s:
             waits = f"tick {lockstep.plant.tick} waits for"
             self.boards.console.tell(f"{waits} {', '.join(joints[board] for board in slow)}")
-            self.boards.watch.late = [one for one in slow if one not in self._starved] or slow
+            self.boards.watch.late = [board for board in slow if board not in self._starved] or slow
             for board in self.boards.plugs.pulled.intersection(slow):
                 self._pull(board)
         if self._patience_s is None:
@@ -196,25 +198,25 @@ class PlantLockstepLoop:
                 self._dismiss(board)
 
     def _excuse(self, board: int) -> None:
-        """Let a board go on without the frame that it waits for."""
+        """Let a board continue without the frame that it is waiting for."""
         sender = self._starved.pop(board)
         self._silence.heard(board, time.monotonic())
         self._network.observe(board, self.lockstep.excuse(sender, board))
 
     def _excuse_orphans(self) -> None:
-        """Let boards go on whose missing frame will never come, because its sender is gone."""
+        """Waive the missing frames whose senders have left."""
         for board, sender in list(self._starved.items()):
             if not self.lockstep.plant.roster.present(sender):
                 self._excuse(board)
 
     def _dismiss(self, board: int) -> None:
-        """Give up on a silent board; should it wake up, it learns so, and may enrol again."""
+        """Evict a silent board. If it resumes, it learns of this and may enrol again."""
         self._go_on_without(board, "silent")
         joint = self.boards.joints[board]
         self.boards.console.tell(f"{joint} was silent for too long; continuing without it")
 
     def _pull(self, board: int) -> None:
-        """A terminal has sent a board away in the next tick, which it would keep from coming."""
+        """Remove a late board at once if a client has queued its unplug, which it would block."""
         boards = self.boards
         boards.console.ask(f"kill {boards.joints[board]}")
         tick = self.lockstep.plant.tick
@@ -232,6 +234,6 @@ class PlantLockstepLoop:
         self.boards.plugs.end(board)
         self.lockstep.remove(board, why)
         self._excuse_orphans()
-        # One that the launcher is about to end must not enrol again first, and then die.
+        # A board that the launcher is about to end must not enrol again and then count as dead.
         if why != "unplugged" or not self.boards.plugs.launched:
             self._network.observe(board, self.lockstep.observation(board))

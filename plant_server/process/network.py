@@ -1,7 +1,7 @@
-"""The plant's place on the network: what it declares, and the one queue for what comes.
+"""The plant's Zenoh declarations and the queue of incoming events.
 
-What comes each tick is left in the queue by a function written in C: a Python function, called from
-a thread that Python did not start, costs more than the tick.
+Per-tick messages are enqueued by callbacks written in C, because calling a Python function from a
+thread that Python did not start costs more than the tick itself.
 """
 
 from collections import deque
@@ -21,21 +21,23 @@ from protocol.wire.wiring import Rig
 
 ENROL, ALIVE, CONTROL, STALLED, FAULT, TRACE = range(6)
 REPORTS_MAX = 1024
-"""Of a board; it says as much in some ten thousand ticks. Whoever says more in one loses its own
-oldest."""
+"""Buffered reports per board and kind, enough for about ten thousand ticks.
+
+A board that exceeds the limit loses only its own oldest reports.
+"""
 SMALL_REPORTS_MAX, ALL_REPORTS_MAX = 64, 65_536
-"""Where there are so many boards that all of theirs would be too many."""
+"""With many boards, the limit shrinks to a share of the total, but not below the first value."""
 REQUESTS_MAX, BOOTS_APART = 4, 16
-"""Enrolment requests for a joint that wait, of boots that differ in their lowest digit."""
+"""Queued enrolment requests per joint and bucket of boot numbers, and the number of buckets."""
 STRANGER = "a stranger"
 Event = tuple[int, Any]
-"""A kind, and what the network brought of it."""
+"""The kind of an event, and its Zenoh sample or query."""
 
 
 class PlantNetwork:
-    """Publishers, subscribers and queryables of one plant.
+    """The publishers, subscribers and queryables of one plant.
 
-    It listens to boards' reports only if it `records`, and to what they `trace` only if they do.
+    It subscribes to the boards' reports only if `records`, and to their traces only if `traces`.
     """
 
     def __init__(
@@ -57,17 +59,17 @@ class PlantNetwork:
         self._listener = session.info.declare_link_events_listener(_callback(self._link_changed))
         backlog_max = max(BACKLOG_MAX, 4 * len(joints))
         self.events = ReceiveQueue(self._board_of, backlog_max=backlog_max)
-        """Torque frames as they come, everything else with its kind."""
+        """Torque frames as bare samples, and all other messages as `Event` tuples."""
         name = rig.name
         self.torque_keys = {keys.torque(name, joint): i for i, joint in enumerate(joints)}
-        """Whose torque frame comes with which key."""
+        """The board index for each torque key."""
         self._report_keys = {
             keys.report(name, joint, kind): (i, kind)
             for i, joint in enumerate(joints)
             for kind in reports_of(emulated=i in emulated)
         }
-        most = min(REPORTS_MAX, max(SMALL_REPORTS_MAX, ALL_REPORTS_MAX // len(joints)))
-        self._reports = {key: deque[zenoh.Sample](maxlen=most) for key in self._report_keys}
+        reports_max = min(REPORTS_MAX, max(SMALL_REPORTS_MAX, ALL_REPORTS_MAX // len(joints)))
+        self._reports = {key: deque[zenoh.Sample](maxlen=reports_max) for key in self._report_keys}
         self._observations = [self._publisher(keys.observation(name, joint)) for joint in joints]
         self.datagram = rig.datagram
         self._datagrams = self._datagram_publishers(joints) if rig.datagram else []
@@ -118,40 +120,42 @@ class PlantNetwork:
         self._datagrams[board].put(payload)
 
     def reaches(self, board: int) -> bool:
-        """Whether an observation would be heard by a process of that board."""
+        """Return whether a process of this board subscribes to its observations."""
         publisher: Any = self._observations[
             board
-        ]  # The stub calls its status a bool; it is an object.
+        ]  # The type stub declares the status as a bool, but it is an object.
         return bool(publisher.matching_status.matching)
 
     def peers(self) -> list[Peer]:
         """Return the peers that are connected over TCP or TLS."""
         links = self._links.copy()
         peers = []
-        for one in self.connections.scan():
-            session, certificate = links.pop((one.peer_host, one.peer_port), (None, None))
-            peers.append(Peer(session, certificate, one))
+        for connection in self.connections.scan():
+            session, certificate = links.pop(
+                (connection.peer_host, connection.peer_port), (None, None)
+            )
+            peers.append(Peer(session, certificate, connection))
         return peers + [Peer(session, certificate, None) for session, certificate in links.values()]
 
     def reports(self) -> Iterator[tuple[int, type[Report], bytes]]:
-        """Boards, and the reports that have come from them since the last look, with their kind."""
+        """Yield board, kind and payload of each report received since the last call."""
         for key, waiting in self._reports.items():
             while waiting:
                 yield *self._report_keys[key], waiting.popleft().payload.to_bytes()
 
     def end(self, payload: bytes) -> None:
-        """Tell every board that the run is over."""
+        """Publish the end of the run to all boards."""
         self._end.put(payload)
 
     def _board_of(self, sample: zenoh.Sample) -> int | None:
         return self.torque_keys[str(sample.key_expr)]
 
     def _left(self, kind: int) -> "zenoh.handlers.Callback[Any]":
-        """What a board says besides its torques; each board has its own share of the queue."""
+        """Return a callback that enqueues samples as events, with a quota for each key."""
         return _callback(lambda sample: self.events.leave(str(sample.key_expr), (kind, sample)))
 
     def _alive(self, sample: zenoh.Sample) -> None:
-        if sample.kind == zenoh.SampleKind.DELETE:  # Who comes asks for more.
+        if sample.kind == zenoh.SampleKind.DELETE:  # A new board announces itself by enrolling.
             joint, _boot = keys.board_of(str(sample.key_expr))
             self.events.leave((ALIVE, self._known(joint)), (ALIVE, sample))
 
@@ -208,5 +212,5 @@ class PlantNetwork:
         ]
 
 
-def _callback(tell: Callable[[Any], None]) -> "zenoh.handlers.Callback[Any]":
-    return zenoh.handlers.Callback(tell, indirect=False)
+def _callback(function: Callable[[Any], None]) -> "zenoh.handlers.Callback[Any]":
+    return zenoh.handlers.Callback(function, indirect=False)

@@ -1,9 +1,9 @@
-"""Ticks of a plant process in realtime: by the wall clock, and nobody is waited for.
+"""The plant's loop in realtime: ticks follow the wall clock and wait for no board.
 
-Rule 1: between two ticks this thread sleeps, and looks at what has come when the next one is due.
-Rule 2: how far a host is behind is reported, seldom, and the run is played to its end.
-Rule 3: boards are started and ended, and come and go, while the body moves. A board that has lost
-        its token, or has been silent for the lease, is gone.
+Rule 1: the main thread sleeps between ticks, and handles the queued events when the next is due.
+Rule 2: a run on a slow host continues to its end, and the lag is reported.
+Rule 3: boards start, stop, join and leave while the body moves. A board has left when its
+        liveliness token disappears or its lease expires.
 """
 
 import time
@@ -23,13 +23,13 @@ COMPLAIN_EVERY_S = 1.0
 
 
 class PlantRealtimeLoop:
-    """Plays a plant that waits for nobody but the wall clock."""
+    """Runs a plant that follows the wall clock."""
 
-    def __init__(self, running: FreeRunning, boards: BoardProcesses, *, pace: Pace) -> None:
-        self.running = running
+    def __init__(self, driver: FreeRunning, boards: BoardProcesses, *, pace: Pace) -> None:
+        self.running = driver
         self.boards = boards
         self.released_s: float | None = None
-        """When tick 0 released the body."""
+        """The time at which tick 0 released the body."""
         self._network = boards.network
         self._recorder = boards.recorder
         self._pace = pace
@@ -39,17 +39,17 @@ class PlantRealtimeLoop:
         """Boards that were plugged in again before their previous process had ended."""
 
     def play(self) -> None:
-        """Play one tick, and what comes before it."""
+        """Wait until the next tick is due, apply its command and run it."""
         self._wait_until_due()
         self._boundary()
         self._tick()
 
     def finish(self) -> None:
-        """Keep how far behind the host was, and tell it."""
+        """Record and log how far the host fell behind the wall clock."""
         pace = self._pace
         if self._recorder is not None:
-            account = {"behind_ms_max": pace.behind_s_max * 1e3, "slipped_s": pace.slipped_s}
-            self._recorder.keep_realtime(PLANT, account)
+            lag = {"behind_ms_max": pace.behind_s_max * 1e3, "slipped_s": pace.slipped_s}
+            self._recorder.keep_realtime(PLANT, lag)
         if pace.slipped_s > 0.0:
             self.boards.console.tell(
                 f"the host is too slow for realtime: the run fell {pace.slipped_s:.2f} s behind "
@@ -62,11 +62,11 @@ class PlantRealtimeLoop:
             time.sleep(wait_s)
         events.open_tick()
         with suppress(Empty):
-            for _ in range(len(events)):  # More may come as fast as this one looks.
+            for _ in range(len(events)):  # Events may arrive as fast as they are handled.
                 self.boards.handle(events.get(timeout=0.0))
 
     def _boundary(self) -> None:
-        """Between two ticks: boards come and go, and nobody waits until they have."""
+        """Apply the command that is due and admit boards, without waiting for any process."""
         plant, boards = self.running.plant, self.boards
         match plant.begin():
             case Unplug(board) if plant.roster.present(board):
@@ -92,18 +92,18 @@ class PlantRealtimeLoop:
                     self.boards.start(board)
 
     def _tick(self) -> None:
-        running, boards = self.running, self.boards
-        if running.plant.tick == 0:
+        driver, boards = self.running, self.boards
+        if driver.plant.tick == 0:
             self.released_s = time.monotonic()
         opened_ns = time.monotonic_ns()
-        for board, payload in running.open():
+        for board, payload in driver.open():
             self._observe(board, payload)
-        walls = TickWallTimes(opened_ns, tuple(boards.answered_ns), time.monotonic_ns())
+        wall_times = TickWallTimes(opened_ns, tuple(boards.answered_ns), time.monotonic_ns())
         boards.answered_ns = [0] * len(boards.joints)
-        with signals_deferred:  # A body that is half way to the next tick is no ending.
-            record = running.close()
+        with signals_deferred:  # A run must not stop with a half-integrated tick.
+            record = driver.close()
             if self._recorder is not None:
-                self._recorder.keep(record, walls)
+                self._recorder.keep(record, wall_times)
                 self._recorder.write(())
         for event in record.events:
             if isinstance(event, StaleTorque):
@@ -120,13 +120,13 @@ class PlantRealtimeLoop:
 
     def _remove_killed(self) -> None:
         """Remove an unplugged board once its torque expires, as UDP has no connection reset."""
-        boards, running = self.boards, self.running
+        boards, driver = self.boards, self.running
         if self._network.datagram and boards.plugs.launched:
-            for board in range(running.plant.size):
-                if boards.plugs.ending(board) and running.stale[board]:
+            for board in range(driver.plant.size):
+                if boards.plugs.ending(board) and driver.stale[board]:
                     boards.enrolment.dismiss(board)
                     boards.plugs.end(board)
-                    running.remove(board, "unplugged")
+                    driver.remove(board, "unplugged")
 
     def _complain(self, board: int) -> None:
         now_s = time.monotonic()

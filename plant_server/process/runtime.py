@@ -1,4 +1,4 @@
-"""A plant process: lets boards in, plays ticks until the run is over, and says goodbye."""
+"""The life cycle of a plant process: admit the boards, run all ticks, announce the end."""
 
 import sys
 import time
@@ -30,34 +30,34 @@ from protocol.robot.scenario import Scenario
 from protocol.wire.wire_features import required_features
 
 FAREWELL_S = 5.0
-"""How long the plant waits for boards to have heard that the run is over."""
+"""The time that the boards get to leave after the end of the run."""
 HURRIED_S = 0.5
-"""The same when it was stopped: a board may be frozen, and somebody is waiting for the end."""
+"""The same after a stop request, when a board may be frozen and the user is waiting."""
 
 
 class PlantOptions(NamedTuple):
-    """How a plant process is to behave, as its command line says."""
+    """The command-line options of a plant process."""
 
     spool: Path | None
-    """Where to record, if anywhere."""
+    """The file to record to; None disables recording."""
     progress: bool
-    """Whether a launcher reads what is said on standard output."""
+    """Whether a launcher reads standard output."""
     patience_s: float | None
-    """How long a silent board is waited for; None: for ever. Realtime waits for nobody."""
+    """The timeout for a silent board in lockstep; None waits indefinitely."""
     pace: float | None = None
-    """Seconds of the body in a second of the wall; None: what the scenario says."""
+    """Simulated seconds per wall-clock second; None uses the scenario's value."""
     from_launcher: "SimpleQueue[str] | None" = None
-    """What a launcher says, line by line."""
+    """Lines received from the launcher."""
     by_hand: bool = False
-    """Whether people start and end boards, also where a launcher has started the plant."""
+    """Whether the user starts and ends the boards even if a launcher started the plant."""
     how_to_start: Callable[[str], str] = "python -m module_agent {}".format
-    """The command that people start the board of a joint with."""
+    """Maps a joint to the command with which the user starts its board."""
     plug_within_s: float | None = None
-    """How long a board may take until it is plugged in, or unplugged; None: as `Plugs` has it."""
+    """The timeout for plugging or unplugging a board; None uses the default of `Plugs`."""
     hold: bool = False
-    """Whether the body is held at its release until a terminal lets it go."""
+    """Whether the run pauses at tick 0 until a control client resumes it."""
     zenoh_config: Path | None = None
-    """A user's own configuration of Zenoh."""
+    """A file with additional Zenoh settings."""
 
 
 class StoppableBoards(BoardProcesses):
@@ -77,24 +77,24 @@ class StoppableBoards(BoardProcesses):
             self.console.tell("a control client has stopped the run")
             raise StoppedError
 
-    def say_goodbye(self, reason: str, patience_s: float) -> None:
+    def say_goodbye(self, reason: str, timeout_s: float) -> None:
         """Announce the end of the run; a stop order has no effect from here on."""
         self._stopping = True
-        super().say_goodbye(reason, patience_s)
+        super().say_goodbye(reason, timeout_s)
 
 
 class PlantRuntime:
-    """One plant process, from its place on the network to the end of the run."""
+    """One run of a plant process on an open network."""
 
     def __init__(self, boards: BoardProcesses, loop: PlantLockstepLoop | PlantRealtimeLoop) -> None:
         self.boards = boards
         self.loop = loop
         self.plant = boards.driver.plant
         self.lost = BoardLosses()
-        """The boards that the run lost, once it is over."""
+        """The boards that died or failed, set when the run ends."""
 
     def run(self) -> Outcome:
-        """Wait for every board, then tick to the end. Returns how the run ended."""
+        """Wait for all boards, run to the end and return the outcome."""
         network = self.boards.network
         with network.events.watched(), network.connections.supervised():
             return self._run()
@@ -120,27 +120,27 @@ class PlantRuntime:
         return outcome
 
     def _assemble(self) -> None:
-        """Wait until all boards are here at once; then the run begins, and has its name."""
+        """Wait until all boards are connected at once, then fix the run ID and admit them."""
         boards, enrolment = self.boards, self.boards.enrolment
-        everybody = range(self.plant.size - len(self.plant.sockets.boards))
-        while not all(map(boards.connected, everybody)):
-            for board in everybody:
+        all_boards = range(self.plant.size - len(self.plant.sockets.boards))
+        while not all(map(boards.connected, all_boards)):
+            for board in all_boards:
                 boards.wait_for(board)
         enrolment.begun = True
         self.plant.run_id = enrolment.run_id
-        for board in everybody:
+        for board in all_boards:
             boards.admit(board)
         if not boards.console.launches:
-            boards.console.tell(f"the run begins: {', '.join(boards.joints[: len(everybody)])}")
+            boards.console.tell(f"the run begins: {', '.join(boards.joints[: len(all_boards)])}")
 
     def _conclude(self, outcome: Outcome) -> None:
-        """Tell everybody that the run is over, hear their last words, and close the recording."""
+        """Announce the end, collect the boards' last reports and close the recording."""
         boards = self.boards
         self.loop.finish()
         boards.console.say(f"{outcome.tick} {outcome.wall_s:.6f}")
         try:
-            hurried = outcome.ending == STOPPED
-            boards.say_goodbye(outcome.ending, HURRIED_S if hurried else FAREWELL_S)
+            stopped = outcome.ending == STOPPED
+            boards.say_goodbye(outcome.ending, HURRIED_S if stopped else FAREWELL_S)
         finally:
             if boards.recorder is not None:
                 boards.recorder.close(outcome, boards.network.reports())
@@ -149,7 +149,7 @@ class PlantRuntime:
 def assemble(
     network: PlantNetwork, scenario: Scenario, options: PlantOptions, writer: SpoolWriter | None
 ) -> PlantRuntime:
-    """Put together the process that a scenario and the command line ask for."""
+    """Build the runtime for a scenario and the command-line options."""
     config = plant_config(scenario)
     enrolment = Enrolment(
         rig=network.rig,
@@ -161,20 +161,20 @@ def assemble(
     plant = Plant(config, run_id=enrolment.run_id)
     recorder = None if writer is None else Recorder(writer, enrolment)
     console = Console(sys.stdout if options.progress else None, by_hand=options.by_hand)
-    how_to_start = None if console.launches else options.how_to_start
-    plugs = Plugs(scenario.joints, how_to_start, options.plug_within_s)
-    heard = options.from_launcher
+    start_command = None if console.launches else options.how_to_start
+    plugs = Plugs(scenario.joints, start_command, options.plug_within_s)
+    inbox = options.from_launcher
     pace = options.pace or scenario.run.pace
     if config.cadence is None:
         lockstep = Lockstep(plant)
-        boards = StoppableBoards(network, enrolment, lockstep, console, recorder, plugs, heard)
+        boards = StoppableBoards(network, enrolment, lockstep, console, recorder, plugs, inbox)
         held_at_tick = 0 if options.hold else None
         paced = Pace(tick_s=config.run.tick_s, pace=pace, held_at_tick=held_at_tick)
         boards.watch.pace = paced
-        patience_s = options.patience_s
-        loop = PlantLockstepLoop(lockstep, boards, patience_s=patience_s, pace=paced)
+        timeout_s = options.patience_s
+        loop = PlantLockstepLoop(lockstep, boards, patience_s=timeout_s, pace=paced)
         return PlantRuntime(boards, loop)
-    running = FreeRunning(plant)
-    boards = StoppableBoards(network, enrolment, running, console, recorder, plugs, heard)
+    driver = FreeRunning(plant)
+    boards = StoppableBoards(network, enrolment, driver, console, recorder, plugs, inbox)
     realtime = Pace(tick_s=config.run.tick_s, pace=pace or 1.0)
-    return PlantRuntime(boards, PlantRealtimeLoop(running, boards, pace=realtime))
+    return PlantRuntime(boards, PlantRealtimeLoop(driver, boards, pace=realtime))

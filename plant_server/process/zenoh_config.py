@@ -1,7 +1,7 @@
-"""A user's own Zenoh configuration for a plant: how others than its boards reach it.
+"""Custom Zenoh settings, which let programs other than the boards reach the plant.
 
-Boards and plant talk as lockstep and locality need it. So what a file says of a session's place
-among others is taken, and anything else is refused by its name.
+Lockstep and locality depend on how boards and plant are connected. Only the settings in
+`LEFT_TO_USERS` can therefore be changed; any other is rejected by name.
 """
 
 import json
@@ -25,7 +25,7 @@ LEFT_TO_USERS = (
     ("adminspace",),
     ("timestamping",),
 )
-"""Gossip is not among them: it would lead strangers from the plant to its boards."""
+"""Gossip is excluded because it would reveal the boards' addresses to other peers."""
 FILE_BYTES_MAX = 4 << 20
 Setting = tuple[tuple[str, ...], Any]
 
@@ -37,42 +37,42 @@ def _read(file: Path) -> zenoh.Config:
 
 
 def with_users_own(session: dict[str, Any], file: Path) -> dict[str, Any]:
-    """Add what a JSON5 file says to the plant's configuration; endpoints come behind ours.
+    """Merge a configuration file into the plant's configuration; endpoints are appended.
 
-    Raises `ScenarioError` for a file that Zenoh cannot read, and for what is not a user's to say.
+    Raises `ScenarioError` if Zenoh cannot read the file or if it changes a reserved setting.
     """
     try:
-        wanted = json.loads(str(_read(file)))
+        custom = json.loads(str(_read(file)))
     except OSError as error:
         raise ScenarioError(f"{file}: invalid Zenoh configuration: {error.strerror}") from error
     except TextFileError as error:
         raise ScenarioError(f"{file}: invalid Zenoh configuration: {error}") from error
     except zenoh.ZError as error:
-        reason = str(error).partition(" at /")[0]  # What follows is a line of Zenoh's own code.
+        reason = str(error).partition(" at /")[0]  # Drops the location in Zenoh's source code.
         raise ScenarioError(f"{file}: invalid Zenoh configuration: {one_line(reason)}") from error
-    usual = dict(_settings(json.loads(str(zenoh.Config()))))
+    defaults = dict(_settings(json.loads(str(zenoh.Config()))))
     merged: dict[str, Any] = json.loads(json.dumps(session))
-    for path, value in _settings(wanted):
-        if path in usual and usual[path] == value:
+    for path, value in _settings(custom):
+        if path in defaults and defaults[path] == value:
             continue
-        if not any(path[: len(own)] == own for own in LEFT_TO_USERS):
-            free = ", ".join("/".join(own) for own in LEFT_TO_USERS)
-            line = f"{'/'.join(path)} cannot be overridden; allowed settings: {free}"
+        if not any(path[: len(prefix)] == prefix for prefix in LEFT_TO_USERS):
+            allowed = ", ".join("/".join(prefix) for prefix in LEFT_TO_USERS)
+            line = f"{'/'.join(path)} cannot be overridden; allowed settings: {allowed}"
             raise ScenarioError(f"{file}: {line}")
         *parents, last = path
         table = merged
         for name in parents:
             table = table.setdefault(name, {})
         table[last] = [*table[last], *value] if path in (DIALS, LISTENS) else value
-    more = len(merged["connect"]["endpoints"]) - len(session["connect"]["endpoints"])
-    merged["transport"]["unicast"]["max_sessions"] += more
+    added = len(merged["connect"]["endpoints"]) - len(session["connect"]["endpoints"])
+    merged["transport"]["unicast"]["max_sessions"] += added
     return merged
 
 
-def _settings(table: dict[str, Any], above: tuple[str, ...] = ()) -> Iterator[Setting]:
-    """Each value of a tree of tables, with the names that lead there."""
+def _settings(table: dict[str, Any], prefix: tuple[str, ...] = ()) -> Iterator[Setting]:
+    """Yield the path and value of each leaf of nested tables."""
     for name, value in table.items():
-        if isinstance(value, dict) and value and (*above, name) not in (DIALS, LISTENS):
-            yield from _settings(value, (*above, name))
+        if isinstance(value, dict) and value and (*prefix, name) not in (DIALS, LISTENS):
+            yield from _settings(value, (*prefix, name))
         else:
-            yield (*above, name), value
+            yield (*prefix, name), value

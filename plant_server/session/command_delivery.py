@@ -15,7 +15,7 @@ class CommandDelivery:
         self._command_ticks: dict[int, int] = {}
 
     def needs_stream(self, board: int, observation: bytes, confirmed_tick: int) -> bool:
-        """Whether to send an observation reliably, given the latest one that the board reported."""
+        """Return whether an observation needs the stream, given the board's latest confirmation."""
         frame = decode(Observation, observation)
         if frame.command:
             self._command_ticks[board] = frame.tick

@@ -1,11 +1,11 @@
-"""The agenda: what is to happen to the robot, in order, at most one command a tick (S15).
+"""The queue of commands for the robot, of which at most one takes effect per tick (S15).
 
-Rule: a command is due at its tick or, when others are before it, as soon as they are done.
+A command is executed in its tick or, if others precede it, in the first free tick after them.
 
-Besides what scenarios and terminals say, the plant itself puts down `Ready`: the board that was
-plugged in a while ago has started up. Until then it is nobody: not on the roster, not waited for,
-its joint without a driver. The while is counted in ticks, so it is the same however long the
-process really takes. The boards with which a run begins have started up when they enrol.
+Scenarios and control clients add commands. The plant adds `Ready` itself, for the tick in which a
+plugged board finishes its start-up. Until then the board is not on the roster, is not waited for
+and does not drive its joint. Start-up time is counted in ticks, so it does not depend on how fast
+the process starts. The initial boards of a run have no start-up time.
 """
 
 from bisect import bisect, insort
@@ -20,7 +20,7 @@ from protocol.robot.modules import Attach
 
 
 class Entry(NamedTuple):
-    """A command and when it is due; entries of one tick keep the order in which they came."""
+    """A command and its tick. Entries for the same tick keep their insertion order."""
 
     tick: int
     number: int
@@ -28,7 +28,7 @@ class Entry(NamedTuple):
 
 
 class CommandQueue:
-    """Commands that have yet to be carried out."""
+    """The pending commands, in order of execution."""
 
     def __init__(self, scheduled: list[tuple[int, Scheduled]]) -> None:
         self._entries: list[Entry] = []
@@ -44,12 +44,12 @@ class CommandQueue:
         return entry
 
     def remove(self, entry: Entry) -> None:
-        """Take one entry off the agenda, if it is still there."""
+        """Remove an entry if it is still queued."""
         self._entries = [other for other in self._entries if other is not entry]
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
-        """Undo all changes to the agenda if the block raises an exception."""
+        """Undo all changes to the queue if the block raises an exception."""
         entries = list(self._entries)
         try:
             yield
@@ -76,18 +76,22 @@ class CommandQueue:
         return busy
 
     def order_with(self, tick: int, command: Scheduled) -> list[Scheduled]:
-        """All that is to come, in its order, if a command were added for a tick."""
+        """Return all pending commands in order, as if `command` were added for `tick`."""
         added = Entry(tick, self._number, command)
         return [entry.command for entry in sorted([*self._entries, added])]
 
     def expects_plug(self, board: int) -> bool:
-        """Whether a board is to be put in later; until then it has to wait."""
+        """Return whether a scheduled command will plug a board in, so that it must wait."""
         return self.holds(Plug(board)) or self.holds(Ready(board)) or bool(self.next_module(board))
 
     def next_module(self, socket: int) -> str | None:
         """Return the line of the next module that is scheduled for a socket."""
         commands = (entry.command for entry in self._entries)
-        attaches = (one for one in commands if isinstance(one, Attach) and one.board == socket)
+        attaches = (
+            command
+            for command in commands
+            if isinstance(command, Attach) and command.board == socket
+        )
         return next((attach.module for attach in attaches), None)
 
     def due_by(self, tick: int) -> list[Scheduled]:
@@ -95,32 +99,32 @@ class CommandQueue:
         return [entry.command for entry in self._entries if entry.tick <= tick]
 
     def holds(self, command: Scheduled) -> bool:
-        """Whether a command has yet to be carried out."""
+        """Return whether a command is pending."""
         return any(entry.command == command for entry in self._entries)
 
     def cancel(self, command: Scheduled) -> None:
-        """Take a command off the agenda."""
+        """Remove all entries that equal a command."""
         self._entries = [entry for entry in self._entries if entry.command != command]
 
     def due(self, tick: int) -> Scheduled | None:
-        """Take the command of this tick, if there is one."""
+        """Remove and return the command for this tick, if there is one."""
         if self._entries and self._entries[0].tick <= tick:
             return self._entries.pop(0).command
         return None
 
 
 class StartUp:
-    """Turns the plugging of boards into their admission, now or later."""
+    """Delays the admission of plugged boards by their start-up time."""
 
-    def __init__(self, config: PlantConfig, agenda: CommandQueue) -> None:
-        self._agenda = agenda
+    def __init__(self, config: PlantConfig, queue: CommandQueue) -> None:
+        self._agenda = queue
         self._clocks = [
-            Clock(sheet, seed=config.run.seed, board=board, tick_s=config.run.tick_s)
-            for board, sheet in enumerate(config.clock_sheets)
+            Clock(spec, seed=config.run.seed, board=board, tick_s=config.run.tick_s)
+            for board, spec in enumerate(config.clock_sheets)
         ]
 
     def plug(self, board: int, tick: int, *, present: bool) -> Plug | None:
-        """What is to be done at once about a board that is plugged in; None: nothing yet."""
+        """Plug a board in; return a `Plug` to execute now, or None while it starts up."""
         if self.under_way(board):
             return None
         ticks = self._clocks[board].start_up_ticks(tick) if self._clocks else 0
@@ -130,9 +134,9 @@ class StartUp:
         return None
 
     def unplug(self, board: int) -> None:
-        """It will not be there after all."""
+        """Cancel a board's start-up."""
         self._agenda.cancel(Ready(board))
 
     def under_way(self, board: int) -> bool:
-        """Whether a board is starting up."""
+        """Return whether a board is starting up."""
         return self._agenda.holds(Ready(board))

@@ -1,4 +1,4 @@
-"""What the plant knows: its part of the resolved scenario, as typed values."""
+"""The part of the resolved scenario that the plant needs, as typed values."""
 
 from math import inf
 from typing import NamedTuple
@@ -26,13 +26,13 @@ from protocol.robot.structure import Near, Structure
 
 
 class ElectionHops(NamedTuple):
-    """How far a vote travels in an election."""
+    """The distance that a vote travels in an election."""
 
     rounds: int
     reach: int
     """Hops per round."""
     phases: int = 1
-    """How often the network is crossed."""
+    """The number of times that an election crosses the network."""
 
     @property
     def total(self) -> int:
@@ -41,51 +41,50 @@ class ElectionHops(NamedTuple):
 
 
 class PlantConfig(NamedTuple):
-    """The body and the run."""
+    """The parameters of the body and the run. Tuples have one entry per board."""
 
     joints: tuple[str, ...]
     segments: tuple[str, ...]
-    """Names of the links."""
     links: tuple[Segment, ...]
     initial_angles_rad: tuple[float, ...]
     torque_limits_nm: tuple[float, ...]
     references_rad: tuple[float, ...]
     unattended: tuple[UnattendedJoint, ...]
     standing_links: dict[tuple[int, int], LinkParameters]
-    """Parameters, other than perfect ones, of directed links (sender, receiver)."""
+    """Initial parameters of the imperfect links, by (sender, receiver)."""
     events: tuple[tuple[int, Command], ...]
-    """What the scenario does to the robot, and in which tick."""
+    """The scenario's commands and their ticks."""
     run: RunSettings
     warm_up_ticks: int
     structure: Structure
-    """Which joint stands on which link."""
+    """The parent segment of each joint."""
     near: Near
-    """Of each board, its neighbours."""
+    """Neighbour indices of each board."""
     cadence: Cadence | None = None
-    """None: lockstep."""
+    """None in lockstep."""
     sensors: tuple[tuple[SensorName, ...], ...] = ()
-    """Names of the sensors of each board."""
+    """The names of each board's sensors."""
     sensor_sheets: tuple[SensorSpec, ...] = ()
     clock_sheets: tuple[ClockSpec, ...] = ()
     motor_sheets: tuple[MotorSpec, ...] = ()
-    """Of each board; empty: everything is ideal."""
+    """Empty tuples of specs mean ideal hardware."""
     passive: tuple[Spring | None, ...] = ()
-    """The joints' own springs and dampers."""
+    """The joints' built-in springs and dampers."""
     stops: tuple[Stops | None, ...] = ()
-    """Of the joints."""
+    """The joints' end stops."""
     foot: FootSpec | None = None
-    """None: the ground takes any torque."""
+    """None if the ground can bear any ankle torque."""
     lumped_delays_ticks: tuple[int, ...] = ()
     election_hops: ElectionHops | None = None
-    """None: elections are disabled."""
+    """None if elections are disabled."""
     bus: BusLayout | None = None
-    """None: links have unlimited bandwidth."""
+    """None if links have unlimited bandwidth."""
     friction_nm: tuple[float, ...] = ()
     """Dry friction of each joint."""
 
 
 def plant_config(scenario: Scenario) -> PlantConfig:
-    """What of a scenario the plant has to know."""
+    """Extract the plant's configuration from a scenario."""
     run, boards, cadence = scenario.run, scenario.boards, cadence_of(scenario)
     initial_angles_rad = scenario.structure.between([board.initial_rad for board in boards])
     warm_up_ticks = max(board.lumped_delay_ticks for board in boards)
@@ -121,20 +120,20 @@ def plant_config(scenario: Scenario) -> PlantConfig:
     )
 
 
-def _clock(sheet: ClockSpec, cadence: Cadence | None) -> ClockSpec:
-    """In realtime boards have clocks, and the plant makes none up."""
-    return sheet if cadence is None else replace(sheet, skew_ppm=0.0)
+def _clock(spec: ClockSpec, cadence: Cadence | None) -> ClockSpec:
+    """Remove the simulated skew in realtime, where each board runs its own clock."""
+    return spec if cadence is None else replace(spec, skew_ppm=0.0)
 
 
-def _stops(sheet: StopSpec | None) -> Stops | None:
-    if sheet is None:
+def _stops(spec: StopSpec | None) -> Stops | None:
+    if spec is None:
         return None
-    low_rad, high_rad = sheet.low_rad, sheet.high_rad
+    low_rad, high_rad = spec.low_rad, spec.high_rad
     return Stops(-inf if low_rad is None else low_rad, inf if high_rad is None else high_rad)
 
 
-def _spring(of: PassiveElement) -> Spring | None:
-    """What acts in the joint itself; None: nothing does."""
-    if not (of.stiffness_nm_rad or of.damping_nm_s_rad):
+def _spring(element: PassiveElement) -> Spring | None:
+    """Return a joint's built-in spring and damper, or None if both are 0."""
+    if not (element.stiffness_nm_rad or element.damping_nm_s_rad):
         return None
-    return Spring(of.rest_rad, of.stiffness_nm_rad, of.damping_nm_s_rad)
+    return Spring(element.rest_rad, element.stiffness_nm_rad, element.damping_nm_s_rad)

@@ -1,9 +1,8 @@
-"""What a terminal can ask of a running robot: how it is, and to do something to it. Pure.
+"""Handles the status requests and commands of control clients. No I/O.
 
-Rule 1: a command that cannot take effect is refused with its reason; one that can is on the agenda
-        for the next tick, and the answer says for which, and what that tick waits for.
-Rule 2: a command that is repeated, for its answer was slow, is carried out once, and answered as it
-        was then.
+Rule 1: a command that cannot take effect is rejected with a reason. Any other is queued for the
+        next tick; the reply gives its tick and the boards that the open tick is waiting for.
+Rule 2: a retransmitted command is executed once and gets the original reply.
 Rule 3: a command is validated against the state after the commands that are queued before it. A
         rejected command changes nothing.
 """
@@ -57,11 +56,11 @@ from protocol.wire.frames import ProtocolError
 
 PACE, STOP, TIMED = (order.__struct_config__.tag for order in (PaceOrder, StopOrder, TimedOrder))
 ANSWERS_MAX = 256
-"""Commands whose answers are kept: more than terminals have under way at once."""
+"""The number of cached replies, well above the number of requests that clients have in flight."""
 
 
 class Control:
-    """Answers the terminals of one plant."""
+    """The request handler of one plant."""
 
     def __init__(self, driver: Lockstep | FreeRunning, watch: PlantWatch) -> None:
         self.driver = driver
@@ -73,17 +72,17 @@ class Control:
         self.ended = False
         """The run has had its last tick; the plant only waits for its boards to leave."""
         self._answers: OrderedDict[bytes, bytes] = OrderedDict()
-        """By the request, which has a number of its own: the newest commands'."""
+        """Replies to the latest commands, by request. Each request has a unique number."""
 
     def plain_status(self) -> str:
-        """How the robot is, as JSON, for programs that know nothing of terminals."""
+        """Return the status as plain JSON, for clients that do not use the request format."""
         return json.dumps(status(self.driver, self.watch))
 
     def answer(self, payload: bytes, *, may_command: bool = True) -> bytes:
-        """Answer a request (`wire.terminals`) with a JSON object, compressed."""
-        given = self._answers.get(payload)
-        if given is not None:
-            return given
+        """Return the reply to a request (`wire.control_requests`) as a compressed JSON object."""
+        cached = self._answers.get(payload)
+        if cached is not None:
+            return cached
         try:
             request = decode_terminal_request(payload).request
         except ProtocolError as error:
@@ -128,7 +127,7 @@ class Control:
         return {**reply, "until_tick": tick + order.ticks}
 
     def _schedule(self, command: Command, ticks: int | None = None) -> dict[str, Any]:
-        """Put a command on the agenda for the next tick. Raises `EventError`."""
+        """Queue a command for the next tick. Raises `EventError`."""
         watch, plant = self.watch, self.driver.plant
         check_event(command, watch.joints, plant.roster.near)
         deferred = self.timed_faults.deferred_start(ticks)
@@ -138,27 +137,27 @@ class Control:
             self.timed_faults.defer(deferred)
         if isinstance(command, Plugging | Attach):
             self.timed_faults.cancel_plug(command.board, tick)
-        late, to_do = watch.late, None
+        late, instruction = watch.late, None
         if isinstance(command, Attach):
             watch.plugs.modules[command.board] = decode_module(command.module).name
         if isinstance(command, Plugging | Attach):
-            pulled = isinstance(command, Unplug)
-            to_do = watch.plugs.ask(command.board, "unplug" if pulled else "plug")
-            late = [board for board in late if not (pulled and board == command.board)]
+            is_unplug = isinstance(command, Unplug)
+            instruction = watch.plugs.ask(command.board, "unplug" if is_unplug else "plug")
+            late = [board for board in late if not (is_unplug and board == command.board)]
         if late:
             names = [watch.joints[board] for board in late]
             reply |= {"open_tick": plant.tick, "waits_for": names}
-        return reply if to_do is None else {**reply, "to_do": to_do}
+        return reply if instruction is None else {**reply, "to_do": instruction}
 
     def _keep_pace(self, order: PaceOrder) -> dict[str, Any]:
-        """Let the body's time go on otherwise; when it will stand still, if it will."""
+        """Change the pace, or pause, step or resume; reply with the tick of the pause, if any."""
         pace, driver = self.watch.pace, self.driver
         if pace is None:
             raise EventError("a realtime run cannot be paused, stepped or paced")
         if order.pace is not None:
             pace.change(order.pace)
-        under_way = isinstance(driver, Lockstep) and driver.waiting
-        tick, after = max(driver.plant.tick + under_way, 0), order.hold_after_ticks
+        tick_open = isinstance(driver, Lockstep) and driver.waiting
+        tick, after = max(driver.plant.tick + tick_open, 0), order.hold_after_ticks
         if after is not None:
             pace.held_at_tick = None if after == GO_ON else tick + after
         return {"tick": tick, "held_at_tick": pace.held_at_tick}
@@ -169,16 +168,16 @@ def _written(reply: dict[str, Any]) -> bytes:
 
 
 def schedule(plant: Plant, watch: PlantWatch, command: Command, tick: int) -> int:
-    """Put a command on the agenda for a tick, and return that in which its turn will come.
+    """Queue a command for a tick and return the tick in which it will be executed.
 
     Raises `EventError` if it could not take effect.
     """
-    turn = plant.agenda.turn(tick, plant.next_command_tick)
-    if turn >= plant.config.run.ticks:
+    execution_tick = plant.agenda.turn(tick, plant.next_command_tick)
+    if execution_tick >= plant.config.run.ticks:
         raise EventError(f"the run is over at tick {plant.config.run.ticks}")
     _check_effect(plant, watch, command, tick)
     plant.agenda.add(tick, command)
-    return turn
+    return execution_tick
 
 
 def _check_effect(plant: Plant, watch: PlantWatch, command: Command, tick: int) -> None:
@@ -212,13 +211,13 @@ def _check_sockets(plant: Plant, command: Command, queued: QueuedState) -> None:
             raise EventError(str(error)) from error
 
 
-def _check_bodies(plant: Plant, to_come: Sequence[Scheduled]) -> None:
-    """See that all can take effect that is to come, and that the steps do for each body."""
-    links = plant.body.chain.links
-    for command in to_come:
+def _check_bodies(plant: Plant, pending: Sequence[Scheduled]) -> None:
+    """Check that every pending body change is valid and needs no more substeps than are set."""
+    segments = plant.body.chain.links
+    for command in pending:
         if isinstance(command, BodyCommand) and command.link not in plant.sockets.boards:
             try:
-                links = refitted(links, command)
-                check_body(plant.config, links)
+                segments = refitted(segments, command)
+                check_body(plant.config, segments)
             except (LoadError, ScenarioError) as error:
                 raise EventError(f"{plant.config.segments[command.link]}: {error}") from error

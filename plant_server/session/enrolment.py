@@ -1,10 +1,10 @@
-"""Enrolment, the plant's side: who may drive which joint (S2).
+"""The plant's side of enrolment, which decides which board may drive each joint (S2).
 
-Rule 1: every request is answered, and a refusal names both sides.
-Rule 2: a joint has one driver. Another boot is let in only when the one before is gone.
-Rule 3: incarnations are counted per joint, so they do not depend on who came first.
-Rule 4: boards that outlived the plant before this one tell in which run they were; the next one has
-        another name, so that nothing said in the old one fits.
+Rule 1: every request gets a reply, and a rejection gives both sides' values.
+Rule 2: a joint has one board. Another boot is accepted only after the previous one has left.
+Rule 3: incarnations are counted per joint, so they do not depend on the order of enrolment.
+Rule 4: boards that outlived a previous plant report its run ID. The new run then takes another ID,
+        so that no frame of the old run is valid in it.
 """
 
 from collections.abc import Callable
@@ -19,18 +19,18 @@ from protocol.wire.wire_features import missing_features
 
 @dataclass(slots=True)
 class Seat:
-    """What the plant knows of one joint's board."""
+    """The enrolment state of one joint."""
 
     incarnation: int = 0
     boot: int | None = None
-    """None: nobody is there."""
+    """The boot number of the enrolled board; None if there is none."""
     links_up: int = 0
     known_run: int = 0
-    """The last run that it knows of."""
+    """The run ID in the last reply to the board."""
 
 
 class Enrolment:
-    """Decides over requests; pure."""
+    """Accepts or rejects enrolment requests. No I/O."""
 
     def __init__(
         self, *, rig: str, joints: list[str], near: Near, digest: bytes, features: int = 0
@@ -43,12 +43,12 @@ class Enrolment:
         """Mask of the features that boards must declare."""
         self.run_id = run_id(digest)
         self.begun = False
-        """The run has had its first tick, and keeps its name."""
+        """Whether the first tick has been opened, after which the run ID is fixed."""
         self.seats = [Seat() for _ in joints]
 
     @property
     def enrolled(self) -> set[int]:
-        """Boards that are let in, whether they take part already or not."""
+        """The enrolled boards, whether admitted to the roster or not."""
         return {board for board, seat in enumerate(self.seats) if seat.boot is not None}
 
     @property
@@ -62,7 +62,7 @@ class Enrolment:
         request: EnrolmentRequest,
         objection: Callable[[int], str | None] = lambda _board: None,
     ) -> EnrolmentReply:
-        """Let a board in, or say why not. Asking again changes nothing but `links_up`.
+        """Accept a board, or reject it with a reason. Repeated requests only update `links_up`.
 
         `objection` is the last check: given the board index, it returns why its module is rejected.
         """
@@ -85,7 +85,7 @@ class Enrolment:
         return EnrolmentReply(VERSION, verdict, reason, self.run_id, incarnation)
 
     def gone(self, board: int, boot: int) -> bool:
-        """A process has ended; tell whether it held the joint."""
+        """Note that a process has ended; return whether it held the joint."""
         seat = self.seats[board]
         if seat.boot != boot:
             return False
@@ -94,12 +94,12 @@ class Enrolment:
         return True
 
     def dismiss(self, board: int) -> None:
-        """Give up on a board that is there but silent; it may enrol again."""
+        """Evict a silent board. It may enrol again."""
         self.seats[board].boot = None
         self.seats[board].links_up = 0
 
     def linked(self, board: int) -> bool:
-        """Whether a board is here, and hears and is heard by each neighbour that is here too."""
+        """Return whether a board is enrolled and linked both ways to its enrolled neighbours."""
         if self.seats[board].boot is None or self.seats[board].known_run != self.run_id:
             return False
         return all(

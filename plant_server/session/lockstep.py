@@ -1,15 +1,16 @@
-"""Lockstep: the body and its boards advance together, tick by tick.
+"""The lockstep driver: the body and its boards advance together, tick by tick.
 
-    command = lockstep.plant.begin()        a board to put in or take away before the tick
-    observations = lockstep.open()          one encoded frame for each board that is there
+    command = lockstep.plant.begin()        a board to plug or unplug before the tick
+    observations = lockstep.open()          one encoded frame for each present board
     lockstep.answer(board, payload)         in any order, any number of times
-    record = lockstep.close()               when nobody is waited for any more
+    record = lockstep.close()               once every board has replied
 
-Rule 1: the tick k is over when every board of the roster has answered it. Answers are a set.
-Rule 2: ticks -W ... -1 are the warm-up: the normal barrier, with the body locked in its initial
-        posture and torques answered but not applied, until every delay line is full. Tick 0
-        releases the body (S8).
-Rule 3: whoever drives this decides how long it waits.
+Rule 1: a tick ends when every board on the roster has replied. The order of the replies and
+        duplicates have no effect.
+Rule 2: ticks -W ... -1 are the warm-up, which fills the delay lines. The barrier runs normally, but
+        the body is locked in its initial posture and no torque is applied. Tick 0 releases the body
+        (S8).
+Rule 3: timeouts are the caller's responsibility.
 """
 
 from collections.abc import Iterator, Sequence
@@ -24,7 +25,7 @@ from protocol.wire.trace import HeardFrame
 
 
 class Lockstep:
-    """A plant that waits for its boards."""
+    """Drives a plant that waits for its boards in every tick."""
 
     def __init__(self, plant: Plant) -> None:
         self.plant = plant
@@ -33,20 +34,20 @@ class Lockstep:
         self._given: dict[int, bytes] = {}
         """The observation of each board in the open tick; empty between two ticks."""
         self._leaving: dict[int, Why] = {}
-        """Boards that are gone since they answered the open tick, and why."""
+        """Boards that left after replying in the open tick, with the reasons."""
 
     @property
     def waiting(self) -> bool:
-        """Whether a board has not answered the open tick."""
+        """Whether a board has not yet replied in the open tick."""
         return None in self._answers
 
     @property
     def waiting_for(self) -> list[int]:
-        """Boards that have not answered the open tick."""
+        """The boards that have not yet replied in the open tick."""
         return [i for i, answer in enumerate(self._answers) if answer is None]
 
     def remove(self, board: int, why: Why) -> None:
-        """Take a board off the roster: at once, or after the tick that it has answered (S5)."""
+        """Remove a board from the roster: at once, or after the tick if it has replied (S5)."""
         if not self.plant.roster.present(board):
             return
         if self._given and self._answers[board]:
@@ -56,36 +57,41 @@ class Lockstep:
         self.plant.remove(board, why, midway=bool(self._given))
 
     def excuse(self, sender: int, receiver: int) -> bytes:
-        """Let a board go on without a link frame in the open tick; the observation that says so.
+        """Waive a link frame in the open tick; return the receiver's updated observation.
 
-        Should the frame come after all, it is not used, so that the verdict has one meaning (S6).
+        The frame is not used even if it arrives later, so the decision has a single outcome (S6).
         """
         plant = self.plant
-        given, near = decode(Observation, self._given[receiver]), plant.roster.near[receiver]
-        if sender in near and given.neighbours[near.index(sender)].waits:
-            about = list(given.neighbours)
-            link = near.index(sender)
-            completed_tick = min(about[link].completed_tick, plant.tick - 2)
-            about[link] = about[link]._replace(completed_tick=completed_tick, waits=0)
-            self._given[receiver] = encode(given._replace(neighbours=tuple(about)))
+        observation, adjacent = (
+            decode(Observation, self._given[receiver]),
+            plant.roster.near[receiver],
+        )
+        if sender in adjacent and observation.neighbours[adjacent.index(sender)].waits:
+            neighbours = list(observation.neighbours)
+            link = adjacent.index(sender)
+            completed_tick = min(neighbours[link].completed_tick, plant.tick - 2)
+            neighbours[link] = neighbours[link]._replace(completed_tick=completed_tick, waits=0)
+            self._given[receiver] = encode(observation._replace(neighbours=tuple(neighbours)))
             plant.events.append(FrameWaived(sender, receiver))
         return self.observation(receiver)
 
     def observation(self, board: int) -> bytes:
-        """A board's observation in the open tick, once more; or that it is not on the roster."""
+        """Return a board's observation in the open tick again; incarnation 0 if it was removed."""
         incarnation = self.plant.roster.incarnations[board]
         return encode(decode(Observation, self._given[board])._replace(incarnation=incarnation))
 
     def open(self, order: Sequence[int] = ()) -> Iterator[tuple[int, bytes]]:
-        """Start the tick: each board that is there, and what it senses.
+        """Open the tick and yield each present board with its observation.
 
-        One by one, so that a board thinks while the next one's sensors are read; in an `order` of
-        all boards, or else from the ground up.
+        This is a generator so that a board can compute while the next one's sensors are read.
+        `order` lists all boards; the default is from the ground up.
         """
         plant = self.plant
         plant.start_tick()
-        there = plant.roster.incarnations
-        self._answers = [None] * plant.size if all(there) else [None if n else b"" for n in there]
+        present = plant.roster.incarnations
+        self._answers = (
+            [None] * plant.size if all(present) else [None if n else b"" for n in present]
+        )
         self._given = {}
         for board in order or self._boards:
             if self._answers[board] is None:
@@ -93,7 +99,7 @@ class Lockstep:
                 yield board, observation
 
     def answer(self, board: int, payload: bytes) -> bool:
-        """Take a torque frame; tell whether it was the answer that was waited for."""
+        """Receive a torque frame; return whether it is the board's first valid reply."""
         plant = self.plant
         try:
             frame = plant.read_answer(board, payload, plant.tick)
@@ -109,7 +115,7 @@ class Lockstep:
         return True
 
     def could_use(self, board: int, payload: bytes) -> bool:
-        """Whether a torque frame may be an answer that is waited for; of what is none, count it."""
+        """Return whether a torque frame is a reply that is still awaited; count it if invalid."""
         try:
             self.plant.read_answer(board, payload, tick=self.plant.tick)
         except ProtocolError as error:
@@ -118,15 +124,15 @@ class Lockstep:
         return self._answers[board] is None
 
     def report(self, board: int, payload: bytes) -> Failure | None:
-        """Take a part of what a board reports of its failure in the open tick."""
+        """Receive one part of a board's fault report for the open tick."""
         return self.plant.report(board, payload, tick=self.plant.tick)
 
     def take_trace(self, board: int, payload: bytes) -> bool:
-        """Take what a board has heard of another's program; tell whether it is that."""
+        """Return whether a payload is a valid forwarded frame from an external neighbour."""
         return isinstance(self.plant.read_trace(board, payload), HeardFrame)
 
     def close(self) -> TickRecord:
-        """End the tick: integrate to the next one, and return what happened in this one."""
+        """Close the tick: integrate to the next one and return this tick's record."""
         assert None not in self._answers, "a tick is closed when every board has answered"
         record = self.plant.advance(cast("list[bytes]", self._answers))
         self._given = {}

@@ -1,7 +1,7 @@
-"""Modules that boards announce when they enrol for a socket. Pure.
+"""The modules that boards announce when they enrol for a socket. No I/O.
 
-A board for an occupied socket must bring the attached module. A board for an empty socket brings
-its own, which is attached when the board is admitted.
+A board for an occupied socket must announce the attached module. For an empty socket, the announced
+module is attached when the board is admitted.
 """
 
 from plant_server.session.plant import Plant

@@ -1,13 +1,14 @@
-"""Pace: the body's time tied to the wall clock.
+"""Pacing: ties simulated time to the wall clock.
 
-Rule 1: tick k is due k tick lengths, divided by the pace, after tick 0: lateness never adds up.
-Rule 2: who is late catches up as fast as it can. Who is later than `SLIP_S` gives that time up: the
-        clock is set back, and how much was given up is kept. So a host that is too slow learns by
-        a number, and a debugger's pause is not followed by a rush.
-Rule 3: who is held stands still between two ticks, for as long as it takes. Nothing in the run
-        depends on it, so it is recorded nowhere.
+Rule 1: tick k is due k tick lengths, divided by the pace, after tick 0, so lateness does not
+        accumulate.
+Rule 2: a late run catches up as fast as it can. If it is more than `SLIP_S` late, the schedule
+        slips instead and the lost time is added up. This quantifies a slow host and avoids a burst
+        of ticks after a pause in a debugger.
+Rule 3: a paused run waits between two ticks indefinitely. No result depends on the pause, so it is
+        not recorded.
 
-Pure: whoever drives this brings the time and does the waiting.
+The caller supplies the time and does the waiting.
 """
 
 from math import inf
@@ -16,34 +17,34 @@ SLIP_S = 0.1
 
 
 class Pace:
-    """When ticks are due; the first tick that is asked about is due at once."""
+    """The wall-clock schedule of the ticks. The first tick that is queried is due at once."""
 
     def __init__(
         self, *, tick_s: float, pace: float | None = 1.0, held_at_tick: int | None = None
     ) -> None:
         self.pace = pace
-        """Seconds of the body in a second of the wall; None: as fast as it goes."""
+        """Simulated seconds per wall-clock second; None for no limit."""
         self.held_at_tick = held_at_tick
-        """The tick before which the body's time stands still; None: it goes on."""
+        """The tick before which the run pauses; None for no pause."""
         self.kept_throughout = True
-        """Whether the run was to keep one pace; else what was given up says nothing of the host."""
+        """Whether the pace was never changed. Only then does `slipped_s` measure the host."""
         self._tick_s = tick_s
         self.slipped_s = 0.0
-        """Wall time that was given up."""
+        """Total wall time by which the schedule has slipped."""
         self.behind_s_max = 0.0
-        """How late the latest tick was."""
+        """The greatest lateness of any tick."""
         self._zero_s: float | None = None
 
     def change(self, pace: float | None) -> None:
-        """Go on at another pace, from the next tick that is asked about."""
+        """Change the pace, starting with the next tick that is queried."""
         self.pace, self._zero_s, self.kept_throughout = pace, None, False
 
     def holds(self, tick: int) -> bool:
-        """Whether a tick has to wait until somebody lets the body's time go on."""
+        """Return whether a tick must wait until the run is resumed."""
         return self.held_at_tick is not None and tick >= self.held_at_tick
 
     def wait_s(self, tick: int, now_s: float) -> float:
-        """How long to wait until a tick is due; 0.0: it is, or was; infinite: it is held."""
+        """Return the time until a tick is due: 0.0 if it is due, infinity if it is paused."""
         if self.holds(tick):
             self._zero_s = None
             return inf

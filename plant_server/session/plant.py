@@ -1,18 +1,18 @@
-"""The plant: the body with its sensors and actuators, its roster and its agenda.
+"""The plant: the body with its sensors and motors, the roster and the command queue.
 
-    command = plant.begin()             a board to put in or take away before the tick
-    record = plant.advance(answers)     to the next tick, with the torques that were asked for
+    command = plant.begin()             a board to plug or unplug before the tick
+    record = plant.advance(answers)     integrate one tick with the commanded torques
 
-Two drivers play it, and differ in whom they wait for: `lockstep` for every board, `free_running`
-for none. They decide who is given an observation, and which torque frames answer a tick.
+Two drivers run it: `lockstep` waits for every board and `realtime` for none. The driver decides
+which boards get an observation and which torque frames belong to a tick.
 
-Rule 1: no clock and no I/O. Whoever drives this starts and ends boards. What it decided is recorded
-        with its tick.
-Rule 2: what happens to the body happens between two ticks. A joint that loses its board or gets one
-        in the middle of a tick is braked or released at its end, in whatever order that was heard.
-Rule 3: nothing that a torque frame can hold may hurt whoever reads it later, so numbers that no
-        board can mean are refused. A torque that is no number is an answer all the same: it is what
-        a diverging body makes of an honest board, and nobody can wait for a better one.
+Rule 1: the plant has no clock and no I/O. The caller starts and ends boards, and each of its
+        decisions is recorded with its tick.
+Rule 2: the body changes only between ticks. A joint that loses or gains its board during a tick is
+        braked or released at the end of the tick, regardless of the order of the messages.
+Rule 3: torque frames with out-of-range values are rejected, to protect later readers of the
+        recording. A non-finite torque still counts as a reply: a correct board computes one from a
+        diverging body, and no better reply will follow.
 """
 
 from collections import Counter, deque
@@ -73,11 +73,11 @@ from protocol.wire.trace_differences import decode_account
 
 EVENTS_KEPT = 32
 TOLD_J = 1e-6
-"""A joint that is pressed on its stop may leave it and come back in every tick, for less."""
+"""Smaller impacts are not recorded: a joint pressed against its stop may cause one every tick."""
 
 
 class Plant:
-    """The body of one run, and all that is known of its boards."""
+    """The body of one run and the plant's view of its boards."""
 
     def __init__(self, config: PlantConfig, *, run_id: int) -> None:
         self.config = config
@@ -114,17 +114,17 @@ class Plant:
         self.refused: Counter[Reason] = Counter()
         self.telemetry = Telemetry(self.size)
         self.latest: list[TorqueFrame | None] = [None] * self.size
-        """The last torque frame of each board, for whoever wants to know how it is."""
+        """Each board's latest torque frame."""
         self.events: list[Event] = []
-        """What has happened since the last tick was closed."""
+        """The events since the last tick was closed."""
         self.newest_events: deque[tuple[int, Event]] = deque(maxlen=EVENTS_KEPT)
-        """What was recorded last, with its tick, for whoever wants to know what goes on."""
+        """The most recently recorded events with their ticks, for control clients."""
         self.events_recorded = 0
         self._lost: list[tuple[int, Event]] = []
         self._attendance = UndrivenJoints(config, self.body)
         self.sockets = Sockets(self, self._attendance)
         self._left: dict[int, Why] = {}
-        """Boards that are gone since the tick was opened, and did not answer it."""
+        """Boards that left during the open tick without replying."""
         self._disturbances = Disturbances(self.size, config.run.tick_s, config.run.math)
         self._platform = Platform(config.run.tick_s, config.run.math)
         self._sides = [list(range(self.size - len(self.sockets.boards)))]
@@ -133,19 +133,20 @@ class Plant:
 
     @property
     def over(self) -> bool:
-        """The run has had its ticks, or the body lies on the ground or has flown apart."""
+        """Whether all ticks have run, or the body has fallen or diverged."""
         return self.tick >= self._ticks or self.body.ended
 
     def begin(self) -> Plugging | None:
-        """Carry out what is due before the tick is opened. Returns as `obey` does."""
+        """Apply the command that is due before the tick, if any; see `obey` for the result."""
         self.next_command_tick = self.tick + 1
         command = self.agenda.due(self.tick)
         return None if command is None else self.obey(command)
 
     def obey(self, command: Scheduled) -> Plugging | None:
-        """Carry out a command between two ticks.
+        """Apply a command between two ticks.
 
-        Returns what is for the driver to carry out, with `remove` or `admit`.
+        Returns a `Plug` or `Unplug` that the driver must complete with `admit` or `remove`, or
+        None.
         """
         self.events.append(command)
         if isinstance(command, LinkCommand):
@@ -165,18 +166,18 @@ class Plant:
         return None
 
     def _refit(self, command: BodyCommand) -> None:
-        """Let one link be another; only its own board is told."""
-        link = command.link
-        if self.sockets.is_empty(link):  # Its module was detached since this was scheduled.
+        """Change one segment's parameters. Only its own board is notified."""
+        segment = command.link
+        if self.sockets.is_empty(segment):  # Its module was detached since this was scheduled.
             return
         try:
-            links = refitted(self.body.chain.links, command)
-        except LoadError:  # It was there when this was asked for.
+            segments = refitted(self.body.chain.links, command)
+        except LoadError:  # The load was still attached when this was scheduled.
             return
-        chain = chain_of(links, structure=self.config.structure, arithmetic=self.config.run.math)
+        chain = chain_of(segments, structure=self.config.structure, arithmetic=self.config.run.math)
         energy_j = self.body.refit(chain)
-        self.roster.refit(link, links[link])
-        self.events.append(Refit(link, *said_of(links[link]), energy_j))
+        self.roster.refit(segment, segments[segment])
+        self.events.append(Refit(segment, *said_of(segments[segment]), energy_j))
 
     def _plug(self, command: Plugging | Ready | Attach) -> Plugging | None:
         match command:
@@ -198,7 +199,7 @@ class Plant:
                 assert_never(command)
 
     def admit(self, board: int, incarnation: int) -> None:
-        """Give a joint to a board, from the tick that is about to be opened."""
+        """Assign a joint to a board, starting with the next tick to be opened."""
         self.roster.admit(board, incarnation)
         self.sensors.restart(board)
         if self.tick == -self.config.warm_up_ticks and board not in self.sockets.boards:
@@ -206,12 +207,12 @@ class Plant:
         self.events.append(Admission(board, incarnation))
 
     def remove(self, board: int, why: Why, *, midway: bool) -> None:
-        """Take a board off the roster: between two ticks, or while one is open."""
+        """Remove a board from the roster; `midway` means that a tick is open."""
         self.roster.remove(board)
         self.latest[board] = None
         self.telemetry.forget(board)
         self.actuators.forget(board)
-        # A board that has been given its observation may have acted on it before it went.
+        # A board that has received its observation may have acted on it before leaving.
         self.events.append(MidwayDeparture(board, why) if midway else Departure(board, why))
         if midway:
             self._left[board] = why
@@ -219,7 +220,7 @@ class Plant:
             self._leave_alone(board, why)
 
     def start_tick(self) -> None:
-        """Hold the body while it warms up, and record which boards can reach each other."""
+        """Lock the body during warm-up, and record any change of the network's partitions."""
         self.body.locked = self.tick < 0
         sides = self.roster.sides()
         if sides != self._sides:
@@ -227,17 +228,20 @@ class Plant:
             self.events.append(Sides(tuple(map(tuple, sides))))
 
     def observation(self, board: int) -> bytes:
-        """Read a board's sensors, and say what else it is to know in this tick, as a frame."""
+        """Return a board's encoded observation: readings, command and neighbour states."""
         roster, tick = self.roster, self.tick
-        readings, near = self.sensors.read(self.body, board, tick), roster.neighbours_of(board)
+        readings, neighbours = (
+            self.sensors.read(self.body, board, tick),
+            roster.neighbours_of(board),
+        )
         head = self.run_id, roster.incarnations[board], tick, readings
         if self.bus is None or set(delivered := self.bus.delivered_to(board)) <= {1}:
-            return encode_fields(Observation, (*head, roster.command_for(board), near))
+            return encode_fields(Observation, (*head, roster.command_for(board), neighbours))
         order = encode_board_command(BusOrder(delivered, b""))
-        payload = encode_fields(Observation, (*head, order, near))
+        payload = encode_fields(Observation, (*head, order, neighbours))
         if command := roster.command_for(board, FRAME_BYTES_MAX - len(payload)):
             order = encode_board_command(BusOrder(delivered, command))
-            return encode_fields(Observation, (*head, order, near))
+            return encode_fields(Observation, (*head, order, neighbours))
         return payload
 
     def read_answer(self, board: int, payload: bytes, tick: int | None) -> TorqueFrame:
@@ -251,13 +255,13 @@ class Plant:
         return frame
 
     def report(self, board: int, payload: bytes, *, tick: int | None) -> Failure | None:
-        """Take a part of what a board reports of its failure; the whole, if that was the last.
+        """Receive one part of a board's fault report; return the failure after the last part.
 
-        `tick` is the only one of which it may be; None: any.
+        The report must be for `tick`, or for any tick if that is None.
         """
-        about = {"run_id": self.run_id, "incarnation": self.roster.incarnations[board]}
+        sender = {"run_id": self.run_id, "incarnation": self.roster.incarnations[board]}
         try:
-            failure = self.telemetry.report(board, payload, **about, tick=tick)
+            failure = self.telemetry.report(board, payload, **sender, tick=tick)
         except ProtocolError as error:
             self.refuse(board, error.reason)
             return None
@@ -266,26 +270,26 @@ class Plant:
         return failure
 
     def read_trace(self, board: int, payload: bytes) -> Trace | HeardFrame | None:
-        """Read what a board tells of what it lived through; None, and counted, if it is of none."""
+        """Decode a trace or forwarded frame. Count it and return None if it is invalid."""
         try:
-            told = decode_account(payload)
+            frame = decode_account(payload)
         except ProtocolError as error:
             self.refuse(board, error.reason)
             return None
-        if told.run_id != self.run_id:
+        if frame.run_id != self.run_id:
             self.refuse(board, Reason.RUN)
             return None
-        return told
+        return frame
 
     def refuse(self, board: int, reason: Reason) -> None:
-        """Count a frame that came as this board's and is none that could be used."""
+        """Count a rejected frame from a board."""
         self.refused[reason] += 1
         self.telemetry.refused[board][reason] += 1
 
     def advance(self, answers: Sequence[bytes]) -> TickRecord:
-        """End the tick: integrate to the next one, and return what happened in this one.
+        """Close the tick: integrate to the next one and return this tick's record.
 
-        `answers` are the torque frames that the record shows; empty where there was none.
+        `answers` holds each board's torque frame for the record, or empty bytes if it has none.
         """
         body, actuators, tick = self.body, self.actuators, self.tick
         angles, rates, foot = tuple(body.angles_rad), tuple(body.rates_rad_s), body.foot
@@ -308,7 +312,7 @@ class Plant:
             self._step_on_moving_support(applied)
         else:
             body.step(applied)
-        for joint, lost_j in body.blows:  # At their stops: in the record of the tick that follows.
+        for joint, lost_j in body.blows:  # These go into the next tick's record.
             if lost_j > TOLD_J:
                 self.events.append(EnergyLoss(joint, lost_j))
         self.tick = tick + 1
@@ -323,13 +327,13 @@ class Plant:
         Later events, such as a brake after a board's death, belong to the next tick. If the run
         stops before that tick is recorded, a replay cannot reproduce their effect.
         """
-        attendance = self._attendance
+        joints = self._attendance
         self._final_foot = self.body.foot
         self._final_state = tuple(self.body.angles_rad), tuple(self.body.rates_rad_s)
-        self._final_undriven = attendance.undriven(self.roster) if attendance.undriven_since else ()
+        self._final_undriven = joints.undriven(self.roster) if joints.undriven_since else ()
 
     def _take_events(self) -> tuple[Event, ...]:
-        """What has happened in the tick that ends."""
+        """Remove and return the events of the tick that is ending."""
         events, self.events = tuple(self.events), []
         self._lost.extend((self.tick, event) for event in events if is_loss(event))
         self.newest_events.extend((self.tick, event) for event in events)
@@ -338,7 +342,7 @@ class Plant:
 
     @property
     def lost(self) -> BoardLosses:
-        """Boards that died or failed in the ticks that are over."""
+        """The boards that died or failed in the completed ticks."""
         return losses(self._lost, self.config.joints)
 
     def outcome(self, wall_s: float, cut_short: str | None = None) -> Outcome:
@@ -353,10 +357,10 @@ class Plant:
         body, goal = self.body, self._platform.at(self.tick + 1)
         body.support = body.support.on_the_way_to(goal, self.config.run.tick_s)
         body.step(torques_nm)
-        body.support = body.support.placed_as(goal)  # To the bit where its stimuli have it.
+        body.support = body.support.placed_as(goal)  # Removes rounding errors.
 
     def _hand_over(self) -> None:
-        """Joints whose boards went during the tick, and those whose boards drive from now on."""
+        """Release the joints of boards that left in this tick, and engage newly ready boards."""
         for board, why in sorted(self._left.items()):
             self._leave_alone(board, why)
         self._left.clear()

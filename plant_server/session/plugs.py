@@ -1,10 +1,9 @@
-"""Boards that are being put in or taken away: by whom, within what time, and what came of it. Pure.
+"""Tracks pending plugs and unplugs, their timeouts and their failures. No I/O.
 
-Rule 1: nobody is waited for without end. People have longer for it than a launcher: they have to
-        read what there is to do.
-Rule 2: what has come to nothing is reported, with its reason, until it is tried again.
-Rule 3: all of this goes by the clock of the machine, so none of it is recorded. That a board was
-        let in, or is gone, is.
+Rule 1: every wait has a timeout. It is longer for the user, who must read the instruction, than for
+        a launcher.
+Rule 2: a failed attempt is reported with its reason until the next attempt.
+Rule 3: this state depends on the wall clock, so it is not recorded. Admissions and departures are.
 """
 
 from collections.abc import Callable, Iterable
@@ -18,83 +17,86 @@ DONE: dict[What, str] = {"plug": "plugged in", "unplug": "unplugged"}
 
 
 class Wait(NamedTuple):
-    """What is waited for, and since when."""
+    """A pending plug or unplug, and its start time."""
 
     what: What
     since_s: float
 
 
 class FailedPlug(NamedTuple):
-    """What came to nothing, and why."""
+    """A failed plug or unplug, and the reason."""
 
     what: What
     why: str
 
 
 class Plugs:
-    """Of one plant. `how_to_start`: the command for a joint's board; None: a launcher knows."""
+    """The pending plugs and unplugs of one plant.
+
+    `start_command` maps a joint to the command that starts its board. It is None under a launcher.
+    """
 
     def __init__(
         self,
         joints: list[str],
-        how_to_start: Callable[[str], str] | None = None,
+        start_command: Callable[[str], str] | None = None,
         within_s: float | None = None,
     ) -> None:
         self.joints = joints
-        self.launched = how_to_start is None
+        self.launched = start_command is None
         self.within_s = within_s or (LAUNCHER_WITHIN_S if self.launched else PEOPLE_WITHIN_S)
         self.failures: dict[int, FailedPlug] = {}
         self.pulled: set[int] = set()
-        """Boards that a terminal has sent away, and whose turn has not come."""
+        """Boards whose unplug a control client has queued, but which has not begun."""
         self.left: set[int] = set()
-        """Of boards to be plugged in, those whose last process came and has ended."""
+        """Boards being plugged in whose latest process enrolled and then ended."""
         self.modules: dict[int, str] = {}
         """The name of the module that was last requested for each socket."""
         self.started_by_hand: set[int] = set()
         """Boards whose process the launcher did not start, and cannot end."""
-        self._how_to_start = how_to_start
+        self._how_to_start = start_command
         self._waits: dict[int, Wait] = {}
 
     @property
     def waited_for(self) -> list[int]:
-        """Boards that somebody is to start or to end."""
+        """The boards whose processes are due to start or end."""
         return sorted(self._waits)
 
     def starting(self, board: int) -> bool:
-        """Whether somebody is to start it."""
+        """Return whether the plant is waiting for a board's process to start."""
         return board in self._waits and self._waits[board].what == "plug"
 
     def ending(self, board: int) -> bool:
-        """Whether somebody is to end it."""
+        """Return whether the plant is waiting for a board's process to end."""
         return board in self._waits and self._waits[board].what == "unplug"
 
-    def ask(self, board: int, what: What) -> str | None:
-        """A terminal wants it; what people are to do when its turn has come, if they do it."""
+    def ask(self, board: int, action: What) -> str | None:
+        """Note a client's request; return the instruction for the user, if one is needed."""
         self.failures.pop(board, None)
-        if what == "unplug":
+        if action == "unplug":
             self.pulled.add(board)
-        return self.to_do(board, what)
+        return self.to_do(board, action)
 
-    def begin(self, board: int, what: What, now_s: float) -> None:
-        """From here on somebody has so long to start or to end it."""
+    def begin(self, board: int, action: What, now_s: float) -> None:
+        """Start the timeout for a plug or unplug."""
         self.end(board)
-        self._waits[board] = Wait(what, now_s)
+        self._waits[board] = Wait(action, now_s)
         self.failures.pop(board, None)
 
     def end(self, board: int) -> None:
-        """It is here, or gone: nobody waits for it any more."""
+        """Stop waiting for a board."""
         self._waits.pop(board, None)
         self.pulled.discard(board)
         self.left.discard(board)
 
     def overdue(self, now_s: float) -> list[int]:
-        """Boards that have been waited for long enough."""
+        """Return the boards whose timeout has expired."""
         return [
             board for board, wait in self._waits.items() if now_s - wait.since_s >= self.within_s
         ]
 
     def reason(self, board: int, *, enrolled: bool) -> str:
-        """Why a board that is overdue has not come or gone."""
+        """Describe why an overdue board has not joined or left."""
         within = f"within {self.within_s:g} s"
         if self.ending(board):
             return f"its process has not ended {within}"
@@ -105,23 +107,23 @@ class Plugs:
         return f"it has not enrolled {within}"
 
     def fail(self, board: int, why: str) -> str:
-        """Give up; the line that says so."""
+        """Abandon a plug or unplug and return the line to log."""
         failure = FailedPlug(self._waits[board].what, why)
         self.end(board)
         self.failures[board] = failure
-        going_on = "without" if failure.what == "plug" else "with"
+        preposition = "without" if failure.what == "plug" else "with"
         joint, done = self.joints[board], DONE[failure.what]
-        return f"{joint} could not be {done}: {why}; continuing {going_on} it"
+        return f"{joint} could not be {done}: {why}; continuing {preposition} it"
 
-    def failure(self, board: int, what: What) -> str | None:
-        """Why the last try has come to nothing, if it has."""
+    def failure(self, board: int, action: What) -> str | None:
+        """Return the reason why the last such attempt failed, or None."""
         last = self.failures.get(board)
-        return None if last is None or last.what != what else last.why
+        return None if last is None or last.what != action else last.why
 
-    def to_do(self, board: int, what: What) -> str | None:
-        """What people are to do to put a board in or take it away; None: a launcher does it."""
+    def to_do(self, board: int, action: What) -> str | None:
+        """Return the user's instruction for a plug or unplug; None if a launcher does it."""
         joint, within = self.joints[board], f"within {self.within_s:g} s"
-        if what == "unplug" and (not self.launched or board in self.started_by_hand):
+        if action == "unplug" and (not self.launched or board in self.started_by_hand):
             return f"end the process of {joint} {within}"
         if self._how_to_start is None:
             return None
@@ -131,6 +133,6 @@ class Plugs:
         return f"start {joint} {within}: {command}"
 
     def all_to_do(self) -> Iterable[str]:
-        """What people are to do now."""
+        """Return the user's instructions for all pending plugs and unplugs."""
         lines = (self.to_do(board, wait.what) for board, wait in self._waits.items())
         return filter(None, lines)

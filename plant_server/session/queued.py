@@ -1,7 +1,7 @@
-"""The state that a plant will have after its queued commands. Pure.
+"""The state that a plant will have after its queued commands. No I/O.
 
-Rule: a new command is validated against this state, not the current one. A sequence of commands
-therefore has the same meaning in a paused run as in a running one.
+A new command is validated against this state, not the current one. A sequence of commands therefore
+has the same meaning in a paused run as in a running one.
 """
 
 from plant_server.session.plant import Plant
@@ -19,7 +19,11 @@ class QueuedState:
         unfinished = [Unplug(board) for board in plugs.waited_for if plugs.ending(board)]
         self.commands: list[Scheduled] = [*unfinished, *plant.agenda.due_by(tick)]
         """The commands that precede it, including unplugs that wait for a process to end."""
-        self._last = {one.board: one for one in self.commands if isinstance(one, Plugging | Attach)}
+        self._last = {
+            command.board: command
+            for command in self.commands
+            if isinstance(command, Plugging | Attach)
+        }
 
     def check_plug(self, board: int, *, late: bool) -> None:
         """Raise `EventError` unless the joint will have no board."""
@@ -55,7 +59,7 @@ class QueuedState:
 
     def coms_m(self) -> list[float]:
         """Return each segment's nominal centre of mass, with the modules that will be attached."""
-        coms_m = [link.com_m for link in self._plant.config.links]
+        coms_m = [segment.com_m for segment in self._plant.config.links]
         for socket, module in self._plant.sockets.plan_after(self.commands).modules.items():
             coms_m[socket] = module.link.com_m
         return coms_m

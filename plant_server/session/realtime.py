@@ -1,20 +1,19 @@
-"""The plant in realtime: the body goes on, whether its boards have said something or not.
+"""The realtime driver: the body advances whether or not the boards have replied.
 
-    command = running.plant.begin()        as in lockstep
-    observations = running.open()          for the boards whose period begins with this tick
-    running.answer(board, payload)         at any time between two ticks
-    running.take_trace(board, payload)          as above: what a board says of its own time
-    record = running.close()               with the torques that are in force
+    command = driver.plant.begin()        as in lockstep
+    observations = driver.open()          for the boards whose period starts in this tick
+    driver.answer(board, payload)         at any time between two ticks
+    driver.take_trace(board, payload)     likewise, for a board's timing trace
+    record = driver.close()               with the torques in force
 
-Rule 1: a board gets an observation in each tick that is a multiple of its ticks per period. So all
-        that boards know of the body is sampled in ticks that they can name alike.
-Rule 2: the latest torque of a board is in force until a newer one comes; older ones change nothing.
-Rule 3: a torque ages from the tick in which the board said it, by its own estimate, or that in
-        which it came, whichever is earlier. One that is too old is not applied (0 N m), until a
-        newer one comes.
-Rule 4: the record of a tick has the torque frames in force in it, whenever they came.
+Rule 1: a board gets an observation in each tick that is a multiple of its period, so all boards
+        label their samples with the same tick numbers.
+Rule 2: a board's latest torque is in force until a newer one arrives. Older ones have no effect.
+Rule 3: a torque's age counts from the board's estimate of its sending tick or from its arrival,
+        whichever is earlier. An expired torque is replaced by 0 N m until a newer one arrives.
+Rule 4: a tick's record holds the torque frames in force in that tick, whenever they arrived.
 
-Nobody is waited for, so a board comes and goes between two ticks, and not at a tick's end (S5).
+The plant waits for no board, so boards join and leave only between ticks (compare S5).
 """
 
 from collections.abc import Iterator
@@ -31,19 +30,19 @@ from protocol.wire.trace import Mark, Trace
 
 @dataclass(slots=True)
 class RealtimeAccount:
-    """How a board keeps its deadlines, by what it has reported so far."""
+    """A board's deadline statistics, from the traces received so far."""
 
     periods: int = 0
     missed: int = 0
-    """Periods whose torque was late, or never came."""
+    """Periods whose torque was sent late or not at all."""
     late_us_max: int = 0
-    """How late it woke up, at worst."""
+    """The greatest wake-up latency."""
     seen_tick: int = NO_TICK
-    """The latest observation that it has used."""
+    """The tick of the latest observation that the board has used."""
 
 
 class FreeRunning:
-    """A plant that waits for nobody."""
+    """Drives a plant that does not wait for its boards."""
 
     def __init__(self, plant: Plant) -> None:
         assert plant.config.cadence is not None, "requires a realtime scenario"
@@ -52,7 +51,7 @@ class FreeRunning:
         self.stale_ticks = [0] * plant.size
         """Ticks in which a board's torque was too old to be applied."""
         self.said_ticks = [0] * plant.size
-        """From when on the torque in force of each board ages."""
+        """The tick from which the age of each board's torque is counted."""
         self.tallies = [RealtimeAccount() for _ in range(plant.size)]
         self._in_force: list[bytes] = [b""] * plant.size
         self._expired_unseen: set[int] = set()
@@ -60,13 +59,13 @@ class FreeRunning:
         """Whether the latest torque of each board has expired."""
 
     def remove(self, board: int, why: Why) -> None:
-        """Take a board off the roster, and its torque out of force."""
+        """Remove a board from the roster and stop applying its torque."""
         if self.plant.roster.present(board):
             self.plant.remove(board, why, midway=False)
             self._expired_unseen.discard(board)
 
     def open(self) -> Iterator[tuple[int, bytes]]:
-        """Start the tick: what each board senses whose period begins with it."""
+        """Open the tick and yield the observations of the boards whose period starts in it."""
         plant = self.plant
         plant.start_tick()
         for board, period in enumerate(self.cadence.ticks_per_period):
@@ -74,7 +73,7 @@ class FreeRunning:
                 yield board, plant.observation(board)
 
     def answer(self, board: int, payload: bytes) -> bool:
-        """Take a torque frame; tell whether it is in force now."""
+        """Receive a torque frame; return whether it is now in force."""
         plant = self.plant
         try:
             frame = self._read(board, payload)
@@ -97,7 +96,7 @@ class FreeRunning:
             self._expired_unseen.add(board)
 
     def could_use(self, board: int, payload: bytes) -> bool:
-        """Whether a torque frame is newer than what is in force; of what is none, count it."""
+        """Return whether a torque frame is newer than the one in force; count it if invalid."""
         try:
             frame = self._read(board, payload)
         except ProtocolError as error:
@@ -107,24 +106,24 @@ class FreeRunning:
         return latest is None or frame.tick > latest.tick
 
     def report(self, board: int, payload: bytes) -> Failure | None:
-        """Take a part of what a board reports of its failure, in whichever tick that was."""
+        """Receive one part of a board's fault report, for any tick."""
         return self.plant.report(board, payload, tick=None)
 
     def take_trace(self, board: int, payload: bytes) -> bool:
-        """Take what a board tells of its time; tell whether it is of this run."""
+        """Add a trace to the statistics; return whether the payload is valid for this run."""
         frame = self.plant.read_trace(board, payload)
         if not isinstance(frame, Trace):
             return frame is not None
         tally = self.tallies[board]
-        for tick in frame.lived:
-            tally.periods += 1 + tick.skipped
-            tally.missed += tick.skipped + bool(tick.marks & Mark.LATE)
-            tally.seen_tick = max(tally.seen_tick, tick.seen_tick)
-            tally.late_us_max = max(tally.late_us_max, tick.late_us)
+        for iteration in frame.lived:
+            tally.periods += 1 + iteration.skipped
+            tally.missed += iteration.skipped + bool(iteration.marks & Mark.LATE)
+            tally.seen_tick = max(tally.seen_tick, iteration.seen_tick)
+            tally.late_us_max = max(tally.late_us_max, iteration.late_us)
         return True
 
     def close(self) -> TickRecord:
-        """End the tick: integrate to the next one with the torques in force."""
+        """Close the tick: integrate to the next one with the torques in force."""
         return self.plant.advance([self._usable_answer(board) for board in range(self.plant.size)])
 
     def _read(self, board: int, payload: bytes) -> TorqueFrame:
@@ -134,7 +133,7 @@ class FreeRunning:
         return frame
 
     def _usable_answer(self, board: int) -> bytes:
-        """The torque frame in force, unless it is too old."""
+        """Return the torque frame in force, or empty bytes if there is none or it has expired."""
         plant = self.plant
         unseen = plant.latest[board] is None
         if unseen and board not in self._expired_unseen:

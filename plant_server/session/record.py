@@ -1,4 +1,4 @@
-"""What a run leaves behind: a record of every tick, and how it ended."""
+"""The results of a run: a record of each tick, and the outcome."""
 
 from typing import NamedTuple
 
@@ -10,10 +10,9 @@ FELL = "fell"
 DIVERGED = "diverged"
 STOPPED = "stopped"
 CUT_OFF = "cut off"
-"""The endings of a run: it had its ticks, the body fell, its integration gave what is no motion of
-it, it had to stop; its recording does not say how it ended (`endings` has what each means)."""
+"""The termination reasons. `termination.RUN_ENDS` describes each of them."""
 BY_ITSELF = (COMPLETE, FELL, DIVERGED)
-"""Those that follow from what the run was."""
+"""The reasons that follow from the simulation itself rather than from an interruption."""
 
 
 NO_MOTION = (
@@ -23,7 +22,7 @@ NO_MOTION = (
 
 
 class TickRecord(NamedTuple):
-    """One tick as it happened: state before it, torques applied in it, and what boards said."""
+    """One tick: the state before it, the applied torques, the boards' replies and the events."""
 
     tick: int
     angles_rad: tuple[float, ...]
@@ -32,41 +31,41 @@ class TickRecord(NamedTuple):
     answers: tuple[bytes, ...]
     """Torque frames, from the ground up; empty where there was no board."""
     events: tuple[Event, ...]
-    """Commands that took effect, boards that came, went and failed, verdicts."""
+    """Applied commands, admissions, departures, faults and other events of the tick."""
     foot: FootState | None = None
     """None unless the foot is free."""
 
 
 class TickWallTimes(NamedTuple):
-    """When a tick happened, on the monotonic clock of the plant's machine."""
+    """The wall times of a tick, on the monotonic clock of the plant's host."""
 
     opened_ns: int
-    """Before the observations went out."""
+    """The time before the observations were sent."""
     answered_ns: tuple[int, ...]
-    """When the answer of each board was taken; 0: it did not answer."""
+    """The time at which each board's reply was accepted; 0 if there was none."""
     closed_ns: int
-    """After the last answer, before the body moved on."""
+    """The time after the last reply and before the integration."""
 
 
 class UndrivenJoint(NamedTuple):
-    """A joint that nobody drove when the run ended."""
+    """A joint that no board was driving when the run ended."""
 
     joint: str
     since_tick: int
     how: str
-    """What it did meanwhile: "limp", "braked" or "passive"."""
+    """The joint's mode: "limp", "braked" or "passive"."""
     has_board: bool
-    """A board had been put in, but had not driven yet."""
+    """Whether a board had been admitted but had not yet started to drive."""
 
 
 class Outcome(NamedTuple):
-    """How a run ended: the state after its last tick, and why it was the last."""
+    """The state after the last tick of a run, and the termination reason."""
 
     tick: int
     angles_rad: tuple[float, ...]
     rates_rad_s: tuple[float, ...]
     ending: str
-    """`COMPLETE`, `FELL`, `DIVERGED`, `STOPPED`, or why else it was cut short."""
+    """`COMPLETE`, `FELL`, `DIVERGED`, `STOPPED`, or another reason for an early end."""
     wall_s: float
     """Wall time from the release of the body to the end."""
     undriven: tuple[UndrivenJoint, ...] = ()
@@ -80,14 +79,14 @@ class Outcome(NamedTuple):
 
 
 def last_line(outcome: Outcome, tick_s: float) -> str:
-    """How a run ended that has not had all its ticks, in words."""
+    """Describe why a run ended before its last tick."""
     at = f"{outcome.ending} at {outcome.tick * tick_s:.2f} s"
     if outcome.ending == DIVERGED:
         return f"{at}: {NO_MOTION}"
     if outcome.ending != FELL:
         return outcome.ending
     sentences = [at]
-    for joint, since_tick, how, has_board in outcome.undriven:
+    for joint, since_tick, mode, has_board in outcome.undriven:
         lacked = "not been driven" if has_board else "had no board"
-        sentences.append(f"{joint} had {lacked} since {since_tick * tick_s:.2f} s and was {how}")
+        sentences.append(f"{joint} had {lacked} since {since_tick * tick_s:.2f} s and was {mode}")
     return "; ".join(sentences)

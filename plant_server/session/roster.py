@@ -1,7 +1,7 @@
-"""Who is there, and the state of every link as the plant knows it.
+"""The roster: the present boards and the state of each link, as the plant has decided them.
 
-Rule 1: the plant alone decides who is there (S6). A joint is driven by one incarnation, or by none.
-Rule 2: a board that is put in finds out from the plant what has been changed since the run began.
+Rule 1: only the plant decides which boards are present (S6). A joint has at most one incarnation.
+Rule 2: the plant sends a newly admitted board every setting that has changed since the run began.
 """
 
 from collections import deque
@@ -28,59 +28,59 @@ from protocol.wire.frames import FRAME_BYTES_MAX, NO_TICK
 
 
 class Roster:
-    """Incarnations, network links, references and data sheets of one body."""
+    """The incarnations, network links, references and segment parameters of one robot."""
 
     def __init__(
         self,
-        near: Near,
-        standing: dict[tuple[int, int], LinkParameters],
+        adjacency: Near,
+        initial_faults: dict[tuple[int, int], LinkParameters],
         references_rad: Sequence[float],
-        sheets: Sequence[Segment],
+        segments: Sequence[Segment],
     ) -> None:
-        self.near = near
-        """Of each board, its neighbours."""
-        self.size = size = len(near)
+        self.near = adjacency
+        """Neighbour indices of each board."""
+        self.size = size = len(adjacency)
         self.incarnations = [0] * size
-        """Who drives each joint; 0: nobody."""
+        """The incarnation that drives each joint; 0 if there is none."""
         self.completed_ticks = [NO_TICK] * size
         self.links = {
-            (sender, receiver): standing.get((sender, receiver), PERFECT)
-            for receiver, senders in enumerate(near)
+            (sender, receiver): initial_faults.get((sender, receiver), PERFECT)
+            for receiver, senders in enumerate(adjacency)
             for sender in senders
         }
         self.references_rad = list(references_rad)
-        self.sheets = list(sheets)
-        """Of the link above each joint."""
+        self.sheets = list(segments)
+        """The segment above each joint."""
         self.newcomers: set[int] = set()
-        """Boards since the last tick: what was said in it was not said to them."""
-        self._at_boot = dict(self.links), list(references_rad), list(sheets)
+        """Boards admitted since the last tick, which have received none of its link frames."""
+        self._at_boot = dict(self.links), list(references_rad), list(segments)
         self._outboxes: list[deque[bytes]] = [deque() for _ in range(size)]
         self._sides: list[list[int]] | None = None
-        """As `sides` found them last; None when boards or links have changed since."""
+        """The cached result of `sides`; None after a change of boards or links."""
 
     def admit(self, board: int, incarnation: int) -> None:
-        """Give a joint to a board; an earlier incarnation's frames are void from here on."""
+        """Assign a joint to a board. Frames of earlier incarnations become invalid."""
         self.incarnations[board] = incarnation
         self._sides = None
         self.completed_ticks[board] = NO_TICK
         self.newcomers.add(board)
         self._outboxes[board].clear()
-        links, references_rad, sheets = self._at_boot
-        ours = [(sender, board) for sender in self.near[board]]
-        self._tell(board, {pair for pair in ours if self.links[pair] != links[pair]})
+        links, references_rad, segments = self._at_boot
+        incoming = [(sender, board) for sender in self.near[board]]
+        self._tell(board, {pair for pair in incoming if self.links[pair] != links[pair]})
         if self.references_rad[board] != references_rad[board]:
             self._refer(board)
-        if self.sheets[board] != sheets[board]:
+        if self.sheets[board] != segments[board]:
             self._tell_sheet(board)
 
     def remove(self, board: int) -> None:
-        """Take a board off the roster."""
+        """Remove a board from the roster."""
         self.incarnations[board] = 0
         self._sides = None
         self._outboxes[board].clear()
 
     def complete(self, tick: int, answers: Sequence[bytes]) -> None:
-        """End a tick; the answer of a board that has not completed it is empty."""
+        """End a tick. A board with an empty answer has not completed it."""
         if all(answers):
             self.completed_ticks = [tick] * self.size
         else:
@@ -89,27 +89,27 @@ class Roster:
         self.newcomers.clear()
 
     def present(self, board: int) -> bool:
-        """Whether a joint has a board."""
+        """Return whether a joint has a board."""
         return self.incarnations[board] != 0
 
     def refer(self, command: ReferenceChange) -> None:
-        """Give a board another reference."""
+        """Change a board's reference and notify the board."""
         self.references_rad[command.board] = command.reference_rad
         self._refer(command.board)
 
-    def refit(self, board: int, sheet: Segment) -> None:
-        """The link above a joint is another; nobody but its own board is told."""
-        self.sheets[board] = sheet
+    def refit(self, board: int, segment: Segment) -> None:
+        """Change the segment above a joint and notify that joint's board only."""
+        self.sheets[board] = segment
         self._tell_sheet(board)
 
-    def install(self, socket: int, sheet: Segment, reference_rad: float) -> None:
+    def install(self, socket: int, segment: Segment, reference_rad: float) -> None:
         """Set the values with which the next board of a socket boots."""
-        _, references_rad, sheets = self._at_boot
-        self.sheets[socket] = sheets[socket] = sheet
+        _, references_rad, segments = self._at_boot
+        self.sheets[socket] = segments[socket] = segment
         self.references_rad[socket] = references_rad[socket] = reference_rad
 
     def change(self, command: LinkCommand) -> None:
-        """Change links."""
+        """Apply a link command and notify the receivers of the affected links."""
         self._sides = None
         concerned = {pair for pair in self.links if concerns(command, *pair)}
         for pair in concerned:
@@ -123,48 +123,48 @@ class Roster:
         return outbox.popleft() if outbox and len(outbox[0]) <= bytes_max else b""
 
     def neighbours_of(self, board: int) -> list[tuple[int, int, int]]:
-        """The roster as one board sees it: of each of its neighbours, the fields of `Neighbour`."""
-        new, told = board in self.newcomers, []
+        """Return the fields of `Neighbour` for each of a board's neighbours."""
+        new, neighbours = board in self.newcomers, []
         for other in self.near[board]:
             completed_tick = NO_TICK if new else self.completed_ticks[other]
-            told.append((self.incarnations[other], completed_tick, 1))
-        return told
+            neighbours.append((self.incarnations[other], completed_tick, 1))
+        return neighbours
 
     def sides(self) -> list[list[int]]:
-        """The boards that are there, grouped by who can reach whom over links that are not cut."""
+        """Return the present boards, grouped into the connected components of the network."""
         if self._sides is None:
             self._sides = self._find_sides()
         return self._sides
 
     def _find_sides(self) -> list[list[int]]:
-        found: list[list[int]] = []
-        left = {board for board in range(self.size) if self.present(board)}
-        while left:
-            side, reached = [], [min(left)]
-            left.remove(reached[0])
+        sides: list[list[int]] = []
+        unvisited = {board for board in range(self.size) if self.present(board)}
+        while unvisited:
+            side, reached = [], [min(unvisited)]
+            unvisited.remove(reached[0])
             while reached:
                 board = reached.pop()
                 side.append(board)
-                linked = [other for other in self.near[board] if other in left]
+                linked = [other for other in self.near[board] if other in unvisited]
                 linked = [other for other in linked if not self._apart(board, other)]
-                left.difference_update(linked)
+                unvisited.difference_update(linked)
                 reached += linked
-            found.append(sorted(side))
-        return found
+            sides.append(sorted(side))
+        return sides
 
     def _apart(self, board: int, other: int) -> bool:
         return bool(self.links[board, other].cut and self.links[other, board].cut)
 
     def _tell(self, board: int, pairs: set[tuple[int, int]]) -> None:
-        """Tell a board how its links are; in one message, if all are meant and all alike."""
-        near = self.near[board]
-        senders = [sender for sender in near if (sender, board) in pairs]
+        """Send a board the parameters of these incoming links; one order if all are equal."""
+        neighbours = self.near[board]
+        senders = [sender for sender in neighbours if (sender, board) in pairs]
         parameters = [self.links[sender, board] for sender in senders]
-        all_meant = len(senders) == len(near)
-        if len(senders) > 1 and all_meant and len(set(parameters)) == 1:
+        all_selected = len(senders) == len(neighbours)
+        if len(senders) > 1 and all_selected and len(set(parameters)) == 1:
             senders = [ANY]
-        for sender, now in zip(senders, parameters, strict=False):
-            self._send(board, LinkOrder(sender, now))
+        for sender, current in zip(senders, parameters, strict=False):
+            self._send(board, LinkOrder(sender, current))
 
     def _refer(self, board: int) -> None:
         self._send(board, ReferenceOrder(self.references_rad[board]))

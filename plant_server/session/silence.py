@@ -1,31 +1,31 @@
-"""Who has been silent for how long while a tick is open. Pure: whoever drives it says the time.
+"""Measures how long each board has been silent in the open tick. The caller supplies the time.
 
-Rule: silence is judged by whom it concerns. What others say, boards or terminals, excuses nobody.
+Each board has its own timer, which messages from other boards or from clients do not reset.
 """
 
 from collections.abc import Iterable
 
 
 class Silence:
-    """Of the boards of one plant."""
+    """The silence timers of one plant's boards."""
 
     def __init__(self) -> None:
         self.opened_s = 0.0
         self._heard_s: dict[int, float] = {}
 
     def begin(self, now_s: float) -> None:
-        """A tick has been opened: every board has been asked."""
+        """Restart all timers when a tick is opened."""
         self.opened_s = now_s
         self._heard_s.clear()
 
     def heard(self, board: int, now_s: float) -> None:
-        """A board has said that it is there, or has been asked anew."""
+        """Restart a board's timer after a sign of life or an updated observation."""
         self._heard_s[board] = now_s
 
-    def longer_than(self, patience_s: float, boards: Iterable[int], now_s: float) -> list[int]:
-        """Which of these boards have said nothing for so long."""
+    def longer_than(self, timeout_s: float, boards: Iterable[int], now_s: float) -> list[int]:
+        """Return those of `boards` that have been silent for at least the timeout."""
         return [
             board
             for board in boards
-            if now_s - self._heard_s.get(board, self.opened_s) >= patience_s
+            if now_s - self._heard_s.get(board, self.opened_s) >= timeout_s
         ]

@@ -1,4 +1,4 @@
-"""Which modules a robot can take, and which commands make sense for its sockets. Pure."""
+"""Validation of modules and of commands that concern sockets. No I/O."""
 
 from collections.abc import Iterable, Mapping
 
@@ -19,12 +19,12 @@ class SocketPlan:
         self,
         config: PlantConfig,
         modules: Mapping[int, Module],
-        links: Iterable[Segment],
+        segments: Iterable[Segment],
         latest: Mapping[int, Attach],
     ) -> None:
         self._config = config
         self.modules = dict(modules)
-        self._links = tuple(links)
+        self._links = tuple(segments)
         self.latest = dict(latest)
         """The latest attachment of each socket, which a plug without a module repeats."""
 
@@ -64,21 +64,21 @@ class SocketPlan:
         if board in self.modules:
             raise ModuleError(f"{joint} holds {self.modules[board].name}; unplug {joint} first")
         self._check_network({*self.modules, board}, joint)
-        links = links_after(config, self._links, command)
+        segments = links_after(config, self._links, command)
         try:
-            check_body(config, links)
+            check_body(config, segments)
         except ScenarioError as error:
             raise ModuleError(str(error)) from error
-        self.modules[board], self._links = decode_module(command.module), links
+        self.modules[board], self._links = decode_module(command.module), segments
         self.latest[board] = command
 
     def _check_network(self, occupied: set[int], joint: str) -> None:
-        """A module adds a hop, for votes and for the data of the boards below it."""
+        """Check that the election rounds and lumped delays allow for a module's extra hop."""
         config = self._config
         empty = config.structure.sockets - occupied
         # Sockets come last and carry nothing, so the other boards keep their indices.
         parents = config.structure.parents
-        network = Structure(tuple(one for i, one in enumerate(parents) if i not in empty))
+        network = Structure(tuple(parent for i, parent in enumerate(parents) if i not in empty))
         if config.election_hops is not None and network.diameter > config.election_hops.total:
             rounds, reach, phases = config.election_hops
             raise ModuleError(
@@ -97,7 +97,9 @@ class SocketPlan:
 
 def check_socket_events(scenario: Scenario) -> None:
     """Raise `ScenarioError` for the first event that cannot take effect on its socket."""
-    if not scenario.sockets and not any(isinstance(one.command, Attach) for one in scenario.events):
+    if not scenario.sockets and not any(
+        isinstance(event.command, Attach) for event in scenario.events
+    ):
         return
     config = plant_config(scenario)
     plan = SocketPlan(config, {}, config.links, {})

@@ -25,18 +25,18 @@ if TYPE_CHECKING:
 class Sockets:
     """The sockets of one plant. All start empty."""
 
-    def __init__(self, plant: "Plant", attendance: UndrivenJoints) -> None:
+    def __init__(self, plant: "Plant", undriven_joints: UndrivenJoints) -> None:
         self._plant = plant
-        self._attendance = attendance
+        self._attendance = undriven_joints
         self.boards = plant.config.structure.sockets
         self.modules: dict[int, Module] = {}
         """The attached modules by socket, with or without a running board."""
         self._latest: dict[int, Attach] = {}
         for board in sorted(self.boards):
-            attendance.vacate(board)
+            undriven_joints.vacate(board)
 
     def is_empty(self, board: int) -> bool:
-        """Whether a joint is a socket without a module."""
+        """Return whether a joint is a socket without a module."""
         return board in self.boards and board not in self.modules
 
     def check(self, command: Scheduled, after: Iterable[Scheduled] = ()) -> None:
@@ -79,12 +79,12 @@ class Sockets:
         plant = self._plant
         return SocketPlan(plant.config, self.modules, plant.body.chain.links, self._latest)
 
-    def _set_segment(self, board: int, link: Segment) -> None:
+    def _set_segment(self, board: int, segment: Segment) -> None:
         plant, config = self._plant, self._plant.config
-        links = list(plant.body.chain.links)
-        links[board] = link
-        chain = chain_of(links, structure=config.structure, arithmetic=config.run.math)
-        plant.events.append(Refit(board, *said_of(link), plant.body.refit(chain)))
+        segments = list(plant.body.chain.links)
+        segments[board] = segment
+        chain = chain_of(segments, structure=config.structure, arithmetic=config.run.math)
+        plant.events.append(Refit(board, *said_of(segment), plant.body.refit(chain)))
         plant.config = config._replace(
-            links=(*config.links[:board], link, *config.links[board + 1 :])
+            links=(*config.links[:board], segment, *config.links[board + 1 :])
         )

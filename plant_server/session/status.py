@@ -1,4 +1,4 @@
-"""How a running robot is, in words and numbers, for whoever asks. Pure."""
+"""Builds the status reply of a running robot. No I/O."""
 
 from typing import Any
 
@@ -16,15 +16,14 @@ from protocol.wire.frames import NO_EPOCH
 
 ABSENT = "absent"
 ONE_WAY_AFTER_TICKS = 100
-"""A neighbour that has heard nothing for so long, while it is heard, hears nothing at all; no delay
-of a link is that long."""
+"""A link counts as one-way if its frames go unacknowledged for longer; no link delay is as long."""
 
 
 def status(driver: Lockstep | FreeRunning, watch: PlantWatch) -> dict[str, Any]:
-    """How the robot is, in words and numbers."""
+    """Return the robot's status as a JSON-compatible dictionary."""
     plant, joints, plugs = driver.plant, watch.joints, watch.plugs
     waiting_for = driver.waiting_for if isinstance(driver, Lockstep) else []
-    found: dict[str, Any] = {
+    reply: dict[str, Any] = {
         "tick": plant.tick,
         "tick_s": plant.config.run.tick_s,
         "ticks": plant.config.run.ticks,
@@ -39,8 +38,8 @@ def status(driver: Lockstep | FreeRunning, watch: PlantWatch) -> dict[str, Any]:
         "torques_nm": plant.body.torques_nm,
         "orientations_rad": plant.body.orientations_rad(),
         "com_m": com_m(plant.body),
-        "lengths_m": [link.length_m for link in plant.body.chain.links],
-        "coms_m": [link.com_m for link in plant.config.links],
+        "lengths_m": [segment.length_m for segment in plant.body.chain.links],
+        "coms_m": [segment.com_m for segment in plant.config.links],
         "waits_for": [joints[board] for board in waiting_for or plugs.waited_for],
         "late": [joints[board] for board in watch.late],
         "missing": [joints[board] for board in _missing(plant, watch)],
@@ -60,20 +59,20 @@ def status(driver: Lockstep | FreeRunning, watch: PlantWatch) -> dict[str, Any]:
                 "to": joints[receiver],
                 "faults": {
                     name: value
-                    for name, value in now._asdict().items()
+                    for name, value in parameters._asdict().items()
                     if value != getattr(PERFECT, name)
                 },
                 "one_way": _is_deaf(plant, sender, receiver),
                 "heard": _heard(plant, sender, receiver),
             }
-            for (sender, receiver), now in plant.roster.links.items()
+            for (sender, receiver), parameters in plant.roster.links.items()
         ],
-        "storms": [storm._asdict() for storm in watch.storms.raging],
+        "storms": [flood._asdict() for flood in watch.storms.raging],
         "events": plant.events_recorded,
     }
     if plant.sockets.boards:
-        found["queued_coms_m"] = QueuedState(plant, plugs, plant.tick + 1).coms_m()
-    return found | _optional(driver, joints)
+        reply["queued_coms_m"] = QueuedState(plant, plugs, plant.tick + 1).coms_m()
+    return reply | _optional(driver, joints)
 
 
 def _missing(plant: Plant, watch: PlantWatch) -> list[int]:
@@ -88,25 +87,25 @@ def _missing(plant: Plant, watch: PlantWatch) -> list[int]:
 def _optional(driver: Lockstep | FreeRunning, joints: list[str]) -> dict[str, Any]:
     """Return the entries that only some robots have."""
     plant = driver.plant
-    found: dict[str, Any] = {}
+    entries: dict[str, Any] = {}
     support = plant.body.support
     if support is not LEVEL:
-        found["support"] = {
+        entries["support"] = {
             "tilt_rad": support.tilt_rad,
             "translation_m": support.translation_m,
         }
     foot, sole = plant.body.foot, plant.config.foot
     if foot is not None and sole is not None:
-        found["foot"] = {**foot._asdict(), "ahead_m": sole.ahead_m, "behind_m": sole.behind_m}
+        entries["foot"] = {**foot._asdict(), "ahead_m": sole.ahead_m, "behind_m": sole.behind_m}
     if plant.bus is not None:
-        found["bus"] = _bus(plant.bus, joints)
+        entries["bus"] = _bus(plant.bus, joints)
     if isinstance(driver, FreeRunning):
-        found["realtime"] = _realtime(driver, joints)
-    return found
+        entries["realtime"] = _realtime(driver, joints)
+    return entries
 
 
 def newest_events(plant: Plant) -> dict[str, Any]:
-    """What was recorded last, and how many events there were by then."""
+    """Return the latest recorded events and the total number of events."""
     newest = [[tick, values_of(event)] for tick, event in plant.newest_events]
     return {"recorded": plant.events_recorded, "newest": newest}
 
@@ -128,15 +127,20 @@ def _bus(bus: RobotBus, joints: list[str]) -> dict[str, Any]:
             for (sender, receiver), tally in bus.tallies.items()
         ],
         "frames": [
-            {"from": joints[link[0]], "to": joints[link[1]], "tick": at, "status": how.name.lower()}
-            for (link, at), how in settled.items()
+            {
+                "from": joints[link[0]],
+                "to": joints[link[1]],
+                "tick": tick,
+                "status": delivery.name.lower(),
+            }
+            for (link, tick), delivery in settled.items()
         ],
     }
 
 
-def _realtime(running: FreeRunning, joints: list[str]) -> list[dict[str, Any]]:
-    """How each board keeps its deadlines, and how old its torque is."""
-    plant = running.plant
+def _realtime(driver: FreeRunning, joints: list[str]) -> list[dict[str, Any]]:
+    """Return each board's deadline statistics and the age of its torque."""
+    plant = driver.plant
     return [
         {
             "joint": joint,
@@ -144,18 +148,18 @@ def _realtime(running: FreeRunning, joints: list[str]) -> list[dict[str, Any]]:
             "periods": tally.periods,
             "missed": tally.missed,
             "late_ms_max": tally.late_us_max / 1e3,
-            "torque_age_ticks": None if latest is None else plant.tick - said_tick,
+            "torque_age_ticks": None if latest is None else plant.tick - sent_tick,
             "stale_ticks": stale,
             "stale": latest is not None and expired,
         }
-        for joint, period, tally, latest, said_tick, stale, expired in zip(
+        for joint, period, tally, latest, sent_tick, stale, expired in zip(
             joints,
-            running.cadence.ticks_per_period,
-            running.tallies,
+            driver.cadence.ticks_per_period,
+            driver.tallies,
             plant.latest,
-            running.said_ticks,
-            running.stale_ticks,
-            running.stale,
+            driver.said_ticks,
+            driver.stale_ticks,
+            driver.stale,
             strict=True,
         )
     ]
@@ -163,7 +167,7 @@ def _realtime(running: FreeRunning, joints: list[str]) -> list[dict[str, Any]]:
 
 def _board(plant: Plant, watch: PlantWatch, board: int) -> dict[str, Any]:
     latest, failure = plant.latest[board], plant.telemetry.failures[board]
-    about: dict[str, Any] = {
+    entry: dict[str, Any] = {
         "joint": watch.joints[board],
         "incarnation": plant.roster.incarnations[board],
         "state": _state(plant, watch, board),
@@ -181,41 +185,41 @@ def _board(plant: Plant, watch: PlantWatch, board: int) -> dict[str, Any]:
     }
     if board in plant.sockets.boards:
         module = plant.sockets.modules.get(board)
-        about |= {"socket": True, "module": module and module.name}
+        entry |= {"socket": True, "module": module and module.name}
     if latest is not None:
-        about |= {
+        entry |= {
             "answered_tick": latest.tick,
             "torque_nm": latest.torque_nm,
             "controlled_rad": latest.controlled_rad,
         }
-    return about
+    return entry
 
 
 def _election(plant: Plant, joints: list[str], board: int) -> dict[str, Any] | None:
-    """The election that a board is in: the largest urgency it knew, and whose, round by round."""
+    """Return a board's current epoch and its best candidate after each round."""
     rounds = plant.telemetry.rounds(board)
     if not rounds or rounds[-1].epoch == NO_EPOCH:
         return None
-    known = [[said.round, said.urgency, joints[said.candidate]] for said in rounds]
-    return {"epoch": rounds[-1].epoch, "rounds": known}
+    candidates = [[frame.round, frame.urgency, joints[frame.candidate]] for frame in rounds]
+    return {"epoch": rounds[-1].epoch, "rounds": candidates}
 
 
 def _heard(plant: Plant, sender: int, receiver: int) -> int:
-    """How many link frames a board has used of another, since the run began."""
+    """Return the number of frames that a board has consumed from a sender during the run."""
     return plant.telemetry.heard(receiver, plant.roster.near[receiver].index(sender))
 
 
 def _state(plant: Plant, watch: PlantWatch, board: int) -> str:
-    """A firmware state by its name, or "absent": nobody is there, as far as the plant knows."""
+    """Return the name of a board's firmware state, or "absent" if none is enrolled."""
     latest = plant.latest[board]
     if latest is not None:
         return State(latest.state).name.lower()
-    here = plant.roster.present(board) or board in watch.enrolled
-    return State.ENROLLING.name.lower() if here else ABSENT
+    enrolled = plant.roster.present(board) or board in watch.enrolled
+    return State.ENROLLING.name.lower() if enrolled else ABSENT
 
 
 def _is_deaf(plant: Plant, sender: int, receiver: int) -> bool:
-    """Whether the sender finds that the receiver has not heard it for long."""
+    """Return whether the sender reports that the receiver has long been missing its frames."""
     frame = plant.latest[sender]
     if frame is None or plant.latest[receiver] is None:
         return False

@@ -1,8 +1,8 @@
-"""Whether a tick has as many steps as the body of a scenario needs, said before a run begins.
+"""Checks before a run that `run.substeps` is large enough for the body.
 
-`plant_server.body.step_size` says how many those are. Elements that stand in for a board count
-whether the scenario unplugs it or not: a board may die. A body that hangs, which no file can say,
-is not near upright and is not judged.
+`plant_server.body.step_size` computes the required number. Passive elements that replace a motor
+always count, because any board may die. A hanging body (negative `fallen_below`, which scenario
+files cannot specify) is far from upright and is not checked.
 """
 
 from collections.abc import Iterator, Sequence
@@ -22,33 +22,33 @@ UNITS = {"stiffness": "nm_rad", "damping": "nm_s_rad"}
 
 
 def check_steps(scenario: Scenario) -> None:
-    """Let a scenario pass whose steps are short enough.
+    """Check that the steps are short enough for every body that a scenario produces.
 
-    Raises `ScenarioError` with one line that names the key at fault and the substeps that would do.
+    Raises `ScenarioError` with one line that names the responsible key and the required substeps.
     """
     config = plant_config(scenario)
-    for links in _bodies(config):
-        check_body(config, links)
+    for segments in _bodies(config):
+        check_body(config, segments)
 
 
-def check_body(config: PlantConfig, links: Sequence[Segment]) -> None:
-    """Let a body pass, with these links, for which the steps are short enough.
+def check_body(config: PlantConfig, segments: Sequence[Segment]) -> None:
+    """Check that the steps are short enough for a body with these segments.
 
-    Raises `ScenarioError`, as `check_steps`.
+    Raises `ScenarioError`, like `check_steps`.
     """
     if config.run.fallen_below < 0.0:
         return
-    demand, given = _demand(config, links), config.run.substeps
+    demand, given = _demand(config, segments), config.run.substeps
     needed = demand.substeps(config.run.tick_s)
     if needed > given:
         raise ScenarioError(f"{_too_fast(config, demand, given)}; {_remedy(needed)}")
 
 
 def with_enough_steps(scenario: Scenario) -> Scenario:
-    """Give a scenario as many substeps as its body needs. Raises `ScenarioError`."""
+    """Return the scenario with the substeps that its body needs. Raises `ScenarioError`."""
     config = plant_config(scenario)
-    demands = [_demand(config, links) for links in _bodies(config)]
-    demand = max(demands, key=lambda one: one.steps_per_s)
+    demands = [_demand(config, segments) for segments in _bodies(config)]
+    demand = max(demands, key=lambda candidate: candidate.steps_per_s)
     needed = demand.substeps(config.run.tick_s)
     if needed > SUBSTEPS_MAX:
         raise ScenarioError(f"{_too_fast(config, demand, SUBSTEPS_MAX)}; {_remedy(needed)}")
@@ -56,30 +56,30 @@ def with_enough_steps(scenario: Scenario) -> Scenario:
 
 
 def _bodies(config: PlantConfig) -> Iterator[Sequence[Segment]]:
-    """The links at first, and as each event of the scenario leaves them."""
-    links = config.links
-    yield links
+    """Yield the initial segments, and the segments after each event that changes them."""
+    segments = config.links
+    yield segments
     for _, command in config.events:
         with suppress(LoadError):  # `check_socket_events` reports it.
-            if (changed := links_after(config, links, command)) is not links:
-                yield (links := changed)
+            if (changed := links_after(config, segments, command)) is not segments:
+                yield (segments := changed)
 
 
 def links_after(
-    config: PlantConfig, links: tuple[Segment, ...], command: Scheduled
+    config: PlantConfig, segments: tuple[Segment, ...], command: Scheduled
 ) -> tuple[Segment, ...]:
-    """Return the segments after a command; `links` if it has no effect. Raises `LoadError`."""
+    """Return the segments after a command; `segments` if it has no effect. Raises `LoadError`."""
     if isinstance(command, BodyCommand):
-        return refitted(links, command)
+        return refitted(segments, command)
     if isinstance(command, Attach | Unplug) and command.board in config.structure.sockets:
-        link = decode_module(command.module).link if isinstance(command, Attach) else PLACEHOLDER
-        return (*links[: command.board], link, *links[command.board + 1 :])
-    return links
+        segment = decode_module(command.module).link if isinstance(command, Attach) else PLACEHOLDER
+        return (*segments[: command.board], segment, *segments[command.board + 1 :])
+    return segments
 
 
-def _demand(config: PlantConfig, links: Sequence[Segment]) -> StepDemand:
+def _demand(config: PlantConfig, segments: Sequence[Segment]) -> StepDemand:
     return step_demand(
-        links,
+        segments,
         [*_own(config), *_standing_in(config)],
         initial_angles_rad=config.initial_angles_rad,
         structure=config.structure,
@@ -101,26 +101,26 @@ def _standing_in(config: PlantConfig) -> Iterator[Element]:
 
 
 def _too_fast(config: PlantConfig, demand: StepDemand, steps: int) -> str:
-    """Name the key at fault, and what it does."""
-    key, value, moved = _at_fault(config, demand)
+    """Describe the setting that is too fast for the given number of steps."""
+    key, value, part = _at_fault(config, demand)
     tick_ms, time_ms = config.run.tick_s * 1e3, 1e3 / demand.rate_rad_s
-    room = f"{steps} step{'s' * (steps > 1)} in a tick of {tick_ms:g} ms"
-    return f"{key}: {value} moves the {moved} within {time_ms:.3g} ms, too fast for {room}"
+    budget = f"{steps} step{'s' * (steps > 1)} in a tick of {tick_ms:g} ms"
+    return f"{key}: {value} moves the {part} within {time_ms:.3g} ms, too fast for {budget}"
 
 
 def _at_fault(config: PlantConfig, demand: StepDemand) -> tuple[str, str, str]:
-    """Give the key, its value, and what it moves so fast."""
+    """Return the responsible key, its value, and the joint or segment that it moves."""
     if demand.cause == "gravity":
         return "run.tick_ms", "gravity", config.segments[demand.joint]
     name = f"{demand.cause}_{UNITS[demand.cause]}"
     values = [
-        (getattr(element, name), place)
-        for place, elements in (("passive", _own(config)), ("unattended", _standing_in(config)))
+        (getattr(element, name), table)
+        for table, elements in (("passive", _own(config)), ("unattended", _standing_in(config)))
         for element in elements
         if element.joint == demand.joint
     ]
-    value, place = max(values)
-    return f"board.{demand.joint}.{place}.{name}", f"{value:g}", config.joints[demand.joint]
+    value, table = max(values)
+    return f"board.{demand.joint}.{table}.{name}", f"{value:g}", config.joints[demand.joint]
 
 
 def _remedy(needed: int) -> str:

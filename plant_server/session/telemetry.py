@@ -1,9 +1,9 @@
-"""Telemetry: what boards tell of themselves besides their torques. Nothing here moves the body.
+"""The boards' counters, election rounds and fault reports. None of it affects the body.
 
-Rule 1: a board counts since its admission, so another incarnation begins anew.
-Rule 2: of a board that has failed, the first report counts; it is an event of the tick in which its
-        last part came, which in lockstep is the tick in which the board failed.
-Rule 3: no tick waits for it: answers are gone through many at one go, or when somebody asks.
+Rule 1: a board's counters start at its admission, so each incarnation starts from 0.
+Rule 2: only a board's first fault report counts. It is an event of the tick in which its last part
+        arrived, which in lockstep is the tick of the fault.
+Rule 3: torque frames are evaluated in batches or on demand, so that ticks are not delayed.
 """
 
 from collections import Counter
@@ -16,30 +16,30 @@ from protocol.robot.states import COUNTERS, Counters, FaultCode
 from protocol.wire.frames import Fault, ProtocolError, Reason, TorqueFrame
 
 ROUNDS_KEPT_MAX = 32
-"""Rounds of an election that are kept of each board: enough for a chain of as many boards."""
+"""Election rounds kept per board, enough for a chain of that many boards."""
 UNREAD_MAX = 32
 _count, _round = attrgetter("counter", "counted"), attrgetter("epoch", "round")
 _uses, _heard_mask = attrgetter("links"), attrgetter("heard_mask")
 
 
 class Failure(NamedTuple):
-    """What has put a board out of action."""
+    """The fault that has disabled a board."""
 
     code: FaultCode
     text: str
 
     def __str__(self) -> str:
-        what = self.text.partition("\n")[0]
-        return f"fault {self.code} ({self.code.title}), {what}"
+        first_line = self.text.partition("\n")[0]
+        return f"fault {self.code} ({self.code.title}), {first_line}"
 
 
 class Telemetry:
-    """Of all boards of one body."""
+    """The telemetry of all boards of one robot."""
 
     def __init__(self, size: int) -> None:
         self.failures: list[Failure | None] = [None] * size
         self.refused = [Counter[Reason]() for _ in range(size)]
-        """Frames of each board that the plant has refused, since the run began."""
+        """Rejected frames of each board during the run, by reason."""
         self._unread: list[list[TorqueFrame]] = [[] for _ in range(size)]
         self._counted: list[dict[int, int]] = [{} for _ in range(size)]
         self._rounds: list[list[TorqueFrame]] = [[] for _ in range(size)]
@@ -47,7 +47,7 @@ class Telemetry:
         self._parts: list[list[str]] = [[] for _ in range(size)]
 
     def forget(self, board: int) -> None:
-        """Begin anew with another incarnation."""
+        """Reset a board's telemetry for its next incarnation."""
         self._read(board)
         self.failures[board] = None
         self._counted[board] = {}
@@ -55,34 +55,34 @@ class Telemetry:
         self._parts[board] = []
 
     def take(self, board: int, frame: TorqueFrame) -> None:
-        """Know what an answer says besides its torque."""
+        """Buffer a torque frame for later evaluation."""
         unread = self._unread[board]
         unread.append(frame)
         if len(unread) >= UNREAD_MAX:
             self._read(board)
 
     def counters(self, board: int) -> Counters:
-        """What a board counts, as far as it has reported."""
+        """Return the latest reported values of a board's counters."""
         self._read(board)
         return Counters(*(self._counted[board].get(i, 0) for i in range(len(COUNTERS))))
 
     def rounds(self, board: int) -> list[TorqueFrame]:
-        """A board's first frame of each round of the election that it is in."""
+        """Return a board's first frame of each round of its current election."""
         self._read(board)
         return self._rounds[board]
 
     def heard(self, board: int, link: int) -> int:
-        """Frames of a link that were used since the run began: one in each tick, if all came."""
+        """Return the number of frames consumed on a link during the run; ideally one per tick."""
         self._read(board)
         return self._heard[board][link]
 
     def _read(self, board: int) -> None:
         frames, self._unread[board] = self._unread[board], []
         self._counted[board].update(map(_count, frames))
-        for link, uses in enumerate(zip(*map(_uses, frames), strict=True)):
-            self._heard[board][link] += sum(map(int.bit_count, map(_heard_mask, uses)))
-        for _, alike in groupby(frames, _round):
-            frame, rounds = next(alike), self._rounds[board]
+        for link, receipts in enumerate(zip(*map(_uses, frames), strict=True)):
+            self._heard[board][link] += sum(map(int.bit_count, map(_heard_mask, receipts)))
+        for _, same_round in groupby(frames, _round):
+            frame, rounds = next(same_round), self._rounds[board]
             if not rounds or rounds[-1].epoch != frame.epoch:
                 self._rounds[board] = [frame]
             elif rounds[-1].round != frame.round and len(rounds) <= ROUNDS_KEPT_MAX:
@@ -91,9 +91,10 @@ class Telemetry:
     def report(
         self, board: int, payload: bytes, *, run_id: int, incarnation: int, tick: int | None
     ) -> Failure | None:
-        """Take one part of a report; the whole, when it was the last. Raises `ProtocolError`.
+        """Receive one part of a fault report; return the failure after the last part.
 
-        `tick` is the only one of which it may be; None: any, for the plant waits for nobody.
+        The report must be for `tick`, or for any tick if that is None (realtime). Raises
+        `ProtocolError`.
         """
         frame = checked_frame(Fault, payload, run_id, incarnation or None, tick)
         if not frame.text.replace("\n", "").isprintable():

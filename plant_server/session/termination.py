@@ -1,9 +1,9 @@
-"""How a run can end, which boards it lost on the way, and the exit code that says so.
+"""Termination reasons, lost boards and the resulting exit codes.
 
-Rule 1: one table. Plant, twin and launcher end with what it says, and a document shows it.
-Rule 2: what became of the body goes before what became of its boards, and a board that died before
-        one that failed.
-Rule 3: a board that a scenario or a terminal unplugs has not died.
+Rule 1: plant, in-process run and launcher take their exit codes from `RUN_ENDS`, from which the
+        manual's table is also generated.
+Rule 2: a fall or divergence takes precedence over lost boards, and a death over a fault.
+Rule 3: a board that a scenario or a control client unplugs does not count as dead.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -16,15 +16,15 @@ from protocol.robot.events import BoardFault, Departure, Event, MidwayDeparture
 
 Boards = Literal["any", "died", "failed", "well"]
 LINES_MAX = 8
-"""A robot of a thousand boards whose network breaks down has enough to say."""
+"""Limits the output when the network of a large robot breaks down."""
 
 
 class RunEnd(NamedTuple):
-    """One way for a run to end."""
+    """One way in which a run can end, and its exit code."""
 
     ending: str
     boards: Boards
-    """What has happened to boards meanwhile: the first row that fits counts."""
+    """The state of the boards that this row requires."""
     code: ExitCode
     meaning: str
 
@@ -68,11 +68,11 @@ RUN_ENDS = (
     ),
     RunEnd(COMPLETE, "well", ExitCode.OK, "All ticks ran, and no board died or failed."),
 )
-"""Every way to end, the first that fits."""
+"""All ways in which a run can end. The first matching row applies."""
 
 
 class Death(NamedTuple):
-    """A board that went although nobody had sent it away."""
+    """A board that left without being unplugged."""
 
     joint: str
     tick: int
@@ -89,13 +89,13 @@ class Failed(NamedTuple):
 
 
 class BoardLosses(NamedTuple):
-    """The boards that a run lost, in the order in which it did."""
+    """The boards that a run lost, in chronological order."""
 
     deaths: Sequence[Death] = ()
     faults: Sequence[Failed] = ()
 
     def lines(self, tick_s: float) -> Iterator[str]:
-        """What there is to say of them, one line for each."""
+        """Yield a line for each lost board, up to `LINES_MAX`, then the number of the others."""
         sentences = [*self._sentences(tick_s)]
         yield from islice(sentences, LINES_MAX)
         if len(sentences) > LINES_MAX:
@@ -103,25 +103,25 @@ class BoardLosses(NamedTuple):
 
     def _sentences(self, tick_s: float) -> Iterator[str]:
         for joint, tick, why in self.deaths:
-            what = "died" if why == DIED else "was silent for too long"
-            yield f"{joint} {what} at {tick * tick_s:.3f} s, in tick {tick}"
+            cause = "died" if why == DIED else "was silent for too long"
+            yield f"{joint} {cause} at {tick * tick_s:.3f} s, in tick {tick}"
         for joint, tick, code, text in self.faults:
-            what, *_ = text.splitlines() or [""]
-            yield f"{joint} failed at {tick * tick_s:.3f} s, in tick {tick}: fault {code}, {what}"
+            cause, *_ = text.splitlines() or [""]
+            yield f"{joint} failed at {tick * tick_s:.3f} s, in tick {tick}: fault {code}, {cause}"
 
 
 DIED = "died"
 
 
 def is_loss(event: Event) -> bool:
-    """Whether a run has lost a board by this."""
+    """Return whether an event is the death or fault of a board."""
     if isinstance(event, Departure | MidwayDeparture):
         return event.why != "unplugged"
     return isinstance(event, BoardFault)
 
 
 def losses(events: Iterable[tuple[int, Event]], joints: Sequence[str]) -> BoardLosses:
-    """The boards that were lost by events, each with its tick."""
+    """Collect the lost boards from (tick, event) pairs."""
     deaths, faults = [], []
     for tick, event in events:
         if isinstance(event, BoardFault):
@@ -132,9 +132,9 @@ def losses(events: Iterable[tuple[int, Event]], joints: Sequence[str]) -> BoardL
 
 
 def exit_code(ending: str, lost: BoardLosses) -> ExitCode:
-    """The exit code of a run that has ended so."""
+    """Return the exit code for a termination reason and the lost boards."""
     boards = "died" if lost.deaths else "failed" if lost.faults else "well"
     for row in RUN_ENDS:
         if row.ending == ending and row.boards in ("any", boards):
             return row.code
-    return ExitCode.PEER_LOST  # A recording from elsewhere, with a word of its own.
+    return ExitCode.PEER_LOST  # An unknown reason, from an external recording.

@@ -1,7 +1,6 @@
-"""Faults that a control client injects for a limited simulated time (`--for`). Pure.
+"""Faults that a control client injects for a limited simulated time (`--for`). No I/O.
 
-Rule 1: a fault ends with an ordinary command on the agenda, so the recording replays without this
-        module.
+Rule 1: a fault ends with an ordinary queued command, so the recording replays without this module.
 Rule 2: timed faults stack. When one ends, its link parameter returns to the value of the latest one
         still active, or else to the value before the first.
 Rule 3: a permanent command overrides the timed faults on the parameters or the board that it sets.
@@ -35,32 +34,36 @@ class TimedFaults:
     def __init__(self, plant: Plant) -> None:
         self._plant = plant
         self._queued: list[tuple[LinkChange, int]] = []
-        """Link changes that are still on the agenda, with their durations in ticks."""
+        """Link changes that are still queued, with their durations in ticks."""
         self._layers: dict[tuple[Pair, str], list[Layer]] = {}
         """By link and parameter: the original value, then the timed values in order."""
         self._expiry_tick = inf
         self._plugs: dict[int, Entry] = {}
-        """By board: the agenda entry that ends its latest timed unplug."""
+        """By board: the queue entry that ends its latest timed unplug."""
         self._restore_ticks: set[int] = set()
         self._deferred_tick = -inf
         """The start of the latest deferred command; later commands must follow it."""
 
     def deferred_start(self, ticks: int | None) -> int | None:
         """Return the tick for a live command with this duration, or None if it need not wait."""
-        agenda, next_tick = self._plant.agenda, self._plant.tick + 1
+        queue, next_tick = self._plant.agenda, self._plant.tick + 1
         self._restore_ticks = {tick for tick in self._restore_ticks if tick >= next_tick}
         follows = self._deferred_tick >= next_tick
         if ticks is None and not (follows or self._restore_ticks):
             return None
-        turn = agenda.turn(next_tick, self._plant.next_command_tick)
-        taken = agenda.busy_ticks(self._plant.next_command_tick) | self._restore_ticks
+        execution_tick = queue.turn(next_tick, self._plant.next_command_tick)
+        taken = queue.busy_ticks(self._plant.next_command_tick) | self._restore_ticks
 
         def ends_on_time(start: int) -> bool:
             return ticks is None or start + ticks not in taken
 
-        if not follows and turn not in self._restore_ticks and ends_on_time(turn):
+        if (
+            not follows
+            and execution_tick not in self._restore_ticks
+            and ends_on_time(execution_tick)
+        ):
             return None
-        first = int(max(turn, self._deferred_tick + 1))
+        first = int(max(execution_tick, self._deferred_tick + 1))
         free = (tick for tick in count(first) if tick not in taken)
         starts = list(islice(free, DEFERRAL_TICKS_MAX))
         return next(filter(ends_on_time, starts), starts[0])
@@ -70,7 +73,7 @@ class TimedFaults:
         self._deferred_tick = tick
 
     def limit(self, command: LinkChange | Unplug, tick: int, ticks: int) -> None:
-        """Undo a command, which is on the agenda for `tick`, after `ticks` ticks."""
+        """Undo a command, which is queued for `tick`, after `ticks` ticks."""
         self._restore_ticks.add(tick + ticks)
         if isinstance(command, LinkChange):
             self._queued.append((command, ticks))
@@ -87,9 +90,9 @@ class TimedFaults:
         """Track the command of the next tick or, if it has none, restore expired links."""
         if not (self._queued or self._layers):
             return
-        agenda, tick = self._plant.agenda, self._plant.tick
-        if agenda.turn(tick) > tick:
-            due, *_ = agenda.order_with(tick, LinkRepair(()))
+        queue, tick = self._plant.agenda, self._plant.tick
+        if queue.turn(tick) > tick:
+            due, *_ = queue.order_with(tick, LinkRepair(()))
             if isinstance(due, LinkCommand):
                 self._track(due, tick)
         elif tick >= self._expiry_tick:

@@ -1,4 +1,4 @@
-"""Attendance: which joints are driven by a board, and what the others do meanwhile (S17)."""
+"""Tracks the joints that no board drives, and sets them limp, braked or passive (S17)."""
 
 from plant_server.body.interface import SimulatedBody
 from plant_server.session.config import PlantConfig
@@ -10,17 +10,17 @@ from protocol.robot.states import State
 from protocol.wire.frames import TorqueFrame
 
 NOT_YET = (State.SYNCING, State.FAULT)
-"""A board that has not driven its joint so far does not begin to in these states."""
+"""A board does not take over an undriven joint while it is in one of these states."""
 
 
 class UndrivenJoints:
-    """The joints of one body."""
+    """The undriven joints of one body."""
 
     def __init__(self, config: PlantConfig, body: SimulatedBody) -> None:
         self.config = config
         self.body = body
         self.undriven_since: dict[int, int] = {}
-        """Joints that nobody drives, and since which tick."""
+        """The tick since which each of these joints has been undriven."""
         self._empty: set[int] = set()
 
     def vacate(self, socket: int) -> None:
@@ -35,17 +35,17 @@ class UndrivenJoints:
         self.undriven_since[socket] = tick
 
     def drive(self, board: int) -> None:
-        """Give a joint to its board."""
+        """Let a joint's board drive it."""
         self.undriven_since.pop(board, None)
         self.body.release(board)
 
     def begin(self, board: int, frame: TorqueFrame | None) -> None:
-        """Give a joint to its board with the first torque that the board means."""
+        """Let a board drive its joint once its torque frame shows that it is ready."""
         if frame is not None and frame.state not in NOT_YET:
             self.drive(board)
 
     def leave(self, board: int, tick: int) -> EnergyLoss | None:
-        """Leave a joint alone; what happened to the body by it, if anything."""
+        """Put a joint into its unattended mode; return the energy loss if it is braked."""
         self.undriven_since.setdefault(board, tick)
         match self.config.unattended[board]:
             case UnattendedJoint(how="braked"):
@@ -59,7 +59,7 @@ class UndrivenJoints:
         return None
 
     def undriven(self, roster: Roster) -> tuple[UndrivenJoint, ...]:
-        """Joints that nobody drives."""
+        """Return the undriven joints, except empty sockets."""
         config = self.config
         return tuple(
             UndrivenJoint(config.joints[i], since_tick, config.unattended[i].how, roster.present(i))

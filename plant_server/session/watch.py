@@ -1,7 +1,6 @@
-"""What the plant's process notices beside the run: boards that hang, and storms of frames.
+"""Process state for the status reply: late or stuck boards, and floods of invalid frames.
 
-Rule: all of this depends on the clock of the machine, so none of it is recorded. It is for whoever
-asks how the robot is.
+All of it depends on the wall clock, so none of it is recorded.
 """
 
 from collections import Counter
@@ -17,42 +16,42 @@ ENROLMENT_REQUESTS = "enrolment requests"
 
 
 class PlantWatch:
-    """Of one plant process."""
+    """The unrecorded state of one plant process."""
 
     def __init__(self, joints: list[str], plugs: Plugs | None = None) -> None:
         self.joints = joints
         self.plugs = plugs or Plugs(joints)
         self.pace: Pace | None = None
-        """Of a run in lockstep: it can be held, and made slower or faster."""
+        """The pace of a lockstep run, which clients can pause or change; None in realtime."""
         self.late: list[int] = []
-        """Boards for which the open tick has waited long enough to tell."""
+        """Boards for which the open tick has waited long enough to report them."""
         self.enrolled: set[int] = set()
-        """Boards that the plant has let in, whether they take part already or not."""
+        """The enrolled boards, whether admitted to the roster or not."""
         self.begun = True
         """Whether all boards have connected and the first tick has been opened."""
         self.unlinked: list[int] = []
         """Before the run begins: enrolled boards whose links are not up."""
         self.stuck = [0] * len(joints)
-        """How often each board's watchdog has found it hanging."""
+        """The number of times that each board's watchdog has reported it stuck."""
         self.storms = FloodDetector()
         self._unreadable: dict[str, Counter[Reason]] = {ENROLMENT_REQUESTS: Counter()}
 
     def count(self, origin: str, reason: Reason) -> None:
-        """Count a frame that could not be used and belongs to no tick."""
+        """Count a rejected message that belongs to no tick."""
         self._unreadable.setdefault(origin, Counter())[reason] += 1
 
     def look(self, now_s: float, plant: Plant) -> list[FrameFlood]:
-        """Look for storms; those that are worth a line."""
-        telemetry, refused = plant.telemetry, dict[str, dict[Reason, int]]()
+        """Check the counts of rejected frames and return the floods to log."""
+        telemetry, rejected = plant.telemetry, dict[str, dict[Reason, int]]()
         for board, joint in enumerate(self.joints):
             counters = telemetry.counters(board)
-            refused[f"frames of {joint}"] = telemetry.refused[board]
-            refused[f"frames to {joint}"] = {
+            rejected[f"frames of {joint}"] = telemetry.refused[board]
+            rejected[f"frames to {joint}"] = {
                 reason: getattr(counters, f"refused_{reason}") for reason in Reason
             }
-        return self.storms.look(now_s, plant.tick, {**refused, **self._unreadable})
+        return self.storms.look(now_s, plant.tick, {**rejected, **self._unreadable})
 
-    def tell_storms(self, now_s: float, plant: Plant, tell: Callable[[str], None]) -> None:
-        """Look for storms, and tell those."""
-        for storm in self.look(now_s, plant):
-            tell(str(storm))
+    def tell_storms(self, now_s: float, plant: Plant, log: Callable[[str], None]) -> None:
+        """Check for floods and log each one."""
+        for flood in self.look(now_s, plant):
+            log(str(flood))

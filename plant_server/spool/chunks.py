@@ -1,10 +1,10 @@
-"""Chunks: a file of records that survives a kill, and a disk that is slow, full or gone.
+"""A file of checksummed chunks that tolerates a killed process and a slow or failing disk.
 
-Rule 1: whoever puts a record never waits and never meets an error. A thread of its own writes.
-Rule 2: a chunk is its length, its CRC-32, and records. What was cut off is the last chunk.
-Rule 3: a chunk is written when it is full, and after a second at the latest, so a kill loses no
-        more than that. It is also forced to the disk, so nor does a power cut.
-Rule 4: after the first trouble nothing more is written: what follows a hole would not be read.
+Rule 1: `put` never blocks and never raises. A background thread does the writing.
+Rule 2: a chunk consists of its length, its CRC-32 and records. Only the last one can be truncated.
+Rule 3: a chunk is written and synced when it is full, or after a second at the latest, so a kill or
+        a power cut loses no more than that.
+Rule 4: nothing is written after the first error, because readers stop at a gap.
 """
 
 import errno
@@ -20,30 +20,30 @@ from zlib import crc32
 from protocol.robot.scenario import SCENARIO_BYTES_MAX
 
 BACKLOG_BYTES_MAX = 16 << 20
-"""How far the disk may fall behind: some ten seconds of a run."""
+"""The largest backlog of unwritten records, about ten seconds of a run."""
 CHUNK_BYTES_MAX = SCENARIO_BYTES_MAX + BACKLOG_BYTES_MAX
 """A longer chunk is corrupt: the writer ends a chunk after a record as large as a scenario."""
 WRITE_EVERY_S = 1.0
 CLOSE_WITHIN_S = 5.0
-"""How long the end of a run waits for the disk."""
+"""The time that `close` waits for the disk."""
 _HEADER = struct.Struct("<4sII")
 MAGIC = b"DECM"
 
 
 class ChunkWriter:
-    """Writes a new file. Raises OSError if it cannot be made, or is there already.
+    """Writes a new file. Raises `OSError` if it exists or cannot be created.
 
     `burst_bytes` extends the backlog, for large records that arrive faster than a disk writes.
     """
 
     def __init__(self, path: Path, *, chunk_bytes: int, burst_bytes: int = 0) -> None:
         self.trouble: OSError | None = None
-        """Why nothing is written any more."""
+        """The error that stopped the writing, if any."""
         self.chunk_bytes = chunk_bytes
         self._backlog_bytes_max = BACKLOG_BYTES_MAX + burst_bytes
         self._file = path.open("xb")
         self._records: deque[bytes] = deque()
-        # One number for each thread, so that neither needs a lock.
+        # Each counter is written by only one thread, so no lock is needed.
         self._put_bytes = 0
         self._taken_bytes = 0
         self._wake = threading.Event()
@@ -52,7 +52,7 @@ class ChunkWriter:
         self._thread.start()
 
     def put(self, record: bytes) -> None:
-        """Have a record written, some time."""
+        """Queue a record for writing."""
         if self.trouble is not None:
             return
         self._records.append(record)
@@ -65,7 +65,7 @@ class ChunkWriter:
             self.trouble = OSError(errno.EAGAIN, "the disk is too slow")
 
     def close(self) -> None:
-        """Write what is left, and wait for it, but not for ever."""
+        """Write the remaining records, waiting at most `CLOSE_WITHIN_S`."""
         self._closing = True
         self._wake.set()
         self._thread.join(CLOSE_WITHIN_S)
@@ -73,20 +73,20 @@ class ChunkWriter:
             self.trouble = OSError(errno.EAGAIN, "the disk is too slow")
 
     def _work(self) -> None:
-        """On a thread of its own: write now and then, until there is trouble or no more to come."""
+        """Write periodically in the background until the file is closed or an error occurs."""
         closing = False
         try:
             with self._file:
                 while self.trouble is None and not closing:
                     self._wake.wait(WRITE_EVERY_S)
                     self._wake.clear()
-                    closing = self._closing  # Before looking what there is: none comes after it.
+                    closing = self._closing  # Read first, so that the last write gets every record.
                     self._write()
         except OSError as error:
             self.trouble = self.trouble or error
 
     def _write(self) -> None:
-        """Write all that there is."""
+        """Write all queued records and sync the file."""
         records = self._records
         if not records:
             return

@@ -1,15 +1,15 @@
-"""Facts of a run that are not its scenario's: where, when and with what it was run.
+"""Metadata of a run that is not in its scenario: host, start time and versions.
 
     mode            "processes" or "twin"
     started         UTC, ISO 8601
     versions        python, decmesh, zenoh, numpy, msgpack, mujoco if used; null if not installed
-    host            system, kernel, machine, cpu, cores, libc; null for what nobody tells
-    clock           names the clock of the wall times, as `protocol.process.machine.clock_id` does
-    fingerprint     of the machine's arithmetic, `protocol.process.fingerprint`
+    host            system, kernel, machine, cpu, cores, libc; null if unknown
+    clock           identifies the clock of the wall times, `protocol.process.machine.clock_id`
+    fingerprint     identifies the machine's arithmetic, `protocol.process.fingerprint`
     arithmetic      `run.arithmetic`; with libm also `plant_fingerprint` and `board_fingerprints`
 
-At its end a recording adds what the process that wrote it has used, `cpu_s` and `memory_kb`, and in
-processes `reports_refused`: how many reports of boards were not kept, by reason.
+When a recording is closed, it adds the writing process's `cpu_s` and `memory_kb`. A multi-process
+run also adds `reports_refused`, the number of rejected board reports by reason.
 """
 
 import os
@@ -53,14 +53,14 @@ def _libm_facts(mode: str, scenario: Scenario) -> dict[str, Any]:
 
 
 def versions() -> dict[str, str | None]:
-    """Versions of what a trajectory depends on; None for what is not installed."""
+    """Return the versions that a trajectory depends on; None for a missing package."""
     libraries = {name: installed(distribution) for name, distribution in DISTRIBUTIONS.items()}
     return {"python": platform.python_version(), "decmesh": RELEASE, **libraries}
 
 
 def installed(distribution: str) -> str | None:
     """Return the version of a distribution, or None if it is not installed."""
-    from importlib import metadata  # noqa: PLC0415 - 30 ms, a third of what a plant's start takes
+    from importlib import metadata  # noqa: PLC0415 - the import takes 30 ms, a third of start-up
 
     try:
         return metadata.version(distribution)
@@ -69,7 +69,7 @@ def installed(distribution: str) -> str | None:
 
 
 def host() -> dict[str, str | int | None]:
-    """What kind of machine this is, but not whose."""
+    """Describe the type of this machine, without identifying it."""
     return {
         "system": platform.system(),
         "kernel": platform.release(),
@@ -81,7 +81,7 @@ def host() -> dict[str, str | int | None]:
 
 
 def _cpu() -> str | None:
-    """Model name of the processor (Linux)."""
+    """Return the processor's model name on Linux, otherwise None."""
     try:
         lines = CPU_INFO.read_text().splitlines()
     except OSError:

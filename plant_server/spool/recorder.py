@@ -1,8 +1,9 @@
-"""The recorder of a plant process: ticks with their wall times, and what boards tell of theirs.
+"""The recorder of a plant process, which spools ticks, wall times and the boards' reports.
 
-Rule 1: nothing of this enters control, and nobody waits for it: a tick that is over is written
-        while the boards think about the next one.
-Rule 2: each board tells of each tick once, in order, so what is kept is bounded by the run.
+Rule 1: recording does not affect control and does not delay it. A completed tick is written while
+        the boards compute a later one.
+Rule 2: a board may report each tick only once and in order, so the size is bounded by the run's
+        length.
 """
 
 from collections import Counter
@@ -16,17 +17,17 @@ from protocol.process.stop_signals import signals_deferred
 from protocol.wire.frames import NO_TICK, ProtocolError, Reason, Report, receive
 
 Reports = Iterable[tuple[int, type[Report], bytes]]
-"""Boards, and frames of a kind of report that have come from them."""
+"""Board, kind and payload of received reports."""
 WallFields = tuple[int, tuple[int, ...], int]
-"""Those of `TickWallTimes`: between two ticks, when all wait, there is no time to name them."""
+"""The fields of `TickWallTimes`, as a plain tuple to save time while all boards wait."""
 
 
 class Recorder:
-    """Decides what of a run goes into its spool."""
+    """Selects the data of a run that goes into its spool."""
 
     def __init__(self, writer: SpoolWriter, enrolment: Enrolment) -> None:
         self.refused: Counter[Reason] = Counter()
-        """Reports that were not of this run, of these boards, or of a tick to be reported."""
+        """Counts of the reports that were invalid or had the wrong run, incarnation or tick."""
         self._writer = writer
         self._enrolment = enrolment
         self._unwritten: list[tuple[TickRecord, WallFields]] = []
@@ -40,42 +41,42 @@ class Recorder:
         self._fingerprints_changed = False
 
     def keep_fingerprint(self, board: int, text: str) -> None:
-        """Keep the libm fingerprint of an admitted board, if valid, once per incarnation."""
+        """Record the libm fingerprint of an enrolled board, if valid, once per incarnation."""
         incarnation, fingerprint = self._enrolment.seats[board].incarnation, valid_part(text)
         if fingerprint and self._fingerprinted.get(board) != incarnation:
             self._fingerprinted[board] = incarnation
             self._fingerprints.setdefault(fingerprint, set()).add(self._enrolment.joints[board])
             self._fingerprints_changed = True
 
-    def keep(self, record: TickRecord, walls: WallFields) -> None:
-        """Take a tick that is over, to write it when there is time."""
-        self._unwritten.append((record, walls))
+    def keep(self, record: TickRecord, wall_times: WallFields) -> None:
+        """Buffer a completed tick until the next `write`."""
+        self._unwritten.append((record, wall_times))
 
     def write(self, reports: Reports) -> None:
-        """Write what has been taken, and what boards have reported meanwhile."""
-        with signals_deferred:  # A tick is written once.
+        """Write the buffered ticks and the given reports."""
+        with signals_deferred:  # An interruption could write a tick twice.
             if self._fingerprints_changed:
                 joints = {text: sorted(names) for text, names in self._fingerprints.items()}
                 self._writer.note({"board_fingerprints": joints})
                 self._fingerprints_changed = False
-            for record, walls in self._unwritten:
-                self._writer.append(record, TickWallTimes._make(walls))
+            for record, wall_times in self._unwritten:
+                self._writer.append(record, TickWallTimes._make(wall_times))
                 self._open_tick = record.tick + 1
             self._unwritten.clear()
             self._keep_reports(reports)
 
     def keep_realtime(self, board: int, payload: bytes | dict[str, float]) -> None:
-        """Keep what a board in realtime has reported of its turns; of `PLANT`, its account."""
+        """Record a board's trace or forwarded frame, or the plant's lag if `board` is `PLANT`."""
         self._writer.keep_realtime(board, payload)
 
     def close(self, outcome: Outcome, reports: Reports) -> None:
-        """Write the rest: what boards reported on their way out, and how the run ended."""
+        """Write the remaining ticks, the boards' last reports and the outcome."""
         self.write(reports)
         self._writer.note({"reports_refused": self.refused})
         self._writer.close(outcome)
 
     def _keep_reports(self, reports: Reports) -> None:
-        """Keep frames that tell of ticks up to the open one, and count what cannot be used."""
+        """Record the valid reports of ticks up to the open one, and count the others."""
         for board, kind, payload in reports:
             try:
                 frame, out_of_range = receive(kind, payload)
@@ -101,5 +102,5 @@ class Recorder:
 
 
 def _ticks(report: Report) -> int:
-    """Of how many ticks on end a report is."""
+    """Return the number of consecutive ticks that a report covers."""
     return len(getattr(report, "ticks", (None,)))

@@ -37,19 +37,19 @@ PART_RECORDS = 256
 ITEMS_MAX = VALUES_MAX
 """The longest list in a record is a stimulus; those of boards and links are shorter."""
 PLANT = -1
-"""Whose account it is, of a run in realtime, that no board gave."""
+"""The board index of the realtime record that holds the plant's own lag."""
 
 
 def to_stderr(line: str) -> None:
-    """Tell whoever started this process."""
+    """Print a line to standard error."""
     print(line, file=sys.stderr, flush=True)
 
 
 class SpoolWriter:
-    """Appends records to a new file. Raises OSError if it cannot be made, or is there already.
+    """Appends records to a new file. Raises `OSError` if it exists or cannot be created.
 
-    A context: on leaving it, what there is has been written. `tell` is given one line if the
-    recording has to stop before the run does.
+    As a context manager it writes the remaining records on exit. `log` is called with one line if
+    the recording stops before the run does.
     """
 
     def __init__(
@@ -82,31 +82,31 @@ class SpoolWriter:
 
     @property
     def trouble(self) -> OSError | None:
-        """Why nothing is recorded any more."""
+        """The error that stopped the recording, if any."""
         return self._chunks.trouble
 
     def note(self, facts: dict[str, Any]) -> None:
-        """Keep facts about the run; later ones go over earlier ones of the same name."""
+        """Record metadata of the run. Later values replace earlier ones with the same key."""
         self._chunks.put(self._pack((FACTS, canonical_json(facts))))
 
     def keep_report(self, board: int, payload: bytes) -> None:
-        """Keep what a board has reported for the recording alone, as it came."""
+        """Record a board's report as received."""
         self._chunks.put(self._pack((REPORT, board, payload)))
 
     def keep_realtime(self, board: int, payload: bytes | dict[str, float]) -> None:
-        """Keep what a board has reported of its own time, as it came; of `PLANT`, its account."""
+        """Record a board's trace or forwarded frame, or the plant's lag if `board` is `PLANT`."""
         self._chunks.put(self._pack((REALTIME, board, payload)))
 
-    def append(self, record: TickRecord, walls: TickWallTimes | None) -> None:
-        """Keep one tick; in the twin it has no wall times."""
+    def append(self, record: TickRecord, wall_times: TickWallTimes | None) -> None:
+        """Record one tick. An in-process run has no wall times."""
         if self._chunks.trouble is None:
-            fields = (TICK, *record[:-1], walls)
+            fields = (TICK, *record[:-1], wall_times)
             self._chunks.put(self._pack(fields if record.foot is None else (*fields, record.foot)))
         else:
             self._complain(f"recording stopped at tick {record.tick}", "; the run continues")
 
     def close(self, outcome: Outcome | None) -> None:
-        """Keep how the run ended, if it did, and write what is left. Closing twice is harmless."""
+        """Record the outcome, if any, and write the remaining records. Idempotent."""
         if self._closed:
             return
         self._closed = True
@@ -118,10 +118,10 @@ class SpoolWriter:
         if self.trouble is not None:
             self._complain("recording is incomplete", "")
 
-    def _complain(self, what: str, and_now: str) -> None:
+    def _complain(self, summary: str, suffix: str) -> None:
         if not self._reported and self.trouble is not None:
             self._reported = True
-            self._tell(f"{what}: {self.trouble.strerror}{and_now}")
+            self._tell(f"{summary}: {self.trouble.strerror}{suffix}")
 
 
 class Spool(NamedTuple):
@@ -129,30 +129,30 @@ class Spool(NamedTuple):
 
     scenario: Scenario
     facts: dict[str, Any]
-    """Machine, versions, mode, numeric fingerprint; at the end the plant's own effort."""
+    """Host, versions, mode and numeric fingerprint; at the end also CPU time and memory."""
     ticks: list[TickRecord]
     walls: list[TickWallTimes | None]
-    """One for each tick; None where no clock was read, as in the twin."""
+    """The wall times of each tick; None in an in-process run."""
     reports: list[tuple[int, Report]]
-    """Boards, and their reports for the recording, in the order in which the plant received them.
+    """Board and report, in the order in which the plant received them.
 
-    When a run was cut short, boards may tell of the tick that was open as well.
+    If the run ended early, reports may also cover the tick that was open.
     """
     outcome: Outcome | None
-    """None: the run was cut off before it could say how it ended."""
+    """None if the recording was cut off before the end of the run."""
     complete: bool
-    """Whether the recording has its end: nothing that happened is missing."""
+    """Whether the recording includes the outcome, so that nothing is missing."""
     realtime: tuple[tuple[int, Any], ...] = ()
-    """Of a run in realtime: traces of boards, each with its number, and the account of `PLANT`."""
+    """Board and payload of each trace or forwarded frame, and the lag record of `PLANT`."""
 
     @property
     def timings(self) -> list[tuple[int, Timing]]:
-        """Boards, and when they did what."""
+        """The timing reports, each with its board."""
         return [(board, report) for board, report in self.reports if isinstance(report, Timing)]
 
     @property
     def in_realtime(self) -> bool:
-        """Whether nobody waited for anybody in this run."""
+        """Whether the run was in realtime mode."""
         return self.scenario.realtime is not None
 
 
@@ -166,12 +166,12 @@ def read_spool(path: Path) -> Spool:
 
 def joined(parts: Iterable[Spool]) -> Spool:
     """Concatenate the parts of a run."""
-    every = list(parts)
-    return every[-1]._replace(
-        ticks=[record for part in every for record in part.ticks],
-        walls=[walls for part in every for walls in part.walls],
-        reports=[report for part in every for report in part.reports],
-        realtime=tuple(entry for part in every for entry in part.realtime),
+    all_parts = list(parts)
+    return all_parts[-1]._replace(
+        ticks=[record for part in all_parts for record in part.ticks],
+        walls=[walls for part in all_parts for walls in part.walls],
+        reports=[report for part in all_parts for report in part.reports],
+        realtime=tuple(entry for part in all_parts for entry in part.realtime),
     )
 
 
@@ -203,8 +203,10 @@ def _part(scenario: Scenario, facts: dict[str, Any], records: Iterable[Sequence[
     for kind, *fields in records:
         if kind == TICK:
             tick, angles, rates, torques, answers, events, times, *foot = fields
-            happened = tuple(map(event_of, events))
-            ticks.append(TickRecord(tick, angles, rates, torques, answers, happened, _foot(foot)))
+            tick_events = tuple(map(event_of, events))
+            ticks.append(
+                TickRecord(tick, angles, rates, torques, answers, tick_events, _foot(foot))
+            )
             walls.append(times and TickWallTimes._make(times))
         elif kind == REPORT:
             board, report = fields  # `convert` may have decoded it already.
@@ -238,13 +240,13 @@ def recorded_scenario(payload: bytes) -> Scenario:
         raise ValueError(f"invalid scenario: {error}") from error
 
 
-def check_version(what: str, found: object, current: int) -> None:
+def check_version(name: str, version: object, current: int) -> None:
     """Raise ValueError unless stored data has the current version of a format."""
-    if found == current:
+    if version == current:
         return
-    newer = isinstance(found, int) and found > current
+    newer = isinstance(version, int) and version > current
     fix = "upgrade decmesh" if newer else "open it with the development version that wrote it"
-    raise ValueError(f"decmesh {RELEASE} does not support {what} {found!r:.20}; {fix}")
+    raise ValueError(f"decmesh {RELEASE} does not support {name} {version!r:.20}; {fix}")
 
 
 def _records(path: Path) -> Records:
