@@ -1,4 +1,4 @@
-"""README and the chapters, cut into what tests look at: fenced blocks, headings, links."""
+"""Helpers that split the README and the manual into fenced blocks and sections."""
 
 import re
 from pathlib import Path
@@ -16,10 +16,10 @@ class Block(NamedTuple):
     """A fenced block of a document."""
 
     kind: str
-    """`bash`, `text`, `toml`, `python`, or "" for what is only shown."""
+    """`bash`, `text`, `toml`, `python`, or "" for a block that is not run."""
     text: str
     file: str | None
-    """The name under which the reader is asked to save it."""
+    """The file name under which the reader is asked to save the block."""
 
 
 def text_of(path: Path) -> str:
@@ -27,19 +27,19 @@ def text_of(path: Path) -> str:
 
 
 def blocks(path: Path) -> list[Block]:
-    """Every fenced block of a document, from top to bottom."""
+    """Return the fenced blocks of a document in order."""
     text = text_of(path)
-    found = []
+    result = []
     for fence in FENCE.finditer(text):
         name = FILE_NAME.search(text[: fence.start()])
-        found.append(Block(fence["kind"], fence["text"], name and name[1]))
-    return found
+        result.append(Block(fence["kind"], fence["text"], name and name[1]))
+    return result
 
 
 def section(path: Path, title: str) -> str:
-    """The text below a heading, up to the next one of the same level."""
-    found = re.search(
+    """Return the text below a heading, up to the next heading of the same level."""
+    match = re.search(
         rf"^(#+) {re.escape(title)}\n(.*?)(?=^\1 |\Z)", text_of(path), re.MULTILINE | re.DOTALL
     )
-    assert found, title
-    return found.group(2)
+    assert match, title
+    return match.group(2)

@@ -36,9 +36,9 @@ COPIED = ("Makefile", "pyproject.toml", "requirements.lock", "protocol", "module
           "plant_server", "deploy")  # fmt: skip
 TABLES = Path("deploy", "decmesh", "scenario", "tables.py")
 DEFAULT = " = 17_700"
-"""The base port of a scenario that names none, in its table."""
+"""The text that sets the default base port in `TABLES`."""
 PORTS = 4 * rigs.PORTS_APART
-"""For as many robots at a time."""
+"""Enough ports for four robots at a time."""
 PRELUDE = """\
 set -euo pipefail
 unset XDG_RUNTIME_DIR
@@ -58,10 +58,10 @@ git() {
 """
 
 
-def script(found: list[Block], base_port: int, *, shorter: str) -> str:
-    """One shell script of all blocks of a document; a mark stands behind each."""
+def script(steps: list[Block], base_port: int, *, shorter: str) -> str:
+    """Join a document's blocks into one shell script that prints `MARK` after each."""
     assert (ROOT / TABLES).read_text(encoding="utf-8").count(DEFAULT) == 1
-    prelude, filled = (
+    prelude, values = (
         PRELUDE,
         {
             "root": ROOT,
@@ -72,10 +72,10 @@ def script(found: list[Block], base_port: int, *, shorter: str) -> str:
             "tables": TABLES,
         },
     )
-    for name, value in filled.items():
+    for name, value in values.items():
         prelude = prelude.replace(f"{{{name}}}", str(value))
     lines = [prelude]
-    for block in found:
+    for block in steps:
         if block.file is not None:
             lines.append(f"cat > {block.file} <<'END OF FILE'\n{block.text}END OF FILE")
         elif block.kind == "bash":
@@ -85,11 +85,11 @@ def script(found: list[Block], base_port: int, *, shorter: str) -> str:
     return "\n".join(lines)
 
 
-def printed(found: list[Block], folder: Path, *, shorter: str = "") -> list[str]:
-    """Run the blocks; what each of those in bash has printed on standard output."""
+def printed(steps: list[Block], folder: Path, *, shorter: str = "") -> list[str]:
+    """Run the blocks and return the standard output of each bash block."""
     rig = Rig("document", "127.0.0.1", 17_700, boards=PORTS - 1)
     with rigs.claim_ports(rig, folder, name="document") as base_port:
-        return _printed(script(found, base_port, shorter=shorter), folder)
+        return _printed(script(steps, base_port, shorter=shorter), folder)
 
 
 def _printed(text: str, folder: Path) -> list[str]:
@@ -113,29 +113,29 @@ def _printed(text: str, folder: Path) -> list[str]:
     return [part.strip("\n") for part in out.split(f"{MARK}\n")[:-1]]
 
 
-def expected(found: list[Block]) -> Iterator[tuple[int, str]]:
-    """Which of the bash blocks must print something, and what."""
+def expected(steps: list[Block]) -> Iterator[tuple[int, str]]:
+    """Yield the index and expected output of each bash block that has a text block."""
     number = -1
-    for block in found:
+    for block in steps:
         if block.kind == "bash":
             number += 1
         elif block.kind == "text":
             yield number, block.text.rstrip("\n")
 
 
-def check(found: list[Block], out: list[str]) -> None:
-    for number, shown in expected(found):
+def check(steps: list[Block], out: list[str]) -> None:
+    for number, text in expected(steps):
         pattern = "\n".join(
             "(?s:.*)" if line == "…" else re.escape(line).replace("…", ".*") + " *"
-            for line in shown.splitlines()
+            for line in text.splitlines()
         )
-        assert re.fullmatch(pattern, out[number]), f"{out[number]!r} is not {shown!r}"
+        assert re.fullmatch(pattern, out[number]), f"{out[number]!r} is not {text!r}"
 
 
-def test_the_readme_does_what_it_says(tmp_path: Path) -> None:
-    found = [block for block in blocks(ROOT / "README.md") if block.kind]
-    out = printed(found, tmp_path, shorter="--set run.duration_s=0.5")
-    check(found, out)
+def test_readme_commands_print_the_documented_output(tmp_path: Path) -> None:
+    steps = [block for block in blocks(ROOT / "README.md") if block.kind]
+    out = printed(steps, tmp_path, shorter="--set run.duration_s=0.5")
+    check(steps, out)
     assert "Original" in out[0]
     assert "complete after 500 ticks" in out[0]
     assert next(tmp_path.glob("decmesh/runs/paper-*/comparison.png")).stat().st_size > 10_000
@@ -143,34 +143,34 @@ def test_the_readme_does_what_it_says(tmp_path: Path) -> None:
     assert "Consensus latency" in out[-1]
 
 
-def test_the_tutorial_does_what_it_says(tmp_path: Path) -> None:
-    """Its first block is that of README, and is tested there; here it is not run again."""
-    found = [block for block in blocks(CHAPTERS / "tutorial.md") if block.kind]
-    first = found[0].text
+def test_tutorial_commands_print_the_documented_output(tmp_path: Path) -> None:
+    """The first block is tested with the README, so `make run` is skipped here."""
+    steps = [block for block in blocks(CHAPTERS / "tutorial.md") if block.kind]
+    first = steps[0].text
     assert first.split() == ["git", "clone", "…", "decmesh", "cd", "decmesh", "make", "run"]
-    found[0] = found[0]._replace(text=first.replace("make run\n", ""))
-    out = printed(found, tmp_path)
-    check(found, out)
-    everything = "\n".join(out)
-    assert "cut" in everything
-    assert "four.toml: valid; boards ankle, knee, hip, neck" in everything
-    assert "exactly one in 30 elections" in " ".join(everything.split())
+    steps[0] = steps[0]._replace(text=first.replace("make run\n", ""))
+    out = printed(steps, tmp_path)
+    check(steps, out)
+    output = "\n".join(out)
+    assert "cut" in output
+    assert "four.toml: valid; boards ankle, knee, hip, neck" in output
+    assert "exactly one in 30 elections" in " ".join(output.split())
     assert (tmp_path / "decmesh/cable/report.html").is_file()
 
 
 @needs_emulator
-def test_the_microcontroller_page_changes_the_law_and_finds_a_clock_rate(tmp_path: Path) -> None:
+def test_mcu_page_changes_the_control_law_and_finds_a_clock_rate(tmp_path: Path) -> None:
     start = Block(
         "bash",
         "git clone … decmesh\nSHORTER=\nexport SHORTER\n. decmesh/.venv/bin/activate\n",
         None,
     )
-    found = [
+    steps = [
         block._replace(text=re.sub(r"duration_s=[\d.]+", "duration_s=0.03", block.text))
         for block in blocks(CHAPTERS / "mcu.md")
         if block.kind
     ]
-    out = printed([start, *found], tmp_path)
+    out = printed([start, *steps], tmp_path)
     source = tmp_path / "my-firmware" / "servo.c"
     assert source.read_bytes() != source.with_suffix(".c.bak").read_bytes()
     summary = json.loads((tmp_path / "stiffer" / "summary.json").read_bytes())

@@ -1,4 +1,4 @@
-"""The chapters keep up: links lead somewhere, examples work, what is typed can be typed."""
+"""The manual's links resolve, its commands parse and its examples run."""
 
 import re
 import shlex
@@ -22,50 +22,50 @@ def name(path: Path) -> str:
 
 
 def anchors(path: Path) -> set[str]:
-    """Names of a document's headings, as GitHub makes them."""
+    """Return the anchors that GitHub generates for a document's headings."""
     titles = re.findall(r"^#+ (.*)$", text_of(path), re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
 
 
 def commands_in(text: str) -> list[str]:
-    """Everything that begins with `decmesh`, in blocks and between backticks."""
-    shown = [line for block in FENCE.finditer(text) for line in block["text"].splitlines()]
-    shown += re.findall(r"`([^`]+)`", FENCE.sub("", text))
-    return [line for line in shown if re.match(r"(\.venv/bin/)?decmesh ", line)]
+    """Return the `decmesh` commands in fenced blocks and inline code."""
+    lines = [line for block in FENCE.finditer(text) for line in block["text"].splitlines()]
+    lines += re.findall(r"`([^`]+)`", FENCE.sub("", text))
+    return [line for line in lines if re.match(r"(\.venv/bin/)?decmesh ", line)]
 
 
 def test_the_glossary_is_sorted() -> None:
-    words = re.findall(r"^\| ([^|]+) \|", text_of(CHAPTERS / "glossary.md"), re.MULTILINE)[1:]
-    assert words == sorted(words, key=str.lower)
+    terms = re.findall(r"^\| ([^|]+) \|", text_of(CHAPTERS / "glossary.md"), re.MULTILINE)[1:]
+    assert terms == sorted(terms, key=str.lower)
 
 
 @pytest.mark.parametrize("path", DOCUMENTS + OTHER_DOCUMENTS, ids=name)
-def test_every_link_leads_somewhere(path: Path) -> None:
+def test_every_link_resolves(path: Path) -> None:
     for target in re.findall(r"\]\(([^)]+)\)", text_of(path)):
         if target.startswith("https://"):
             continue
         file, _, anchor = target.partition("#")
-        there = (path.parent / file).resolve() if file else path
-        assert there.exists(), target
-        assert not anchor or anchor in anchors(there), target
+        linked = (path.parent / file).resolve() if file else path
+        assert linked.exists(), target
+        assert not anchor or anchor in anchors(linked), target
 
 
 @pytest.mark.parametrize("path", DOCUMENTS, ids=name)
-def test_commands_can_be_typed(path: Path) -> None:
+def test_documented_commands_parse(path: Path) -> None:
     root: Any = typer.main.get_command(app)
     for line in commands_in(text_of(path)):
-        words = shlex.split(re.split(r" [>|&]|&&", line)[0], comments=True)[1:]
-        if any(word.isupper() or word == "--help" for word in words):
-            continue  # With words that stand for others.
+        argv = shlex.split(re.split(r" [>|&]|&&", line)[0], comments=True)[1:]
+        if any(argument.isupper() or argument == "--help" for argument in argv):
+            continue  # The command contains placeholders or prints help.
         command = root
-        while words and hasattr(command, "commands"):
-            own = OWN in command.commands and words[0] not in command.commands
-            command = command.commands[OWN if own else words.pop(0)]
-        if words:
-            command.make_context(line, words)
+        while argv and hasattr(command, "commands"):
+            is_custom = OWN in command.commands and argv[0] not in command.commands
+            command = command.commands[OWN if is_custom else argv.pop(0)]
+        if argv:
+            command.make_context(line, argv)
 
 
-def test_settings_can_be_set() -> None:
+def test_documented_settings_are_valid() -> None:
     settings = {
         setting
         for path in DOCUMENTS
@@ -75,9 +75,9 @@ def test_settings_can_be_set() -> None:
     load("paper", sorted(settings))
 
 
-def test_the_scenarios_by_example_can_be_run_and_the_pole_stands(tmp_path: Path) -> None:
-    found = [one.text for one in blocks(CHAPTERS / "scenarios.md") if one.kind == "toml"]
-    pole, faults, *others = found
+def test_example_scenarios_load_and_the_pole_balances(tmp_path: Path) -> None:
+    examples = [block.text for block in blocks(CHAPTERS / "scenarios.md") if block.kind == "toml"]
+    pole, faults, *others = examples
     path = tmp_path / "example.toml"
     for text in (faults, *others):
         path.write_text(text, encoding="utf-8")
@@ -89,11 +89,11 @@ def test_the_scenarios_by_example_can_be_run_and_the_pole_stands(tmp_path: Path)
 
 
 @pytest.mark.slow
-def test_the_controllers_by_example_are_those_that_come_along(tmp_path: Path) -> None:
-    """Word for word, but for what a module says first; and the lines that choose them are valid."""
-    found = blocks(CHAPTERS / "own-controllers.md")
-    shown = [block.text for block in found if block.kind == "python"]
-    for code, file in zip(shown[:2], ("hysteresis", "computed_torque"), strict=True):
+def test_example_controllers_match_the_built_in_files(tmp_path: Path) -> None:
+    """The examples equal the files apart from docstring and imports, and the TOML selects them."""
+    examples = blocks(CHAPTERS / "own-controllers.md")
+    listings = [block.text for block in examples if block.kind == "python"]
+    for code, file in zip(listings[:2], ("hysteresis", "computed_torque"), strict=True):
         source = text_of(ROOT / f"deploy/decmesh/scenarios/{file}.py")
         _, _, after_docstring = source.split('"""', 2)
         # The files keep their import paths, because their bytes enter the scenario digest.
@@ -103,7 +103,7 @@ def test_the_controllers_by_example_are_those_that_come_along(tmp_path: Path) ->
         )
         assert code == after_docstring.lstrip().replace(imports, "from decmesh import BoardConfig,")
         assert len(code.splitlines()) <= 30
-    (chosen,) = (block.text for block in found if block.kind == "toml")
+    (chosen,) = (block.text for block in examples if block.kind == "toml")
     path = tmp_path / "example.toml"
     path.write_text(f'extends = "paper"\n{chosen}', encoding="utf-8")
     scenario = load(str(path))

@@ -23,49 +23,53 @@ def result(*settings: str) -> Summary:
 
 
 def cells(run: Summary) -> list[str]:
-    """What the table says of a run, from top to bottom."""
-    found = []
+    """Format a run's results as a column of table II, from top to bottom."""
+    column = []
     for variable in ("TS", "KNEE", "BS"):
         for key in INDICES:
             value, unit = run["indices"][variable][key], "°" if key == "overshoot_deg" else " s"
             digits = 4 if key == "overshoot_deg" else 2
-            found.append("never" if value is None else f"{value:.{digits}f}{unit}")
+            column.append("never" if value is None else f"{value:.{digits}f}{unit}")
     energy, path = run["energy_j"], run["com_path"]
-    found += [f"{abs(energy[key]):.2f} J" for key in ("positive", "absolute", "net")]
-    found += [f"{path['forward_cm']:.2f} cm", f"{path['enclosed_cm2']:.2f} cm²"]
-    return [*found, f"{path['path_over_chord']:.3f}", f"{path['backtrack_cm']:.2f} cm"]
+    column += [f"{abs(energy[key]):.2f} J" for key in ("positive", "absolute", "net")]
+    column += [f"{path['forward_cm']:.2f} cm", f"{path['enclosed_cm2']:.2f} cm²"]
+    return [*column, f"{path['path_over_chord']:.3f}", f"{path['backtrack_cm']:.2f} cm"]
 
 
 def table_ii() -> list[tuple[str, str]]:
-    """Our columns of the table, original and distributed, without marks."""
+    """Return decmesh's original and distributed columns of table II, without check marks."""
     lines = section(CHAPTER, "Table II").splitlines()
     rows = [re.split(r"(?<!\\)\|", line) for line in lines if line.startswith("|")]
     return [(row[4].strip(" ✓"), row[6].strip(" ✓")) for row in rows[2:] if len(row) == COLUMNS + 2]
 
 
-def test_table_ii_is_todays() -> None:
+def test_table_ii_matches_current_results() -> None:
     distributed = result()
-    ours = zip(cells(result("election.enabled=false")), cells(distributed), strict=True)
-    assert table_ii() == list(ours)
+    computed = zip(cells(result("election.enabled=false")), cells(distributed), strict=True)
+    assert table_ii() == list(computed)
     assert distributed["consensus"]["rounds_to_agreement"] == {"1": 4, "2": 96, "never": 0}
     assert distributed["consensus"]["enabled_1"] == 100
 
 
 @pytest.mark.parametrize("share", [0.4])
-def test_less_inertia_costs_what_the_chapter_says(share: float) -> None:
-    """Nothing until it chatters, and then in no proportion that is the paper's."""
+def test_energy_with_less_inertia_is_as_documented(share: float) -> None:
+    """Less inertia changes little until the loop chatters, and never gives the paper's ratio."""
     rows = re.findall(r"^\| ([0-9.]+) \| (\S+) J \| (\S+) J \|$", text_of(CHAPTER), re.MULTILINE)
-    said = {float(of): tuple(float(j.replace(",", "")) for j in joules) for of, *joules in rows}
+    documented = {
+        float(factor): tuple(float(j.replace(",", "")) for j in joules) for factor, *joules in rows
+    }
     slender = [board.link.inertia_kg_m2 for board in load("paper").boards]
-    lighter = [f"board.{i}.link.inertia_kg_m2={share * own:.6g}" for i, own in enumerate(slender)]
-    for elects, joules in zip(("false", "true"), said[share], strict=True):
+    lighter = [
+        f"board.{i}.link.inertia_kg_m2={share * inertia:.6g}" for i, inertia in enumerate(slender)
+    ]
+    for elects, joules in zip(("false", "true"), documented[share], strict=True):
         run = result(*lighter, f"election.enabled={elects}")
         assert run["energy_j"]["positive"] == pytest.approx(
             joules, abs=0.05 if joules < 50 else 0.5
         )
 
 
-def test_the_command_beside_these_numbers_is_of_the_row_that_it_says() -> None:
+def test_documented_command_scales_the_inertia_as_its_row_states() -> None:
     text = " ".join(text_of(CHAPTER).split())
     command = re.search(r"`decmesh run paper --twin ([^`]+)` for 0.4", text)
     assert command is not None
@@ -75,26 +79,29 @@ def test_the_command_beside_these_numbers_is_of_the_row_that_it_says() -> None:
 
 
 @pytest.mark.parametrize(("elects", "joules", "degrees"), [("false", 174, 21), ("true", 183, 16)])
-def test_k_d_on_the_error_costs_what_the_chapter_says(
+def test_energy_and_overshoot_with_k_d_on_the_error_are_as_documented(
     elects: str, joules: int, degrees: int
 ) -> None:
     text = " ".join(text_of(CHAPTER).split())
     assert f"{joules} J" in text
     assert "overshoots by 16° to 21°" in text
-    settings = [f"board.{i}.servo.{one}" for i in range(3) for one in KICKED]
+    settings = [f"board.{i}.servo.{setting}" for i in range(3) for setting in KICKED]
     run = result(*settings, f"election.enabled={elects}")
     assert round(run["energy_j"]["positive"]) == joules
     assert round(run["indices"]["KNEE"]["overshoot_deg"]) == degrees
 
 
-def test_what_paper_b_meets_is_what_the_chapter_says() -> None:
+def test_paper_b_results_are_as_documented() -> None:
     runs = []
     for elects in ("false", "true"):
-        moved = recordings.run("paper-b", f"election.enabled={elects}")
-        runs.append(summary(moved, mode="twin"))
-    found = score(*runs)
-    said = f"{found.figures} of the twelve, {found.shape} of the four, {found.energies} of the two"
-    assert said in " ".join(text_of(CHAPTER).split())
+        recording = recordings.run("paper-b", f"election.enabled={elects}")
+        runs.append(summary(recording, mode="twin"))
+    matched = score(*runs)
+    sentence = (
+        f"{matched.figures} of the twelve, {matched.shape} of the four,"
+        f" {matched.energies} of the two"
+    )
+    assert sentence in " ".join(text_of(CHAPTER).split())
     for run in runs:
         path = run["com_path"]
         for number in (f"{path['forward_cm']:.2f} cm", f"{path['enclosed_cm2']:.2f} cm²"):

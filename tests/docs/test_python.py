@@ -1,4 +1,4 @@
-"""The chapter on Python and its notebook are executed, and print what they say."""
+"""The examples of the Python chapter and its notebook run and print the documented output."""
 
 import ast
 import json
@@ -27,27 +27,27 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def programs() -> Iterator[tuple[Block, str]]:
-    """Each program of the chapter, and what it says that it prints."""
-    found = blocks(CHAPTER)
-    for block, after in zip(found, [*found[1:], Block("", "", None)], strict=True):
+    """Yield each Python block of the chapter with its documented output."""
+    all_blocks = blocks(CHAPTER)
+    for block, after in zip(all_blocks, [*all_blocks[1:], Block("", "", None)], strict=True):
         if block.kind == "python":
             yield block, after.text if after.kind == "text" else ""
 
 
-def test_the_chapter_prints_what_it_says(capsys: pytest.CaptureFixture[str]) -> None:
+def test_examples_print_the_documented_output(capsys: pytest.CaptureFixture[str]) -> None:
     names: dict[str, Any] = {}
-    for block, shown in programs():
+    for block, expected in programs():
         if ENVIRONMENT not in block.text:
-            exec(block.text, names)  # noqa: S102 - it is ours
-            assert re.fullmatch(re.escape(shown).replace("…", ".*"), capsys.readouterr().out)
+            exec(block.text, names)  # noqa: S102 - trusted code from the manual
+            assert re.fullmatch(re.escape(expected).replace("…", ".*"), capsys.readouterr().out)
 
 
-def test_the_environment_is_one_for_gymnasium() -> None:
+def test_example_environment_passes_the_gymnasium_checker() -> None:
     checker: Any = pytest.importorskip("gymnasium.utils.env_checker")
     (text,) = (block.text for block, _ in programs() if ENVIRONMENT in block.text)
     assert len(text.splitlines()) <= 30
     names: dict[str, Any] = {}
-    exec(text, names)  # noqa: S102 - it is ours
+    exec(text, names)  # noqa: S102 - trusted code from the manual
     checker.check_env(names["HelpingHand"](), skip_render_check=True)
 
     environment = names["HelpingHand"]()
@@ -61,21 +61,21 @@ def test_the_environment_is_one_for_gymnasium() -> None:
 
 def test_every_cell_of_the_notebook_runs_and_results_are_shown() -> None:
     names: dict[str, Any] = {}
-    shown = []
+    values = []
     for cell in json.loads(text_of(NOTEBOOK))["cells"]:
         if cell["cell_type"] == "code":
             assert cell["outputs"] == []
-            shown.append(executed("".join(cell["source"]), names))
-    pictures = [one._repr_html_() for one in shown if hasattr(one, "_repr_html_")]
+            values.append(executed("".join(cell["source"]), names))
+    pictures = [value._repr_html_() for value in values if hasattr(value, "_repr_html_")]
     assert len(pictures) == 2
     assert all('src="data:image/png;base64,' in picture for picture in pictures)
 
 
 def executed(cell: str, names: dict[str, Any]) -> Any:
-    """Run a cell as a notebook does; the value of its last line, if that is one."""
+    """Run a notebook cell and return the value of its last statement if that is an expression."""
     *lines, last = ast.parse(cell).body
     if not isinstance(last, ast.Expr):
-        exec(cell, names)  # noqa: S102 - it is ours
+        exec(cell, names)  # noqa: S102 - trusted code from the manual
         return None
-    exec(compile(ast.Module(lines, []), "cell", "exec"), names)  # noqa: S102 - as above
-    return eval(compile(ast.Expression(last.value), "cell", "eval"), names)  # noqa: S307 - as above
+    exec(compile(ast.Module(lines, []), "cell", "exec"), names)  # noqa: S102 - trusted code
+    return eval(compile(ast.Expression(last.value), "cell", "eval"), names)  # noqa: S307 - trusted code

@@ -1,4 +1,4 @@
-"""A plant of three joints for tests, and boards that answer whatever a test wants them to."""
+"""A three-joint test plant, and helpers that reply to it in place of real boards."""
 
 import json
 from collections.abc import Iterable, Sequence
@@ -45,9 +45,9 @@ def plant(
     here: Sequence[int] = (ANKLE, KNEE, HIP),
     **hardware: Any,
 ) -> Lockstep:
-    """A plant whose boards have been admitted, all as incarnation 1.
+    """Return a plant whose boards have been admitted as incarnation 1.
 
-    `hardware`: what is not ideal, as `PlantConfig` has it.
+    `hardware` overrides fields of `PlantConfig`, such as the ideal sensors and motors.
     """
     config = PlantConfig(
         joints=JOINTS,
@@ -83,8 +83,8 @@ def torque_frame(
     state: State = State.RUNNING,
 ) -> TorqueFrame:
     receipts = tuple(LinkUse(1, 0, 0) for _ in in_line(3).near[board])
-    said = (int(state), 1, 0.0, NO_EPOCH, 0, 0.0, board, 0, 0, receipts)
-    return TorqueFrame(RUN, incarnation, tick, torque_nm, *said)
+    fields = (int(state), 1, 0.0, NO_EPOCH, 0, 0.0, board, 0, 0, receipts)
+    return TorqueFrame(RUN, incarnation, tick, torque_nm, *fields)
 
 
 def answer(
@@ -99,7 +99,7 @@ def answer(
 
 
 def opened(lockstep: Lockstep) -> dict[int, Observation]:
-    """Begin and open a tick; what each board that is there is told."""
+    """Begin and open a tick; return the observation of each present board."""
     lockstep.plant.begin()
     return {board: decode(Observation, payload) for board, payload in lockstep.open()}
 
@@ -107,7 +107,7 @@ def opened(lockstep: Lockstep) -> dict[int, Observation]:
 def reply(
     lockstep: Lockstep, board: int, torque_nm: float = 0.0, state: State = State.RUNNING
 ) -> bool:
-    """Answer the open tick for a board, as the incarnation that it is."""
+    """Reply to the open tick as a board's current incarnation."""
     incarnation = lockstep.plant.roster.incarnations[board]
     payload = answer(
         lockstep.plant.tick, torque_nm, board=board, incarnation=incarnation, state=state
@@ -116,19 +116,19 @@ def reply(
 
 
 def finish(lockstep: Lockstep, *torques_nm: float) -> TickRecord:
-    """Answer the open tick for everybody who has not, and close it."""
+    """Reply for every board that has not yet done so, and close the tick."""
     for board in lockstep.waiting_for:
         assert reply(lockstep, board, torques_nm[board] if torques_nm else 0.0)
     return lockstep.close()
 
 
 def play(lockstep: Lockstep, *torques_nm: float) -> TickRecord:
-    """One tick in which everybody who is there answers at once."""
+    """Run one tick in which every present board replies at once."""
     opened(lockstep)
     return finish(lockstep, *torques_nm)
 
 
-def happened(record: TickRecord, what: str) -> list[list[Any]]:
-    """What events of one kind a tick records, without the name of the kind."""
+def happened(record: TickRecord, name: str) -> list[list[Any]]:
+    """Return the fields of a tick's events of one kind."""
     values = json.loads(json.dumps([values_of(event) for event in record.events]))
-    return [list(content) for kind, *content in values if kind == what]
+    return [list(content) for kind, *content in values if kind == name]

@@ -1,4 +1,4 @@
-"""Bodies at random and of the paper, and what tests of them measure."""
+"""The paper's body, random bodies, and measurements shared by the body tests."""
 
 import random
 from collections.abc import Iterable, Sequence
@@ -20,18 +20,18 @@ WEIGHT_N = 50.0 * 9.81
 SIZES = (1, 2, 3, 5, 7)
 
 
-def some_chain(dice: random.Random, size: int) -> Chain:
-    """Links from finger to torso, their mass anywhere along them."""
-    links = []
+def some_chain(rng: random.Random, size: int) -> Chain:
+    """Return a chain of segments from finger to torso size, with random centres of mass."""
+    segments = []
     for _ in range(size):
-        mass_kg, length_m = dice.uniform(0.5, 40.0), dice.uniform(0.1, 0.8)
-        inertia = mass_kg * length_m**2 / dice.uniform(6.0, 20.0)
-        links.append(Segment(mass_kg, length_m, length_m * dice.uniform(0.1, 1.0), inertia))
-    return chain_of(links)
+        mass_kg, length_m = rng.uniform(0.5, 40.0), rng.uniform(0.1, 0.8)
+        inertia = mass_kg * length_m**2 / rng.uniform(6.0, 20.0)
+        segments.append(Segment(mass_kg, length_m, length_m * rng.uniform(0.1, 1.0), inertia))
+    return chain_of(segments)
 
 
-def numbers(dice: random.Random, size: int, span: float) -> list[float]:
-    return [dice.uniform(-span, span) for _ in range(size)]
+def numbers(rng: random.Random, size: int, span: float) -> list[float]:
+    return [rng.uniform(-span, span) for _ in range(size)]
 
 
 def body(
@@ -42,7 +42,7 @@ def body(
     braked: Iterable[int] = (),
     substeps: int = 1,
 ) -> Body:
-    made = Body(
+    result = Body(
         chain,
         initial_angles_rad=angles_rad,
         initial_rates_rad_s=rates_rad_s,
@@ -50,8 +50,8 @@ def body(
         substeps=substeps,
     )
     for joint in braked:
-        made.brake(joint)
-    return made
+        result.brake(joint)
+    return result
 
 
 def subsets(size: int) -> list[tuple[int, ...]]:
@@ -67,18 +67,18 @@ def kinetic_j(chain: Chain, angles: Sequence[float], rates: Sequence[float]) -> 
     return 0.5 * float(np.asarray(rates) @ np.asarray(chain.mass_matrix(angles)) @ rates)
 
 
-def com_x_m(chain: Chain, link: int, angles: Sequence[float]) -> float:
-    """Forward position of a link's centre of mass."""
+def com_x_m(chain: Chain, segment: int, angles: Sequence[float]) -> float:
+    """Return the forward position of a segment's centre of mass."""
     thetas = list(accumulate(angles))
-    below = zip(chain.links[:link], thetas, strict=False)
-    return sum(part.length_m * sin(theta) for part, theta in below) + chain.links[link].com_m * sin(
-        thetas[link]
-    )
+    below = zip(chain.links[:segment], thetas, strict=False)
+    return sum(part.length_m * sin(theta) for part, theta in below) + chain.links[
+        segment
+    ].com_m * sin(thetas[segment])
 
 
-def spring_j(moving: Body, springs: Sequence[tuple[float, float]]) -> float:
-    """Energy of the chain and of springs, each given by its stiffness and rest."""
-    energy_j = moving.chain.energy_j(moving.angles_rad, moving.rates_rad_s)
-    for angle, (stiffness, rest) in zip(moving.angles_rad, springs, strict=True):
+def spring_j(simulated: Body, springs: Sequence[tuple[float, float]]) -> float:
+    """Return the energy of the chain and of springs given as (stiffness, rest angle)."""
+    energy_j = simulated.chain.energy_j(simulated.angles_rad, simulated.rates_rad_s)
+    for angle, (stiffness, rest) in zip(simulated.angles_rad, springs, strict=True):
         energy_j += 0.5 * stiffness * (angle - rest) ** 2
     return energy_j

@@ -1,4 +1,4 @@
-"""The fixed step, and what the body shows of itself: its fall, its foot, its lock."""
+"""The fixed-step integration, fall detection, force plate and lock of the built-in body."""
 
 from itertools import pairwise
 from math import inf, nan, pi, radians
@@ -37,14 +37,13 @@ def body(
     )
 
 
-def test_a_free_swing_keeps_its_energy() -> None:
-    """Ten seconds from 10 degrees beside hanging, by the default step, to 1e-9 of the range.
+def test_a_free_swing_conserves_energy() -> None:
+    """Ten seconds from 10 degrees off hanging, with the default step, to 1e-9 of the range.
 
-    The range is what the swing turns from potential into kinetic energy and back (7 J of 380 J),
-    the only part of the energy that means anything. Of a mode of frequency w, RK4 loses (w h)^6/72
-    a step: for the swing's 4 rad/s that is less than a rounding, and for the fastest mode (some
-    20 rad/s, hardly excited) 1e-12. Over 10,000 steps 1e-9 is a bound with room; the angle of the
-    swing is not to be seen in it.
+    The range is the energy exchanged between potential and kinetic (7 J of 380 J), the only
+    meaningful part. RK4 loses (w h)^6/72 per step of a mode of frequency w: less than rounding for
+    the swing's 4 rad/s, and 1e-12 for the barely excited fastest mode (about 20 rad/s). Over 10,000
+    steps, 1e-9 leaves a margin and does not depend on the amplitude.
     """
     swinging = body([pi + radians(10.0), 0.0, 0.0])
     totals, potentials = [], []
@@ -55,10 +54,10 @@ def test_a_free_swing_keeps_its_energy() -> None:
     assert np.ptp(totals) < 1e-9 * np.ptp(potentials)
 
 
-def test_constant_torques_do_work() -> None:
-    """The energy gained is tau . (q_end - q_start), for constant torques exactly.
+def test_energy_gain_equals_the_work_of_constant_torques() -> None:
+    """For constant torques the energy gained is exactly tau . (q_end - q_start).
 
-    What remains is the step's error: 1e-9 of the work, as in the free swing.
+    The tolerance covers the integration error: 1e-9 of the work, as in the free swing.
     """
     torques = [12.0, -7.0, 4.0]
     pushed = body([pi, 0.0, 0.0])
@@ -74,7 +73,7 @@ def test_constant_torques_do_work() -> None:
 
 
 def reference(start: list[float], torques: list[float], duration_s: float) -> NDArray[np.float64]:
-    """The state after constant torques, by an adaptive method of eighth order."""
+    """Return the state after constant torques, from an adaptive eighth-order method."""
 
     def slope(_: float, state: NDArray[np.float64]) -> list[float]:
         angles, rates = state[:3].tolist(), state[3:].tolist()
@@ -87,51 +86,51 @@ def reference(start: list[float], torques: list[float], duration_s: float) -> ND
 
 
 def test_the_step_is_of_fourth_order() -> None:
-    """The error after 1 s falls sixteenfold, within 20 %, whenever the step halves.
+    """Halving the step divides the error after 1 s by 16, within 20 %.
 
-    Steps of 1/64 to 1/2048 s, binary so that each is exact, in a swing whose fastest mode takes
-    20 of the longest steps: all in the asymptotic regime. The errors are 1e-3 to 1e-9, far above
-    the 1e-12 where the reference itself and rounding begin to show.
+    The steps, 1/64 to 1/2048 s, are exact binary fractions. The fastest mode's period is 20 of the
+    longest steps, so all are in the asymptotic regime. The errors are 1e-3 to 1e-9, far above the
+    1e-12 at which rounding and the reference's error matter.
     """
     start, torques = [pi + 0.3, 0.2, -0.1], [5.0, -3.0, 2.0]
-    truth = reference(start, torques, 1.0)
+    exact = reference(start, torques, 1.0)
     errors = []
     for substeps in (1, 2, 4, 8, 16, 32):
         moving = body(start, tick_s=1.0 / 64.0, substeps=substeps)
         for _ in range(64):
             moving.step(torques)
         state = np.array([*moving.angles_rad, *moving.rates_rad_s])
-        errors.append(float(np.abs(state - truth).max()))
+        errors.append(float(np.abs(state - exact).max()))
     ratios = [coarse / fine for coarse, fine in pairwise(errors) if fine > 1e-12]
     assert len(ratios) >= 2
     assert ratios == pytest.approx([16.0] * len(ratios), rel=0.2)
 
 
-def test_substeps_are_shorter_ticks_under_the_same_torque() -> None:
-    """One tick of four substeps is four ticks of a quarter, to the bit (the quarter is exact)."""
+def test_substeps_equal_shorter_ticks_with_the_same_torque() -> None:
+    """One tick of four substeps is bit-identical to four quarter ticks (a quarter is exact)."""
     torques = [-20.0, 10.0, 5.0]
-    one, four = body([0.1, 0.2, -0.3], substeps=4), body([0.1, 0.2, -0.3], tick_s=1e-3 / 4.0)
-    one.step(torques)
+    whole, quartered = body([0.1, 0.2, -0.3], substeps=4), body([0.1, 0.2, -0.3], tick_s=1e-3 / 4.0)
+    whole.step(torques)
     for _ in range(4):
-        four.step(torques)
-    assert (one.angles_rad, one.rates_rad_s) == (four.angles_rad, four.rates_rad_s)
+        quartered.step(torques)
+    assert (whole.angles_rad, whole.rates_rad_s) == (quartered.angles_rad, quartered.rates_rad_s)
 
 
 def test_a_mirrored_run_is_the_mirror_image() -> None:
-    """Half a second of falling, forward and backward, bit for bit."""
-    there, back = body([0.1, -0.2, 0.3]), body([-0.1, 0.2, -0.3])
+    """Half a second of falling forward and backward gives bit-exact mirror images."""
+    original, mirrored = body([0.1, -0.2, 0.3]), body([-0.1, 0.2, -0.3])
     for tick in range(500):
         torques = [20.0 * np.sin(0.01 * tick).item(), -5.0, 3.0]
-        there.step(torques)
-        back.step([-torque for torque in torques])
-    assert back.angles_rad == [-angle for angle in there.angles_rad]
-    assert back.rates_rad_s == [-rate for rate in there.rates_rad_s]
-    assert back.foot_force_n == there.foot_force_n
-    assert back.foot_cop_m == -there.foot_cop_m
+        original.step(torques)
+        mirrored.step([-torque for torque in torques])
+    assert mirrored.angles_rad == [-angle for angle in original.angles_rad]
+    assert mirrored.rates_rad_s == [-rate for rate in original.rates_rad_s]
+    assert mirrored.foot_force_n == original.foot_force_n
+    assert mirrored.foot_cop_m == -original.foot_cop_m
 
 
 def test_a_locked_body_does_not_move() -> None:
-    """Whatever acts on it (S8): and its torque sensors and foot feel nothing of it."""
+    """S8: no torque moves it, and its torque sensors and force plate show none."""
     locked = body([0.1, 0.2, 0.3])
     locked.locked = True
     for _ in range(10):
@@ -143,9 +142,8 @@ def test_a_locked_body_does_not_move() -> None:
 
 
 @pytest.mark.parametrize("size", [1, 2, 3, 7])
-def test_any_number_of_links_stands_upright(size: int) -> None:
-    """Straight up nothing pulls: sin 0 is 0, so the equilibrium is exact, and the foot feels
-    the weight, to the bit."""
+def test_upright_is_an_exact_equilibrium_for_any_number_of_segments(size: int) -> None:
+    """sin 0 is exactly 0, so the equilibrium and the force plate's reading are exact."""
     chain = ShortChain([SHANK] * size)
     standing = body([0.0] * size, chain=chain)
     for _ in range(100):
@@ -158,10 +156,10 @@ def test_any_number_of_links_stands_upright(size: int) -> None:
 
 
 def test_a_body_at_rest_puts_its_weight_under_its_centre_of_mass() -> None:
-    """Statics: the foot feels the weight, at the place below the centre of mass.
+    """Statics: the force plate reads the weight, directly below the centre of mass.
 
-    The torques that hold the posture are rounded, so after the tick the body creeps at about
-    1e-16 m/s: over 1 ms that is 1e-12 N of 490 N, and 1e-14 m.
+    The holding torques are rounded, so after the tick the body creeps at about 1e-16 m/s. Over 1 ms
+    that amounts to 1e-12 N of 490 N, and 1e-14 m.
     """
     leaning = body([0.1, -0.2, 0.4])
     leaning.step(PAPER.bias_nm([0.1, -0.2, 0.4], STILL))
@@ -172,8 +170,8 @@ def test_a_body_at_rest_puts_its_weight_under_its_centre_of_mass() -> None:
 def test_the_force_plate_integrated_twice_is_the_height() -> None:
     """Newton's law for the whole body: m y'' = F - m g.
 
-    Forces are means over ticks, so velocities are exact; the trapezium rule for the height is
-    wrong by h^2/12 times the change of the acceleration, which here is some 15 m/s^2: 1.2e-6 m.
+    The forces are means over ticks, so the velocities are exact. The trapezium rule for the height
+    errs by h^2/12 times the change of acceleration, here about 15 m/s^2, which gives 1.2e-6 m.
     """
     falling = body([0.1, -0.2, 0.3])
     height_m, rise_m_s = PAPER.com_m(falling.angles_rad)[1], 0.0
@@ -186,8 +184,8 @@ def test_the_force_plate_integrated_twice_is_the_height() -> None:
     assert abs(PAPER.com_m(falling.angles_rad)[1] - height_m) < 3e-6
 
 
-def test_fallen_is_half_the_upright_height() -> None:
-    """S21. One link leans by 60 degrees when its centre of mass is at half its height."""
+def test_a_body_has_fallen_below_half_its_upright_height() -> None:
+    """S21. A single segment's centre of mass is at half its height at a lean of 60 degrees."""
     pendulum = ShortChain([TRUNK])
     assert not body([radians(59.999)], chain=pendulum).fallen
     assert body([radians(60.001)], chain=pendulum).fallen
@@ -199,8 +197,8 @@ def test_fallen_is_half_the_upright_height() -> None:
 
 
 @pytest.mark.parametrize("number", [nan, inf, -inf])
-def test_a_state_that_is_no_number_has_diverged(number: float) -> None:
-    """S21: it ends the run instead of raising in it."""
+def test_a_non_finite_state_counts_as_diverged(number: float) -> None:
+    """S21: the run ends without an exception."""
     for joint in range(3):
         angles, rates = body(STILL.copy()), body(STILL.copy())
         angles.angles_rad[joint] = number
@@ -211,23 +209,23 @@ def test_a_state_that_is_no_number_has_diverged(number: float) -> None:
 
 
 @pytest.mark.parametrize(
-    ("links", "torques"),
+    ("segments", "torques"),
     [
         # Far too light for its torque: the state overflows between two evaluations of a step.
         (
             (Segment(7.0, 0.01, 0.005, 7e-5), Segment(5e-5, 0.07, 0.035, 2e-8)),
             [-2.0, -185.0],
         ),
-        # A point mass on a link without mass: nothing resists the lower joint.
+        # A point mass on a massless segment: the lower joint has no inertia.
         ((Segment(1e-30, 0.5, 0.25, 1e-30), Segment(30.0, 0.5, 0.25, 1e-30)), [1.0, 1.0]),
     ],
     ids=["overflow", "singular"],
 )
-def test_a_step_that_cannot_be_computed_has_diverged(
-    links: tuple[Segment, ...], torques: list[float]
+def test_an_arithmetic_error_in_a_step_counts_as_diverged(
+    segments: tuple[Segment, ...], torques: list[float]
 ) -> None:
-    """S21: whatever body the scenario describes, it ends the run instead of raising in it."""
-    flung = body([0.1, 0.0], chain=ShortChain(links), tick_s=1e-2, substeps=10)
+    """S21: for any body that a scenario describes, the run ends without an exception."""
+    flung = body([0.1, 0.0], chain=ShortChain(segments), tick_s=1e-2, substeps=10)
     for _ in range(20):
         flung.step(torques)
         if flung.ended:

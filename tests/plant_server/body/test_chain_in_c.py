@@ -1,4 +1,4 @@
-"""Whatever C answers for a chain, Python answers with the same bits."""
+"""The C solvers are bit-identical to the Python solvers."""
 
 import random
 from copy import deepcopy
@@ -13,36 +13,36 @@ from protocol.arithmetic.functions import ARITHMETICS
 from protocol.robot.structure import GROUND, Structure
 from tests.plant_server.body.oracle import random_links
 
-core = pytest.importorskip("plant_server.body.chain_core", reason="there was no C compiler")
+core = pytest.importorskip("plant_server.body.chain_core", reason="installed without a C compiler")
 
 
-def questions(dice: random.Random, size: int) -> dict[str, tuple[Any, ...]]:
-    """Arguments for each method; a body at rest has zeros of both signs."""
-    zeros = dice.choice((0.0, 0.3, 1.0))
+def questions(rng: random.Random, size: int) -> dict[str, tuple[Any, ...]]:
+    """Return random arguments for each method, with zeros of both signs as in a body at rest."""
+    zeros = rng.choice((0.0, 0.3, 1.0))
 
     def number(span: float) -> float:
-        return dice.uniform(-span, span) * (dice.random() >= zeros)
+        return rng.uniform(-span, span) * (rng.random() >= zeros)
 
     q, v, f = ([number(span) for _ in range(size)] for span in (3.2, 20.0, 300.0))
     return {
         "accelerations_rad_s2": (q, v, f),
-        "braked_accelerations_rad_s2": (q, v, f, [dice.random() < 0.5 for _ in q]),
+        "braked_accelerations_rad_s2": (q, v, f, [rng.random() < 0.5 for _ in q]),
         "inverse_nm": (q, v, f),
         "impulses_nms": (q, v),
         "push_torques_nm": (q, f),
         "com_m": (q,),
         "com_rise_m_s": (q, v),
         "momentum_kg_m_s": (q, v),
-        "specific_force_m_s2": (q, v, f, number(5.0), dice.randrange(size), number(1.0)),
-        "orientation": (q, v, dice.randrange(size)),
+        "specific_force_m_s2": (q, v, f, number(5.0), rng.randrange(size), number(1.0)),
+        "orientation": (q, v, rng.randrange(size)),
         "free_step": (q, v, f, 0.001),
     }
 
 
 @pytest.mark.parametrize("size", [1, 3, 100])
 def test_integrator_functions_are_bit_identical(size):
-    dice = random.Random(size)
-    stages = [[dice.uniform(-9.0, 9.0) for _ in range(size)] for _ in range(4)]
+    rng = random.Random(size)
+    stages = [[rng.uniform(-9.0, 9.0) for _ in range(size)] for _ in range(4)]
     assert core.weighted(*stages) == runge_kutta.weighted(*stages)
     assert core.moved(*stages[:2], 0.001) == runge_kutta.moved(*stages[:2], 0.001)
     with pytest.raises(ValueError, match="numbers"):
@@ -57,35 +57,45 @@ def test_every_method_in_c_is_compared() -> None:
 @pytest.mark.parametrize("math", ARITHMETICS.values(), ids=ARITHMETICS)
 @pytest.mark.parametrize("beside", [0.0, 0.2])
 @pytest.mark.parametrize("size", range(1, LINKS_MAX + 1))
-def test_every_answer_has_the_same_bits(size: int, beside: float, math) -> None:
-    links, dice = random_links(size, seed=size, beside=beside), random.Random(size)
-    in_python, in_c = Chain(links, 3.7, None, math), deepcopy(ShortChain(links, 3.7, None, math))
+def test_chain_methods_are_bit_identical(size: int, beside: float, math) -> None:
+    segments, rng = random_links(size, seed=size, beside=beside), random.Random(size)
+    in_python, in_c = (
+        Chain(segments, 3.7, None, math),
+        deepcopy(ShortChain(segments, 3.7, None, math)),
+    )
     for _ in range(30):
-        for name, asked in questions(dice, size).items():
-            expected = getattr(in_python, name)(*asked)
-            assert repr(getattr(in_c, name)(*asked)) == repr(expected), (name, asked)
+        for name, arguments in questions(rng, size).items():
+            expected = getattr(in_python, name)(*arguments)
+            assert repr(getattr(in_c, name)(*arguments)) == repr(expected), (name, arguments)
 
 
 @pytest.mark.parametrize("math", ARITHMETICS.values(), ids=ARITHMETICS)
 @pytest.mark.parametrize("beside", [0.0, 0.2])
 @pytest.mark.parametrize("size", [1, 2, 5, 9, 40])
-def test_so_have_the_accelerations_of_any_tree(size: int, beside: float, math) -> None:
-    links, dice = random_links(size, seed=size, beside=beside), random.Random(size)
+def test_tree_accelerations_are_bit_identical(size: int, beside: float, math) -> None:
+    segments, rng = random_links(size, seed=size, beside=beside), random.Random(size)
     for reach in (1, 2, size) * 20:
-        structure = Structure((GROUND, *(dice.choice(range(i)[-reach:]) for i in range(1, size))))
-        in_python, in_c = Tree(links, 3.7, structure, math), TreeInC(links, 3.7, structure, math)
+        structure = Structure((GROUND, *(rng.choice(range(i)[-reach:]) for i in range(1, size))))
+        in_python, in_c = (
+            Tree(segments, 3.7, structure, math),
+            TreeInC(segments, 3.7, structure, math),
+        )
         for name in ("accelerations_rad_s2", "braked_accelerations_rad_s2"):
-            asked = questions(dice, size)[name]
-            assert repr(getattr(in_c, name)(*asked)) == repr(getattr(in_python, name)(*asked))
+            arguments = questions(rng, size)[name]
+            assert repr(getattr(in_c, name)(*arguments)) == repr(
+                getattr(in_python, name)(*arguments)
+            )
 
 
 @pytest.mark.parametrize("angles", [[0.0], ["a", "b"], 1.0, [0.0, float("inf")]])
-def test_a_tree_refuses_what_are_not_its_angles(angles: Any) -> None:
+def test_tree_rejects_invalid_angles(angles: Any) -> None:
     with pytest.raises((TypeError, ValueError, IndexError)):
         TreeInC(random_links(2, seed=1)).accelerations_rad_s2(angles, [0.0] * 2, [0.0] * 2)
 
 
-@pytest.mark.parametrize("asked", [(), ([0.0],), ([0.0] * 99,), (["a", "b"],), (1.0,), ([0, 0], 1)])
-def test_arguments_that_do_not_fit_are_refused(asked: tuple[Any, ...]) -> None:
+@pytest.mark.parametrize(
+    "arguments", [(), ([0.0],), ([0.0] * 99,), (["a", "b"],), (1.0,), ([0, 0], 1)]
+)
+def test_chain_rejects_invalid_arguments(arguments: tuple[Any, ...]) -> None:
     with pytest.raises((TypeError, ValueError)):
-        ShortChain(random_links(2, seed=1)).com_m(*asked)
+        ShortChain(random_links(2, seed=1)).com_m(*arguments)

@@ -1,4 +1,4 @@
-"""Pushes and wrenches last as long as they were told, and add up."""
+"""Pushes and wrenches last for their durations and add up."""
 
 import random
 
@@ -10,7 +10,7 @@ from protocol.robot.stimuli import RaisedCosine, Ramp
 from tests.plant_server.body.bodies import numbers, some_chain
 
 
-def test_a_push_lasts_its_ticks_and_those_on_one_link_add_up() -> None:
+def test_pushes_last_their_ticks_and_add_up_on_a_segment() -> None:
     disturbances = Disturbances(2, 1e-3)
     disturbances.begin(Push(1, 5.0, 3))
     disturbances.begin(Push(1, -2.0, 1))
@@ -21,7 +21,7 @@ def test_a_push_lasts_its_ticks_and_those_on_one_link_add_up() -> None:
 
 
 def test_a_wrench_follows_its_stimulus_and_ends_with_it() -> None:
-    """In each tick it has the value in the middle."""
+    """The stimulus is sampled in the middle of each tick."""
     stimulus = RaisedCosine(0.005, 0.0)
     disturbances = Disturbances(2, 1e-3)
     disturbances.begin(Wrench(1, 0.3, 10.0, -20.0, 4.0, stimulus))
@@ -35,7 +35,7 @@ def test_a_wrench_follows_its_stimulus_and_ends_with_it() -> None:
     assert not loads[10].acting
 
 
-def test_a_wrench_whose_stimulus_stays_out_acts_for_good() -> None:
+def test_a_wrench_with_a_non_zero_final_value_is_permanent() -> None:
     disturbances = Disturbances(1, 1e-3)
     disturbances.begin(Wrench(0, 0.3, 10.0, 0.0, 0.0, Ramp(0.003, 0.001, None)))
     loads = [disturbances.next_loads() for _ in range(50)]
@@ -43,12 +43,12 @@ def test_a_wrench_whose_stimulus_stays_out_acts_for_good() -> None:
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_a_contact_does_the_work_of_its_torques(seed: int) -> None:
-    """Over a small turn, to second order in it."""
-    dice = random.Random(seed)
-    chain = some_chain(dice, 3)
-    contact = Contact(dice.randrange(3), 0.2, *numbers(dice, 3, 50.0))
-    angles, turns = numbers(dice, 3, 1.0), numbers(dice, 3, 1e-6)
+def test_work_of_a_contact_equals_that_of_its_joint_torques(seed: int) -> None:
+    """The two agree to second order in a small rotation."""
+    rng = random.Random(seed)
+    chain = some_chain(rng, 3)
+    contact = Contact(rng.randrange(3), 0.2, *numbers(rng, 3, 50.0))
+    angles, turns = numbers(rng, 3, 1.0), numbers(rng, 3, 1e-6)
     halfway = [angle + 0.5 * turn for angle, turn in zip(angles, turns, strict=True)]
     after = [angle + turn for angle, turn in zip(angles, turns, strict=True)]
     torques = contact.torques_nm(chain, halfway)

@@ -29,10 +29,10 @@ POST = Segment(50.0, 1.0, 0.8, 4.0)
 WEIGHT_N = POST.mass_kg * GRAVITY_M_S2
 
 
-def free(links, angles_rad, structure=None, friction=1.0, **more):
-    chain = chain_of(links, structure=structure)
+def free(segments, angles_rad, structure=None, friction=1.0, **options):
+    chain = chain_of(segments, structure=structure)
     start = {"initial_angles_rad": angles_rad, "tick_s": TICK_S, "substeps": 1}
-    return FreeBody(chain, sole=SOLE, friction=friction, **start, **more)
+    return FreeBody(chain, sole=SOLE, friction=friction, **start, **options)
 
 
 def weld(body):
@@ -100,14 +100,14 @@ def test_with_the_foot_welded_both_engines_agree(act, tolerance):
         mujoco.chain, initial_angles_rad=angles_rad, tick_s=TICK_S, substeps=1, passive=passive
     )
     for tick in range(300):
-        seen = []
+        results = []
         for body in (built_in, mujoco):
             energy_j = act(body, tick) or 0.0
             weld(mujoco)
             body.step([-k * q for k, q in zip((900, 400, 30, 150), body.angles_rad, strict=True)])
             state = *body.angles_rad, *body.rates_rad_s, *body.orientations_rad()
-            seen.append([*state, *body.torques_nm, *body.specific_force_m_s2(3, 0.3), energy_j])
-        assert seen[1] == pytest.approx(seen[0], rel=tolerance, abs=tolerance), tick
+            results.append([*state, *body.torques_nm, *body.specific_force_m_s2(3, 0.3), energy_j])
+        assert results[1] == pytest.approx(results[0], rel=tolerance, abs=tolerance), tick
 
 
 @pytest.mark.parametrize("edge_m", [SOLE.ahead_m, -SOLE.behind_m])

@@ -1,4 +1,4 @@
-"""Dry joint friction against closed forms, an energy count and MuJoCo."""
+"""Dry joint friction, compared with closed forms, an energy balance and MuJoCo."""
 
 import random
 from math import pi
@@ -24,15 +24,15 @@ HEAVY, LIGHT = Segment(10.0, 0.5, 0.25, 0.2), Segment(0.01, 0.02, 0.01, 1e-6)
 SOLE = FootSpec(0.3, 0.3)
 
 
-def built_in(chain, friction_nm, angles_rad, **more):
-    given = {"stops": (), "substeps": 1, "tick_s": TICK_S, "fallen_below": -2.0} | more
-    return FrictionBody(chain, friction_nm=friction_nm, initial_angles_rad=angles_rad, **given)
+def built_in(chain, friction_nm, angles_rad, **overrides):
+    options = {"stops": (), "substeps": 1, "tick_s": TICK_S, "fallen_below": -2.0} | overrides
+    return FrictionBody(chain, friction_nm=friction_nm, initial_angles_rad=angles_rad, **options)
 
 
-def in_mujoco(chain, friction_nm, angles_rad, **more):
-    given = {"substeps": 1, "tick_s": TICK_S, "fallen_below": -2.0, "sole": SOLE} | more
+def in_mujoco(chain, friction_nm, angles_rad, **overrides):
+    options = {"substeps": 1, "tick_s": TICK_S, "fallen_below": -2.0, "sole": SOLE} | overrides
     body = FreeBody(
-        chain, friction=1.0, friction_nm=friction_nm, initial_angles_rad=angles_rad, **given
+        chain, friction=1.0, friction_nm=friction_nm, initial_angles_rad=angles_rad, **options
     )
     for coordinate in (SLIP, LIFT, TIP):
         body.model.hold(coordinate)
@@ -58,10 +58,10 @@ def test_an_oscillator_loses_two_dead_bands_per_swing_and_stops_inside_one():
     assert body.rates_rad_s == [0.0]
 
 
-@pytest.mark.parametrize("link", [HEAVY, LIGHT], ids=["heavy", "light"])
+@pytest.mark.parametrize("segment", [HEAVY, LIGHT], ids=["heavy", "light"])
 @pytest.mark.parametrize("sign", [1.0, -1.0])
-def test_a_joint_breaks_away_above_the_friction_torque_and_coasts_to_rest(link, sign):
-    chain = chain_of([link], gravity_m_s2=0.0)
+def test_a_joint_breaks_away_above_the_friction_torque_and_coasts_to_rest(segment, sign):
+    chain = chain_of([segment], gravity_m_s2=0.0)
     body, inertia = built_in(chain, [0.5], [0.0]), chain.mass_matrix([0.0])[0][0]
     assert not play(body, [sign * 0.4999], 50).any()
     assert body.torques_nm == [sign * 0.4999]
@@ -85,7 +85,9 @@ def test_sticking_and_sliding_agree_with_mujoco(structure):
     chain, paths = chain_of([HEAVY] * 3, structure=structure), []
     for engine in (built_in, in_mujoco):
         body = engine(chain, [8.0, 5.0, 3.0], [pi - 0.6, 0.4, -0.2], substeps=2)
-        paths.append(np.vstack([play(body, [0.0, 0.0, one], 400) for one in (0.0, 5.0, -1.0)]))
+        paths.append(
+            np.vstack([play(body, [0.0, 0.0, torque_nm], 400) for torque_nm in (0.0, 5.0, -1.0)])
+        )
     stuck = (np.diff(paths[0], axis=0) == 0.0).mean()
     assert 0.05 < stuck < 0.95
     assert np.abs(paths[0] - paths[1]).max() < 1e-3
@@ -93,29 +95,29 @@ def test_sticking_and_sliding_agree_with_mujoco(structure):
 
 def flung(chain, seed):
     """Return a hanging body between stops, its friction, and the generator that drew them."""
-    dice, size = random.Random(seed), chain.size
-    friction_nm = [dice.choice((0.0, 0.3, 3.0)) for _ in range(size - 1)] + [1.0]
+    rng, size = random.Random(seed), chain.size
+    friction_nm = [rng.choice((0.0, 0.3, 3.0)) for _ in range(size - 1)] + [1.0]
     body = built_in(
         chain,
         friction_nm,
         [pi, *[0.0] * (size - 1)],
         stops=[Stops(pi - 0.2, pi + 0.2), *[Stops(-0.1, 0.15)] * (size - 1)],
-        initial_rates_rad_s=numbers(dice, size, 3.0),
+        initial_rates_rad_s=numbers(rng, size, 3.0),
         substeps=2,
         support=Support(tilt_rad_s=0.1, translation_m_s2=0.5) if seed % 4 == 0 else LEVEL,
     )
-    return body, np.array(friction_nm), dice
+    return body, np.array(friction_nm), rng
 
 
 @pytest.mark.parametrize("seed", range(6))
 def test_friction_and_impacts_account_for_all_lost_energy(seed):
     structure = random_structure(4, seed=seed) if seed % 2 else None
     chain = chain_of(random_links(4, seed=seed, beside=0.2), structure=structure)
-    body, friction_nm, dice = flung(chain, seed)
+    body, friction_nm, rng = flung(chain, seed)
     start_j, lost_j = body.energy_j(), 0.0
     for tick in range(400):
         if tick % 50 == 0:
-            torques_nm = numbers(dice, 4, 4.0)
+            torques_nm = numbers(rng, 4, 4.0)
         if tick == 100:
             lost_j += body.brake(1)
         if tick == 200:
@@ -132,9 +134,9 @@ def test_friction_and_impacts_account_for_all_lost_energy(seed):
 
 @pytest.mark.parametrize(("solver", "structure"), [(Chain, None), (Tree, Structure((-1, 0, 0)))])
 def test_the_result_is_bit_identical_without_the_c_extensions(solver, structure):
-    links, paths = random_links(3, seed=1, beside=0.2), []
+    segments, paths = random_links(3, seed=1, beside=0.2), []
     for build in (chain_of, solver):
-        body, *_ = flung(build(links, structure=structure), seed=1)
+        body, *_ = flung(build(segments, structure=structure), seed=1)
         paths.append(play(body, [1.0, -0.5, 0.5], 300).tobytes())
     assert paths[0] == paths[1]
 
@@ -166,7 +168,7 @@ def test_a_stuck_joint_transmits_no_impact():
 
 
 @pytest.mark.parametrize(("motor_nm", "moves"), [(0.0, False), (20.0, True)])
-def test_the_force_plate_sees_the_friction(motor_nm, moves):
+def test_the_force_plate_measures_the_friction_torque(motor_nm, moves):
     body = built_in(chain_of([HEAVY]), [5.0], [0.1])
     holding_nm = body.chain.bias_nm([0.1], [0.0])[0]
     body.step([motor_nm])

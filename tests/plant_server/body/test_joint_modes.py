@@ -1,4 +1,4 @@
-"""Joints that are braked, passive or limp, and pushes: what mechanics promises of each."""
+"""Braked, passive and limp joints, and pushes, checked against the laws of mechanics."""
 
 import random
 from collections.abc import Sequence
@@ -39,18 +39,18 @@ def mujoco_accelerations(
     state: tuple[list[float], list[float], list[float], list[float]],
     braked: Sequence[bool],
 ) -> list[float]:
-    """The accelerations of the free joints; in MuJoCo braked ones do not exist."""
+    """Return MuJoCo's accelerations of the free joints, with the braked joints welded."""
     angles, rates, torques, forces = state
     xml = ""
     for i in range(chain.size - 1, -1, -1):
-        link = chain.links[i]
+        segment = chain.links[i]
         height = chain.links[i - 1].length_m if i else 0.0
         joint = "" if braked[i] else '<joint type="hinge" axis="0 1 0"/>'
         turn = repr(angles[i]) if braked[i] else "0"
-        inertia = " ".join([repr(link.inertia_kg_m2)] * 3)
+        inertia = " ".join([repr(segment.inertia_kg_m2)] * 3)
         xml = (
             f'<body pos="0 0 {height!r}" euler="0 {turn} 0">{joint}<inertial '
-            f'pos="0 0 {link.com_m!r}" mass="{link.mass_kg!r}" diaginertia="{inertia}"/>'
+            f'pos="0 0 {segment.com_m!r}" mass="{segment.mass_kg!r}" diaginertia="{inertia}"/>'
             f"{xml}</body>"
         )
     model = mujoco.MjModel.from_xml_string(
@@ -64,68 +64,68 @@ def mujoco_accelerations(
     data.qfrc_applied[:] = [torques[i] for i in free]
     data.xfrc_applied[1:, 0] = forces
     mujoco.mj_forward(model, data)
-    found: list[float] = data.qacc.tolist()
-    return found
+    accelerations: list[float] = data.qacc.tolist()
+    return accelerations
 
 
-# Brakes: the motion that remains.
+# Brakes: the constrained motion.
 
 
 @pytest.mark.parametrize("size", SIZES)
 def test_braked_and_pushed_accelerations_agree_with_mujoco(size: int) -> None:
-    """Any brakes, any state, a push on every link; in MuJoCo braked links are welded.
+    """Random brakes and states, with a push on every segment.
 
-    Both are exact but for rounding, amplified by the condition number of M (some 1e4): 1e-9 is
-    far above that, and far below any wrong term.
+    Both engines are exact up to rounding, amplified by the condition number of M (about 1e4). The
+    bound of 1e-9 is far above that and far below any wrong term.
     """
-    dice = random.Random(size)
+    rng = random.Random(size)
     for _ in range(30):
-        chain = some_chain(dice, size)
-        held = [dice.random() < 0.4 for _ in range(size)]
-        held[dice.randrange(size)] = False
-        angles, torques, forces = (numbers(dice, size, span) for span in (pi, 200.0, 300.0))
-        rates = [0.0 if h else dice.uniform(-5.0, 5.0) for h in held]
+        chain = some_chain(rng, size)
+        held = [rng.random() < 0.4 for _ in range(size)]
+        held[rng.randrange(size)] = False
+        angles, torques, forces = (numbers(rng, size, span) for span in (pi, 200.0, 300.0))
+        rates = [0.0 if h else rng.uniform(-5.0, 5.0) for h in held]
         pushes = chain.push_torques_nm(angles, forces)
         acting = [tau + push for tau, push in zip(torques, pushes, strict=True)]
-        ours = chain.braked_accelerations_rad_s2(angles, rates, acting, held)
-        assert [a for a, h in zip(ours, held, strict=True) if h] == [0.0] * sum(held)
-        theirs = mujoco_accelerations(chain, (angles, rates, torques, forces), held)
-        free = [a for a, h in zip(ours, held, strict=True) if not h]
-        assert free == pytest.approx(theirs, abs=1e-9 * max(map(abs, theirs)))
+        actual = chain.braked_accelerations_rad_s2(angles, rates, acting, held)
+        assert [a for a, h in zip(actual, held, strict=True) if h] == [0.0] * sum(held)
+        expected = mujoco_accelerations(chain, (angles, rates, torques, forces), held)
+        free = [a for a, h in zip(actual, held, strict=True) if not h]
+        assert free == pytest.approx(expected, abs=1e-9 * max(map(abs, expected)))
 
 
 @pytest.mark.parametrize("size", SIZES)
-def test_without_a_brake_the_equations_are_the_same_to_the_bit(size: int) -> None:
-    dice = random.Random(100 + size)
+def test_braked_solver_without_brakes_is_bit_identical(size: int) -> None:
+    rng = random.Random(100 + size)
     for _ in range(20):
-        chain = some_chain(dice, size)
-        angles, rates, torques = (numbers(dice, size, span) for span in (pi, 5.0, 200.0))
+        chain = some_chain(rng, size)
+        angles, rates, torques = (numbers(rng, size, span) for span in (pi, 5.0, 200.0))
         free = chain.braked_accelerations_rad_s2(angles, rates, torques, [False] * size)
         assert free == chain.accelerations_rad_s2(angles, rates, torques)
 
 
 @pytest.mark.parametrize("size", SIZES)
 def test_a_braked_joint_does_not_move_at_all(size: int) -> None:
-    """S17: the same float for its angle and 0.0 for its rate, whatever acts, from any motion."""
-    dice = random.Random(200 + size)
+    """S17: its angle is constant and its rate exactly 0.0, under any load and from any motion."""
+    rng = random.Random(200 + size)
     for _ in range(10):
-        chain = some_chain(dice, size)
-        moving = body(numbers(dice, size, 0.3), chain=chain, rates_rad_s=numbers(dice, size, 1.0))
-        moving.step(numbers(dice, size, 50.0))
-        held = dice.sample(range(size), dice.randint(1, size))
+        chain = some_chain(rng, size)
+        moving = body(numbers(rng, size, 0.3), chain=chain, rates_rad_s=numbers(rng, size, 1.0))
+        moving.step(numbers(rng, size, 50.0))
+        held = rng.sample(range(size), rng.randint(1, size))
         for joint in held:
             moving.brake(joint)
         angles = [moving.angles_rad[joint] for joint in held]
         for _ in range(50):
-            moving.loads = ExternalLoads(numbers(dice, size, 100.0))
-            moving.step(numbers(dice, size, 100.0))
+            moving.loads = ExternalLoads(numbers(rng, size, 100.0))
+            moving.step(numbers(rng, size, 100.0))
             assert [moving.angles_rad[joint] for joint in held] == angles
             assert [moving.rates_rad_s[joint] for joint in held] == [0.0] * len(held)
 
 
 @pytest.mark.parametrize("braked", [held for held in subsets(3) if len(held) in (1, 2)])
-def test_a_braked_swing_keeps_its_energy(braked: tuple[int, ...]) -> None:
-    """Five seconds near hanging by the default step, to 1e-9 of what swings (`test_body.py`)."""
+def test_a_braked_swing_conserves_energy(braked: tuple[int, ...]) -> None:
+    """Five seconds near hanging, to 1e-9 of the range of potential energy (`test_body.py`)."""
     swinging = body([pi + 0.3, 0.2, -0.3], braked=braked)
     totals, potentials = [], []
     for _ in range(5000):
@@ -136,7 +136,7 @@ def test_a_braked_swing_keeps_its_energy(braked: tuple[int, ...]) -> None:
 
 
 def joined(lower: Segment, upper: Segment, bend_rad: float) -> tuple[Segment, float]:
-    """The one link that two make up, and its lean against the lower one (parallel axes)."""
+    """Merge two segments by the parallel-axis theorem; also return the lean from the lower."""
     mass = lower.mass_kg + upper.mass_kg
     x_m = upper.mass_kg * upper.com_m * sin(bend_rad) / mass
     up_m = (
@@ -156,50 +156,55 @@ def joined(lower: Segment, upper: Segment, bend_rad: float) -> tuple[Segment, fl
 
 @pytest.mark.parametrize("size", [2, 3, 5, 7])
 @pytest.mark.parametrize("where", ["straight", "bent at the top"])
-def test_a_braked_joint_makes_two_links_one(size: int, where: str) -> None:
-    """Torques included, to 1e-12 of the largest acceleration.
+def test_a_braked_joint_merges_two_segments(size: int, where: str) -> None:
+    """The accelerations under random torques agree to 1e-12 of the largest.
 
-    A bent pair has its centre of mass beside the link, so only the top pair is a link of the
-    kind that a chain is made of; a straight pair is one anywhere. Both solutions are rounded by
-    the condition number of M, so links are alike here (1e2 to 1e3).
+    A bent pair has its centre of mass off the axis, so the test bends only the top pair; a straight
+    pair can be anywhere. The segments are similar, which keeps the condition number of M, and thus
+    the rounding error, low (1e2 to 1e3).
     """
-    dice = random.Random(300 + size)
+    rng = random.Random(300 + size)
     for _ in range(30):
-        alike = [
-            Segment(m, 0.4, 0.2 * dice.uniform(0.8, 1.2), m * 0.4**2 / 12.0)
-            for m in (dice.uniform(5.0, 15.0) for _ in range(size))
+        segments = [
+            Segment(m, 0.4, 0.2 * rng.uniform(0.8, 1.2), m * 0.4**2 / 12.0)
+            for m in (rng.uniform(5.0, 15.0) for _ in range(size))
         ]
         straight = where == "straight"
-        joint = dice.randrange(1, size) if straight else size - 1
-        bend_rad = 0.0 if straight else dice.uniform(-pi, pi)
-        one, lean_rad = joined(alike[joint - 1], alike[joint], bend_rad)
-        two, merged = ShortChain(alike), ShortChain([*alike[: joint - 1], one, *alike[joint + 1 :]])
-        angles, rates, torques = (numbers(dice, size, span) for span in (pi, 3.0, 50.0))
+        joint = rng.randrange(1, size) if straight else size - 1
+        bend_rad = 0.0 if straight else rng.uniform(-pi, pi)
+        single, lean_rad = joined(segments[joint - 1], segments[joint], bend_rad)
+        full, merged = (
+            ShortChain(segments),
+            ShortChain([*segments[: joint - 1], single, *segments[joint + 1 :]]),
+        )
+        angles, rates, torques = (numbers(rng, size, span) for span in (pi, 3.0, 50.0))
         angles[joint], rates[joint] = bend_rad, 0.0
-        fewer = [[x for i, x in enumerate(xs) if i != joint] for xs in (angles, rates, torques)]
-        fewer[0][joint - 1] += lean_rad
-        expected = merged.accelerations_rad_s2(*fewer)
+        reduced = [[x for i, x in enumerate(xs) if i != joint] for xs in (angles, rates, torques)]
+        reduced[0][joint - 1] += lean_rad
+        expected = merged.accelerations_rad_s2(*reduced)
         expected.insert(joint, 0.0)
-        found = two.braked_accelerations_rad_s2(angles, rates, torques, flags([joint], size))
-        assert found == pytest.approx(expected, abs=1e-12 * max(map(abs, expected)))
+        actual = full.braked_accelerations_rad_s2(angles, rates, torques, flags([joint], size))
+        assert actual == pytest.approx(expected, abs=1e-12 * max(map(abs, expected)))
 
 
 def test_a_braked_ankle_makes_the_knee_the_ground_joint() -> None:
-    """What is above swings about a knee that stands: the chain of the upper links, turned."""
+    """The upper segments move like a shorter chain on a fixed knee."""
     upper = ShortChain([SHANK, TRUNK])
-    there, here = body([0.4, 2.5, 0.3], braked=[0]), body([2.9, 0.3], chain=upper)
+    braked, shorter = body([0.4, 2.5, 0.3], braked=[0]), body([2.9, 0.3], chain=upper)
     for _ in range(1000):
-        there.step([3.0, -2.0, 1.0])
-        here.step([-2.0, 1.0])
-    assert there.angles_rad == pytest.approx([0.4, here.angles_rad[0] - 0.4, here.angles_rad[1]])
-    assert there.rates_rad_s == pytest.approx([0.0, *here.rates_rad_s], rel=1e-9)
+        braked.step([3.0, -2.0, 1.0])
+        shorter.step([-2.0, 1.0])
+    assert braked.angles_rad == pytest.approx(
+        [0.4, shorter.angles_rad[0] - 0.4, shorter.angles_rad[1]]
+    )
+    assert braked.rates_rad_s == pytest.approx([0.0, *shorter.rates_rad_s], rel=1e-9)
 
 
 def test_a_body_with_all_joints_braked_stands_still() -> None:
-    """Whatever acts; and the plate feels its weight, where its moments balance.
+    """No torque moves it, and the force plate reads its weight where the moments balance.
 
-    The moment about the ankle is weight times lever plus push times height; statics of 500 N m
-    to a few roundings.
+    The moment about the ankle is weight times lever plus push times height: about 500 N m, accurate
+    to a few rounding errors.
     """
     angles = [0.1, -0.2, 0.4]
     standing = body(angles, braked=[2, 0, 1])
@@ -218,19 +223,20 @@ def test_a_body_with_all_joints_braked_stands_still() -> None:
 
 
 @pytest.mark.parametrize("size", SIZES)
-def test_the_impact_keeps_the_momenta_of_the_free_joints(size: int) -> None:
-    """M (q'+ - q'-) has entries at brakes only, and the energy told is the energy lost.
+def test_the_impact_conserves_the_momenta_of_the_free_joints(size: int) -> None:
+    """M (q'+ - q'-) is non-zero only at brakes, and the returned energy is the energy lost.
 
-    Momenta to 1e-12 of the largest; energy to 1e-12 of that before: both sums of a few products,
-    the new rates amplified by the condition number only in directions without energy.
+    Momenta agree to 1e-12 of the largest, and energy to 1e-12 of its previous value. Both are short
+    sums, and the condition number amplifies errors of the rates only in directions with little
+    energy.
     """
-    dice = random.Random(400 + size)
+    rng = random.Random(400 + size)
     for _ in range(50):
-        chain = some_chain(dice, size)
-        angles, rates = numbers(dice, size, pi), numbers(dice, size, 5.0)
+        chain = some_chain(rng, size)
+        angles, rates = numbers(rng, size, pi), numbers(rng, size, 5.0)
         moving = body(angles, chain=chain, rates_rad_s=rates)
         held: list[int] = []
-        for joint in dice.sample(range(size), dice.randint(1, size)):
+        for joint in rng.sample(range(size), rng.randint(1, size)):
             before, before_j = moving.rates_rad_s, kinetic_j(chain, angles, moving.rates_rad_s)
             lost_j = moving.brake(joint)
             held.append(joint)
@@ -246,29 +252,29 @@ def test_the_impact_keeps_the_momenta_of_the_free_joints(size: int) -> None:
 
 
 @pytest.mark.parametrize("size", [2, 3, 5, 7])
-def test_brakes_close_in_any_order(size: int) -> None:
-    """Projections onto shrinking spaces end in the smallest; their losses add up (Pythagoras)."""
-    dice = random.Random(500 + size)
+def test_the_order_of_braking_does_not_matter(size: int) -> None:
+    """Projections onto nested subspaces end in the smallest, and the losses add up (Pythagoras)."""
+    rng = random.Random(500 + size)
     for _ in range(50):
-        chain = some_chain(dice, size)
-        angles, rates = numbers(dice, size, pi), numbers(dice, size, 5.0)
-        joints = dice.sample(range(size), dice.randint(2, size))
-        there, back = (body(angles, chain=chain, rates_rad_s=rates) for _ in range(2))
-        lost_j = sum(there.brake(joint) for joint in joints)
-        assert sum(back.brake(joint) for joint in reversed(joints)) == pytest.approx(
+        chain = some_chain(rng, size)
+        angles, rates = numbers(rng, size, pi), numbers(rng, size, 5.0)
+        joints = rng.sample(range(size), rng.randint(2, size))
+        forward, backward = (body(angles, chain=chain, rates_rad_s=rates) for _ in range(2))
+        lost_j = sum(forward.brake(joint) for joint in joints)
+        assert sum(backward.brake(joint) for joint in reversed(joints)) == pytest.approx(
             lost_j, rel=1e-11
         )
         scale = 1e-10 * max(map(abs, rates))
-        assert back.rates_rad_s == pytest.approx(there.rates_rad_s, abs=scale)
+        assert backward.rates_rad_s == pytest.approx(forward.rates_rad_s, abs=scale)
 
 
-def test_a_single_pendulum_loses_all_it_has() -> None:
-    """m l^2/3 q'^2/2 of a slender rod."""
+def test_a_braked_pendulum_loses_all_kinetic_energy() -> None:
+    """The kinetic energy of a slender rod is (m l^2 / 3) q'^2 / 2."""
     rod = body([0.3], chain=ShortChain([TRUNK]), rates_rad_s=[2.0])
     assert rod.brake(0) == pytest.approx(30.0 * 0.5**2 / 3.0 * 2.0**2 / 2.0, rel=1e-15)
 
 
-def test_a_brake_on_a_brake_loses_nothing() -> None:
+def test_braking_twice_loses_no_more_energy() -> None:
     moving = body([0.1, 0.2, 0.3], rates_rad_s=[1.0, -2.0, 0.5])
     assert moving.brake(1) > 0.0
     rates = list(moving.rates_rad_s)
@@ -280,7 +286,7 @@ def test_a_brake_on_a_brake_loses_nothing() -> None:
 
 
 def test_released_joints_keep_their_rates_and_are_driven_again() -> None:
-    """S17. A body that was braked and released is one that starts there, to the bit."""
+    """S17: after its release, a body is bit-identical to a new one in the same state."""
     moving = body([0.1, 0.2, -0.3], rates_rad_s=[0.5, -1.0, 2.0])
     moving.brake(0)
     moving.make_passive(2, 100.0, 5.0)
@@ -302,10 +308,10 @@ def test_released_joints_keep_their_rates_and_are_driven_again() -> None:
     assert (moving.foot_force_n, moving.foot_cop_m) == (fresh.foot_force_n, fresh.foot_cop_m)
 
 
-def test_the_plate_feels_the_impact() -> None:
-    """Newton's law holds through it: the force integrated once is the momentum, exactly.
+def test_the_force_plate_measures_the_impact() -> None:
+    """Newton's law holds through the impact: the integrated force equals the momentum.
 
-    Velocities of 1 m/s from 200 forces of up to 1e5 N (the impact) times 1 ms / 50 kg: 1e-12.
+    Summing 200 forces of up to 1e5 N, times 1 ms / 50 kg, gives velocities of 1 m/s to 1e-12.
     """
     falling = body([0.1, -0.2, 0.3], rates_rad_s=[0.5, -2.0, 1.0])
     momentum_m_s = PAPER.com_rise_m_s(falling.angles_rad, falling.rates_rad_s)
@@ -322,17 +328,17 @@ def test_the_plate_feels_the_impact() -> None:
 
 
 def angular_momentum(angles: Sequence[float], rates: Sequence[float]) -> float:
-    """About the ankle: what is conjugate to the ankle's angle."""
+    """Return the angular momentum about the ankle, which is conjugate to its angle."""
     return float((np.asarray(PAPER.mass_matrix(angles)) @ rates)[0])
 
 
 @pytest.mark.parametrize("released", [False, True])
-def test_the_plate_bears_the_moment_of_the_ankle_brake(released: bool) -> None:
-    """Euler's law about the ankle: dL/dt = m g x + F h + ankle torque, the impact included.
+def test_the_force_plate_measures_the_moment_of_the_ankle_brake(released: bool) -> None:
+    """Euler's law about the ankle, including the impact: dL/dt = m g x + F h + ankle torque.
 
-    The ankle is braked in the middle of a fall. Moments are those at the starts of ticks, so the
-    sum is wrong by h/2 of their change from start to end, some 100 N m: 0.05 N m s. What is
-    summed is 11 N m s, and the impact alone is 21 N m s.
+    The ankle is braked during a fall. The moments are sampled at the start of each tick, so their
+    sum errs by h/2 times their total change of about 100 N m, or 0.05 N m s. The sum is 11 N m s,
+    and the impact alone is 21 N m s.
     """
     falling = body([0.1, -0.2, 0.3], rates_rad_s=[1.0, 0.5, 1.0])
     falling.loads = ExternalLoads([0.0, 0.0, -20.0])
@@ -344,9 +350,9 @@ def test_the_plate_bears_the_moment_of_the_ankle_brake(released: bool) -> None:
             if released:
                 falling.release(0)
         x_m = PAPER.com_m(falling.angles_rad)[0]
-        turning_nm = WEIGHT_N * x_m + falling.loads.torques_nm(PAPER, falling.angles_rad)[0]
+        external_nm = WEIGHT_N * x_m + falling.loads.torques_nm(PAPER, falling.angles_rad)[0]
         falling.step([-30.0, 20.0, -60.0])
-        gained += 1e-3 * (turning_nm + falling._ankle_nm)
+        gained += 1e-3 * (external_nm + falling._ankle_nm)
         if falling.foot_force_n > 0.0:
             moment_nm = falling.foot_cop_m * falling.foot_force_n
             assert moment_nm == pytest.approx(-falling._ankle_nm, rel=1e-14)
@@ -362,8 +368,8 @@ START, RATES = [pi + 0.3, 0.2, -0.1], [0.5, -1.0, 1.5]
 STIFF = [50.0, 30.0, 20.0]
 
 
-def test_springs_without_dampers_keep_the_energy() -> None:
-    """Kinetic, potential and elastic, to 1e-9 of what turns from one into another."""
+def test_undamped_springs_conserve_energy() -> None:
+    """Kinetic, potential and elastic energy are constant to 1e-9 of the exchanged energy."""
     swinging = body(START, rates_rad_s=RATES)
     for joint in range(3):
         swinging.make_passive(joint, STIFF[joint], 0.0)
@@ -376,10 +382,11 @@ def test_springs_without_dampers_keep_the_energy() -> None:
     assert np.ptp(totals) < 1e-9 * np.ptp(kinetics)
 
 
-def test_a_damper_takes_energy_in_every_tick() -> None:
-    """Never is any gained, beyond 1e-12 of 400 J, and what is lost is the power of the dampers.
+def test_a_damper_dissipates_energy_in_every_tick() -> None:
+    """Energy never rises by more than 1e-12 of 400 J, and the loss is the dampers' work.
 
-    The trapezium rule for the sum of d q'^2 over a second is good to (20 rad/s h)^2 / 12: 3e-5.
+    The trapezium rule for the integral of d q'^2 has a relative error of (20 rad/s h)^2 / 12, or
+    3e-5.
     """
     swinging = body(START, rates_rad_s=RATES)
     for joint in range(3):
@@ -399,18 +406,18 @@ def test_a_damper_takes_energy_in_every_tick() -> None:
 def by_eighth_order(
     angles: Sequence[float], rates: Sequence[float], joints: str, forces: list[float]
 ) -> NDArray[np.float64]:
-    """The state after a second, by DOP853 on M q'' + b = tau, written with numpy."""
+    """Return the state after one second, from DOP853 on M q'' + b = tau in NumPy."""
     free = [i for i, mode in enumerate(joints) if mode != "b"]
     rest = list(angles)
 
     def slope(_: float, state: NDArray[np.float64]) -> NDArray[np.float64]:
         q, v = state[:3], state[3:]
         thetas = np.cumsum(q)
-        lengths = [link.length_m for link in PAPER.links]
+        lengths = [segment.length_m for segment in PAPER.links]
         torques = -np.asarray(PAPER.bias_nm(q.tolist(), v.tolist()))
         for i, mode in enumerate(joints):
             torques[i] += -STIFF[i] * (q[i] - rest[i]) - 2.0 * v[i] if mode == "p" else 5.0
-            for k, force in enumerate(forces):  # The height of a push above the joint.
+            for k, force in enumerate(forces):  # Each push acts at its height above the joint.
                 if k >= i:
                     levers = [length * cos(a) for length, a in zip(lengths, thetas, strict=True)]
                     height = sum(levers[i:k]) + PAPER.links[k].com_m * cos(thetas[k])
@@ -427,10 +434,11 @@ def by_eighth_order(
 
 
 @pytest.mark.parametrize("joints", ["ppp", "dpd", "dbp", "bpd", "pdb", "bpb", "pbb", "ddd"])
-def test_a_second_in_any_mode_is_the_true_motion(joints: str) -> None:
-    """d driven by 5 N m, b braked, p passive, all pushed: to 1e-9 of an eighth order solution.
+def test_motion_in_every_mode_matches_the_reference(joints: str) -> None:
+    """Modes: d is driven by 5 N m, b braked, p passive. All segments are pushed.
 
-    RK4 in steps of 0.25 ms: (20 rad/s h)^4 of a motion of a radian is 6e-10, times 1/120.
+    The result matches an eighth-order solution to 1e-9. For RK4 with 0.25 ms steps and a motion of
+    one radian, the error is (20 rad/s h)^4 = 6e-10, times 1/120.
     """
     forces = [3.0, -8.0, 15.0]
     rates = [0.0 if mode == "b" else rate for mode, rate in zip(joints, RATES, strict=True)]
@@ -443,12 +451,12 @@ def test_a_second_in_any_mode_is_the_true_motion(joints: str) -> None:
             assert moving.brake(joint) == 0.0
     for _ in range(1000):
         moving.step([5.0, 5.0, 5.0])
-    truth = by_eighth_order(START, rates, joints, forces)
-    assert [*moving.angles_rad, *moving.rates_rad_s] == pytest.approx(truth.tolist(), abs=1e-9)
+    exact = by_eighth_order(START, rates, joints, forces)
+    assert [*moving.angles_rad, *moving.rates_rad_s] == pytest.approx(exact.tolist(), abs=1e-9)
 
 
 def test_the_torque_sensor_shows_the_motor_or_the_spring_but_not_the_brake() -> None:
-    """At the start of the tick; a passive joint does not hear its board."""
+    """The reading is from the start of the tick. A passive joint ignores its board's torque."""
     moving = body([0.1, 0.2, 0.3], rates_rad_s=[0.0, 1.0, 0.0])
     moving.make_passive(1, 100.0, 5.0)
     moving.brake(2)
@@ -462,8 +470,8 @@ def test_the_torque_sensor_shows_the_motor_or_the_spring_but_not_the_brake() -> 
 # Pushes.
 
 
-def test_a_locked_body_does_not_feel_pushes_brakes_or_springs() -> None:
-    """S8: nothing moves it, and its sensors feel nothing of it."""
+def test_a_locked_body_ignores_pushes_brakes_and_springs() -> None:
+    """S8: it does not move, and its sensors show none of the loads."""
     locked = body([0.1, 0.2, 0.3])
     locked.locked = True
     locked.loads = ExternalLoads([500.0, 500.0, 500.0])
@@ -476,8 +484,8 @@ def test_a_locked_body_does_not_feel_pushes_brakes_or_springs() -> None:
 
 
 @pytest.mark.parametrize("number", [nan, float("inf"), 1e308])
-def test_what_cannot_be_computed_has_diverged(number: float) -> None:
-    """S21: a brake or a push in a body that flies apart ends the run instead of raising in it."""
+def test_non_finite_or_huge_values_count_as_diverged(number: float) -> None:
+    """S21: braking or pushing a diverging body ends the run without an exception."""
     for joint in range(3):
         braked, pushed = body([0.1, 0.2, 0.3]), body([0.1, 0.2, 0.3])
         braked.rates_rad_s[joint] = number
@@ -485,16 +493,16 @@ def test_what_cannot_be_computed_has_diverged(number: float) -> None:
         assert braked.brake(joint) == 0.0
         braked.step(STILL)
         assert braked.diverged
-        pushed.loads = ExternalLoads([number if link == joint else 0.0 for link in range(3)])
+        pushed.loads = ExternalLoads([number if segment == joint else 0.0 for segment in range(3)])
         pushed.step(STILL)
         pushed.step(STILL)
         assert pushed.diverged
 
 
-def test_a_link_without_inertia_cannot_be_braked() -> None:
-    """Nothing resists the lower joint, so its impact cannot be computed."""
-    links = (Segment(1e-170, 0.5, 0.25, 0.0), Segment(1e-170, 0.5, 0.25, 0.0))
-    nothing = body([0.1, 0.2], chain=ShortChain(links), rates_rad_s=[1e-200, 1e-200])
-    nothing.brake(1)
-    nothing.step([1.0, 1.0])
-    assert nothing.diverged
+def test_braking_a_segment_without_inertia_diverges() -> None:
+    """The lower joint has no inertia, so the impact cannot be computed."""
+    segments = (Segment(1e-170, 0.5, 0.25, 0.0), Segment(1e-170, 0.5, 0.25, 0.0))
+    massless = body([0.1, 0.2], chain=ShortChain(segments), rates_rad_s=[1e-200, 1e-200])
+    massless.brake(1)
+    massless.step([1.0, 1.0])
+    assert massless.diverged

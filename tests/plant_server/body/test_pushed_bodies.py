@@ -10,28 +10,31 @@ from tests.plant_server.body.bodies import PAPER, STILL, body, com_x_m, spring_j
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("link", range(3))
+@pytest.mark.parametrize("segment", range(3))
 @pytest.mark.parametrize("braked", [(), (1,), (0,), (0, 2)])
-def test_a_push_does_work(link: int, braked: tuple[int, ...]) -> None:
-    """The energy gained is force times way of the centre of mass, for a constant force exactly.
+def test_energy_gain_equals_the_work_of_a_push(segment: int, braked: tuple[int, ...]) -> None:
+    """For a constant force the energy gained is force times displacement of its point of action.
 
-    What remains is the step's error: 1e-9 of the work, as for constant torques.
+    The tolerance covers the integration error: 1e-9 of the work, as for constant torques.
     """
     pushed = body([pi, 0.1, -0.1], braked=braked)
-    pushed.loads = ExternalLoads([25.0 * (pushed_link == link) for pushed_link in range(3)])
-    start_m, before_j = com_x_m(PAPER, link, pushed.angles_rad), spring_j(pushed, [(0.0, 0.0)] * 3)
+    pushed.loads = ExternalLoads([25.0 * (index == segment) for index in range(3)])
+    start_m, before_j = (
+        com_x_m(PAPER, segment, pushed.angles_rad),
+        spring_j(pushed, [(0.0, 0.0)] * 3),
+    )
     works_j = [0.1]
     for _ in range(2000):
         pushed.step(STILL)
-        works_j.append(25.0 * (com_x_m(PAPER, link, pushed.angles_rad) - start_m))
+        works_j.append(25.0 * (com_x_m(PAPER, segment, pushed.angles_rad) - start_m))
     gained_j = spring_j(pushed, [(0.0, 0.0)] * 3) - before_j
     assert abs(gained_j - works_j[-1]) < 1e-9 * max(map(abs, works_j))
 
 
-def test_a_push_is_a_momentum() -> None:
-    """From rest upright, F h turns into momenta of F h times the height of its centre of mass.
+def test_a_push_adds_the_expected_momenta() -> None:
+    """From upright rest, an impulse F h gives each joint F h times the push's height above it.
 
-    In one tick the body leans by 1e-5, so gravity adds 1e-5 of it, and lean less: 1e-4.
+    The body leans by 1e-5 in one tick, so gravity and the lean add less than the tolerance of 1e-4.
     """
     pushed = body(STILL)
     pushed.loads = ExternalLoads([0.0, 0.0, 100.0])
@@ -40,8 +43,8 @@ def test_a_push_is_a_momentum() -> None:
     assert momenta.tolist() == pytest.approx([0.1 * 1.25, 0.1 * 0.75, 0.1 * 0.25], rel=1e-4)
 
 
-def test_no_push_is_no_change() -> None:
-    """After a push has ended, a body is one that starts there, to the bit."""
+def test_an_ended_push_has_no_further_effect() -> None:
+    """After a push has ended, the body is bit-identical to a new one in the same state."""
     pushed = body([0.1, 0.0, -0.1])
     pushed.loads = ExternalLoads([0.0, 0.0, 50.0])
     pushed.step(STILL)
@@ -54,27 +57,24 @@ def test_no_push_is_no_change() -> None:
 
 
 def test_a_mirrored_push_on_a_mirrored_body_is_the_mirror_image() -> None:
-    """Brake and spring included, to the bit."""
-    there, back = body([0.1, -0.2, 0.3]), body([-0.1, 0.2, -0.3])
-    for sign, each in ((1.0, there), (-1.0, back)):
+    """The symmetry is bit-exact, also with a brake and a spring."""
+    original, mirrored = body([0.1, -0.2, 0.3]), body([-0.1, 0.2, -0.3])
+    for sign, each in ((1.0, original), (-1.0, mirrored)):
         each.loads = ExternalLoads([0.0, sign * 40.0, sign * -5.0])
         each.make_passive(0, 300.0, 10.0)
     for tick in range(200):
         if tick == 100:
-            assert there.brake(1) == back.brake(1) > 0.0
-        there.step([1.0, 2.0, 3.0])
-        back.step([-1.0, -2.0, -3.0])
-    assert back.angles_rad == [-angle for angle in there.angles_rad]
-    assert back.rates_rad_s == [-rate for rate in there.rates_rad_s]
-    assert back.foot_force_n == there.foot_force_n
-    assert back.foot_cop_m == -there.foot_cop_m
+            assert original.brake(1) == mirrored.brake(1) > 0.0
+        original.step([1.0, 2.0, 3.0])
+        mirrored.step([-1.0, -2.0, -3.0])
+    assert mirrored.angles_rad == [-angle for angle in original.angles_rad]
+    assert mirrored.rates_rad_s == [-rate for rate in original.rates_rad_s]
+    assert mirrored.foot_force_n == original.foot_force_n
+    assert mirrored.foot_cop_m == -original.foot_cop_m
 
 
-# What stays as it was.
-
-
-def test_a_push_can_make_it_fall() -> None:
-    """S21: also with every joint but the ankle braked, when it is one rigid pendulum."""
+def test_a_push_can_make_the_body_fall() -> None:
+    """S21: with every joint but the ankle braked, the body is one rigid pendulum."""
     pushed = body(STILL, braked=[1, 2])
     pushed.loads = ExternalLoads([0.0, 0.0, 200.0])
     for _ in range(2000):

@@ -1,4 +1,4 @@
-"""A body whose link changes while it moves: what stays, what comes with the load, what follows."""
+"""Changing a segment of a moving body: its state, its energy and its later motion."""
 
 import random
 from itertools import accumulate
@@ -14,54 +14,52 @@ from tests.plant_server.body.bodies import numbers, some_chain
 from tests.plant_server.body.oracle import Oracle, relative_error
 
 SIZES = (1, 2, 3, 7, 9, 12)
-"""Written out, and as articulated bodies."""
+"""Covers both the mass-matrix and the articulated-body solver."""
 
 
-def moving(dice: random.Random, size: int, span_rad: float = 0.5) -> Body:
+def moving(rng: random.Random, size: int, span_rad: float = 0.5) -> Body:
     return Body(
-        chain_of(some_chain(dice, size).links),
-        initial_angles_rad=numbers(dice, size, span_rad),
-        initial_rates_rad_s=numbers(dice, size, 1.0),
+        chain_of(some_chain(rng, size).links),
+        initial_angles_rad=numbers(rng, size, span_rad),
+        initial_rates_rad_s=numbers(rng, size, 1.0),
         tick_s=1e-3,
         substeps=2,
         fallen_below=-2.0,
     )
 
 
-def some_load(dice: random.Random, size: int) -> Load:
+def some_load(rng: random.Random, size: int) -> Load:
     return Load(
-        dice.randrange(size), dice.uniform(1.0, 30.0), dice.uniform(0.0, 0.6), dice.uniform(0.1, 1)
+        rng.randrange(size), rng.uniform(1.0, 30.0), rng.uniform(0.0, 0.6), rng.uniform(0.1, 1)
     )
 
 
 @pytest.mark.parametrize("size", SIZES)
 @pytest.mark.parametrize("seed", range(5))
-def test_accelerations_with_a_load_are_those_that_mujoco_finds(size: int, seed: int) -> None:
-    """There the load is a body of its own, fastened to the link."""
-    dice = random.Random(seed)
-    body, load, torques = moving(dice, size), some_load(dice, size), numbers(dice, size, 100.0)
-    links = body.chain.links
-    body.refit(chain_of(refitted(links, load)))
-    reference = Oracle(links, loads=[load]).at((body.angles_rad, body.rates_rad_s, torques))
-    ours = body.accelerations_rad_s2(torques)
-    assert relative_error(ours, reference.accelerations_rad_s2) < 1e-9
+def test_accelerations_with_a_load_agree_with_mujoco(size: int, seed: int) -> None:
+    """In MuJoCo the load is a separate body welded to the segment."""
+    rng = random.Random(seed)
+    body, load, torques = moving(rng, size), some_load(rng, size), numbers(rng, size, 100.0)
+    segments = body.chain.links
+    body.refit(chain_of(refitted(segments, load)))
+    reference = Oracle(segments, loads=[load]).at((body.angles_rad, body.rates_rad_s, torques))
+    actual = body.accelerations_rad_s2(torques)
+    assert relative_error(actual, reference.accelerations_rad_s2) < 1e-9
 
 
 @pytest.mark.parametrize("size", SIZES)
 @pytest.mark.parametrize("seed", range(5))
-def test_angles_and_rates_stay_and_the_energy_of_the_load_comes_with_it(
-    size: int, seed: int
-) -> None:
-    """Half m v² and m g h of a load that moves with its place, and half J w² of its turning."""
-    dice = random.Random(seed)
-    body, load = moving(dice, size), some_load(dice, size)
+def test_refit_preserves_the_state_and_adds_the_energy_of_the_load(size: int, seed: int) -> None:
+    """The load moves with its point of attachment and adds m v²/2 + m g h + J w²/2."""
+    rng = random.Random(seed)
+    body, load = moving(rng, size), some_load(rng, size)
     before = list(body.angles_rad), list(body.rates_rad_s)
     thetas, omegas = list(accumulate(before[0])), list(accumulate(before[1]))
-    levers_m = [link.length_m for link in body.chain.links[: load.link]] + [load.at_m]
-    way = list(zip(levers_m, thetas, omegas, strict=False))
-    forward_m_s = sum(lever * cos(theta) * omega for lever, theta, omega in way)
-    rise_m_s = -sum(lever * sin(theta) * omega for lever, theta, omega in way)
-    height_m = sum(lever * cos(theta) for lever, theta, _ in way)
+    levers_m = [segment.length_m for segment in body.chain.links[: load.link]] + [load.at_m]
+    path = list(zip(levers_m, thetas, omegas, strict=False))
+    forward_m_s = sum(lever * cos(theta) * omega for lever, theta, omega in path)
+    rise_m_s = -sum(lever * sin(theta) * omega for lever, theta, omega in path)
+    height_m = sum(lever * cos(theta) for lever, theta, _ in path)
     expected_j = 0.5 * load.mass_kg * (forward_m_s**2 + rise_m_s**2)
     expected_j += load.mass_kg * body.chain.gravity_m_s2 * height_m
     expected_j += 0.5 * load.inertia_kg_m2 * omegas[load.link] ** 2
@@ -73,73 +71,73 @@ def test_angles_and_rates_stay_and_the_energy_of_the_load_comes_with_it(
 
 
 @pytest.mark.parametrize("size", [1, 3, 9])
-@pytest.mark.parametrize("held", ["free", "braked", "passive"])
-def test_it_goes_on_to_the_bit_as_a_body_that_has_always_been_so(size: int, held: str) -> None:
-    """Whichever equations of motion are at work."""
-    dice = random.Random(size)
-    changed = moving(dice, size)
-    if held == "braked":
+@pytest.mark.parametrize("mode", ["free", "braked", "passive"])
+def test_a_refitted_body_is_bit_identical_to_a_new_one(size: int, mode: str) -> None:
+    """This holds for every solver and joint mode."""
+    rng = random.Random(size)
+    changed = moving(rng, size)
+    if mode == "braked":
         changed.brake(size - 1)
-    elif held == "passive":
+    elif mode == "passive":
         changed.make_passive(0, 100.0, 5.0)
-    links = refitted(changed.chain.links, Swap(size - 1, 20.0, 0.4, 0.3, 0.5))
-    changed.refit(chain_of(links))
-    always = Body(
-        chain_of(links),
+    segments = refitted(changed.chain.links, Swap(size - 1, 20.0, 0.4, 0.3, 0.5))
+    changed.refit(chain_of(segments))
+    fresh = Body(
+        chain_of(segments),
         initial_angles_rad=changed.angles_rad,
         initial_rates_rad_s=changed.rates_rad_s,
         tick_s=1e-3,
         substeps=2,
         fallen_below=-2.0,
     )
-    if held == "braked":
-        always.brake(size - 1)
-    elif held == "passive":
-        always.make_passive(0, 100.0, 5.0)
+    if mode == "braked":
+        fresh.brake(size - 1)
+    elif mode == "passive":
+        fresh.make_passive(0, 100.0, 5.0)
     for _ in range(50):
-        torques = numbers(dice, size, 20.0)
+        torques = numbers(rng, size, 20.0)
         changed.step(torques)
-        always.step(torques)
-        assert changed.angles_rad == always.angles_rad
-        assert changed.rates_rad_s == always.rates_rad_s
-        assert changed.foot_force_n == always.foot_force_n
+        fresh.step(torques)
+        assert changed.angles_rad == fresh.angles_rad
+        assert changed.rates_rad_s == fresh.rates_rad_s
+        assert changed.foot_force_n == fresh.foot_force_n
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
-def test_the_balance_of_energy_holds_through_loads_that_come_and_go(seed: int) -> None:
-    dice = random.Random(seed)
-    size = dice.choice((1, 2, 3, 9))
+def test_the_energy_balance_holds_as_loads_are_added_and_removed(seed: int) -> None:
+    rng = random.Random(seed)
+    size = rng.choice((1, 2, 3, 9))
     body = Body(
-        chain_of(some_chain(dice, size).links),
-        initial_angles_rad=numbers(dice, size, 0.2),
+        chain_of(some_chain(rng, size).links),
+        initial_angles_rad=numbers(rng, size, 0.2),
         tick_s=1e-3,
         substeps=4,
         fallen_below=-2.0,
         passive=[Spring(0.0, 200.0, 0.0)] * size,
     )
     before_j = body.energy_j()
-    worn: Load | None = None
+    attached: Load | None = None
     for tick in range(400):
         if tick % 50 == 25:
-            if worn is None:
-                worn = load = some_load(dice, size)
+            if attached is None:
+                attached = load = some_load(rng, size)
             else:
-                load = Load(worn.link, -worn.mass_kg, worn.at_m, worn.inertia_kg_m2)
-                worn = None
+                load = Load(attached.link, -attached.mass_kg, attached.at_m, attached.inertia_kg_m2)
+                attached = None
             body.refit(chain_of(refitted(body.chain.links, load)))
-        body.step(numbers(dice, size, 5.0))
+        body.step(numbers(rng, size, 5.0))
         assert body.energy_j() - before_j == pytest.approx(body.work_j, abs=1e-4 * abs(before_j))
         body.check_motion()
         assert not body.diverged
 
 
-def test_a_body_that_is_held_weighs_what_it_weighs_now() -> None:
+def test_the_force_plate_of_a_locked_body_reads_the_new_weight() -> None:
     body = moving(random.Random(1), 3)
     body.locked = True
-    links = refitted(body.chain.links, Load(2, 15.0, 0.3, 0.0))
-    body.refit(chain_of(links))
+    segments = refitted(body.chain.links, Load(2, 15.0, 0.3, 0.0))
+    body.refit(chain_of(segments))
     body.step([0.0] * 3)
-    weight_n = sum(link.mass_kg for link in links) * 9.81
+    weight_n = sum(segment.mass_kg for segment in segments) * 9.81
     assert body.foot_force_n == pytest.approx(weight_n)
     np.testing.assert_array_equal(body.torques_nm, [0.0] * 3)

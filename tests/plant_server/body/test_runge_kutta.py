@@ -1,4 +1,4 @@
-"""Every path through a Runge-Kutta step gives the same bits."""
+"""All implementations of the Runge-Kutta step are bit-identical."""
 
 import random
 from dataclasses import replace
@@ -14,14 +14,14 @@ from protocol.arithmetic.functions import LIBM
 from protocol.robot.hardware import Segment
 
 
-def some_chain(dice: random.Random, size: int) -> Chain:
-    links = []
+def some_chain(rng: random.Random, size: int) -> Chain:
+    segments = []
     for _ in range(size):
-        mass_kg, length_m = dice.uniform(0.1, 40.0), dice.uniform(0.05, 1.0)
-        inertia = mass_kg * length_m**2 / dice.uniform(6.0, 20.0)
-        com_m, forward_m = length_m * dice.uniform(0.1, 1.0), dice.choice((0.0, 0.2 * length_m))
-        links.append(Segment(mass_kg, length_m, com_m, inertia, forward_m))
-    return Chain(links)
+        mass_kg, length_m = rng.uniform(0.1, 40.0), rng.uniform(0.05, 1.0)
+        inertia = mass_kg * length_m**2 / rng.uniform(6.0, 20.0)
+        com_m, forward_m = length_m * rng.uniform(0.1, 1.0), rng.choice((0.0, 0.2 * length_m))
+        segments.append(Segment(mass_kg, length_m, com_m, inertia, forward_m))
+    return Chain(segments)
 
 
 both = pytest.mark.parametrize("kind", dict.fromkeys([Chain, ShortChain]))
@@ -30,17 +30,17 @@ both = pytest.mark.parametrize("kind", dict.fromkeys([Chain, ShortChain]))
 @both
 @pytest.mark.parametrize("size", [1, 2, 3, LINKS_MAX])
 def test_the_free_step_equals_the_general_step(size: int, kind: type[Chain]) -> None:
-    """A spring of no stiffness in the ankle has the body take the other way."""
-    dice = random.Random(size)
-    chain = kind(some_chain(dice, size).links)
-    angles = [dice.uniform(-0.4, 0.4) for _ in range(size)]
+    """A spring with zero stiffness in the ankle forces the general code path."""
+    rng = random.Random(size)
+    chain = kind(some_chain(rng, size).links)
+    angles = [rng.uniform(-0.4, 0.4) for _ in range(size)]
     free, general = (
         Body(chain, initial_angles_rad=angles, tick_s=0.001, substeps=2, fallen_below=-1.0)
         for _ in range(2)
     )
     general.make_passive(0, 0.0, 0.0)
     for _ in range(50):
-        torques = [0.0, *(dice.uniform(-30.0, 30.0) for _ in range(size - 1))]
+        torques = [0.0, *(rng.uniform(-30.0, 30.0) for _ in range(size - 1))]
         for body in (free, general):
             body.step(torques)
         assert free.angles_rad == general.angles_rad
@@ -48,8 +48,8 @@ def test_the_free_step_equals_the_general_step(size: int, kind: type[Chain]) -> 
 
 
 @both
-def test_what_flies_apart_does_so_alike(kind: type[Chain]) -> None:
-    """Where Python raises, C does: the body ends in the same tick."""
+def test_both_solvers_raise_the_same_errors(kind: type[Chain]) -> None:
+    """C raises wherever Python does, so the body diverges in the same tick."""
     chain = kind(some_chain(random.Random(3), 2).links)
     with pytest.raises(ValueError, match=r"domain|finite|endless"):
         chain.accelerations_rad_s2([inf, 0.0], [0.0, 0.0], [0.0, 0.0])
@@ -62,9 +62,9 @@ def test_what_flies_apart_does_so_alike(kind: type[Chain]) -> None:
 def test_arrays_step_like_single_bodies_and_stay_unchanged():
     scalar = some_chain(random.Random(4), 4)
     on_arrays = replace(LIBM, sin=np.vectorize(LIBM.sin), cos=np.vectorize(LIBM.cos))
-    given = np.random.default_rng(4).uniform(-1.0, 1.0, (3, 4, 5))
-    given.flags.writeable = False
-    stepped = np.array(Chain(scalar.links, arithmetic=on_arrays).free_step(*given, 0.001))
+    inputs = np.random.default_rng(4).uniform(-1.0, 1.0, (3, 4, 5))
+    inputs.flags.writeable = False
+    stepped = np.array(Chain(scalar.links, arithmetic=on_arrays).free_step(*inputs, 0.001))
     for body in range(5):
-        expected = scalar.free_step(*given[..., body].tolist(), 0.001)
+        expected = scalar.free_step(*inputs[..., body].tolist(), 0.001)
         assert tuple(stepped[..., body].tolist()) == expected

@@ -1,4 +1,4 @@
-"""How many steps a body needs: a bound on its fastest motion, and what is accepted is right."""
+"""The required step count bounds the fastest mode and gives accurate results."""
 
 import random
 from collections.abc import Sequence
@@ -16,14 +16,14 @@ TICK_S = 1e-3
 DURATION_S = 0.2
 
 
-def some_springs(dice: random.Random, angles_rad: Sequence[float]) -> list[Spring]:
-    """From soft to far too stiff, from free to far too viscous; the spring holds up to 20 J."""
+def some_springs(rng: random.Random, angles_rad: Sequence[float]) -> list[Spring]:
+    """Return springs and dampers from soft to far too stiff, each storing up to 20 J."""
     springs = []
     for angle in angles_rad:
-        stiffness = 10.0 ** dice.uniform(0.0, 6.0) if dice.random() < 0.6 else 0.0
-        damping = 10.0 ** dice.uniform(-1.0, 4.0) if dice.random() < 0.6 else 0.0
-        stretch = min(0.2, sqrt(2.0 * dice.uniform(0.0, 20.0) / stiffness)) if stiffness else 0.0
-        springs.append(Spring(angle + dice.choice((-1.0, 1.0)) * stretch, stiffness, damping))
+        stiffness = 10.0 ** rng.uniform(0.0, 6.0) if rng.random() < 0.6 else 0.0
+        damping = 10.0 ** rng.uniform(-1.0, 4.0) if rng.random() < 0.6 else 0.0
+        stretch = min(0.2, sqrt(2.0 * rng.uniform(0.0, 20.0) / stiffness)) if stiffness else 0.0
+        springs.append(Spring(angle + rng.choice((-1.0, 1.0)) * stretch, stiffness, damping))
     return springs
 
 
@@ -36,7 +36,7 @@ def demand(
 
 
 def fastest_rad_s(chain: Chain, springs: Sequence[Spring], angles_rad: Sequence[float]) -> float:
-    """The largest |lambda| of M q'' + D q' + K q = 0 among the motions of springs and dampers."""
+    """Return the largest |lambda| of M q'' + D q' + K q = 0, for springs and dampers only."""
     size = chain.size
     inverse = np.linalg.inv(np.array(chain.mass_matrix(angles_rad)))
     stiffness = np.diag([spring.stiffness_nm_rad for spring in springs])
@@ -48,18 +48,17 @@ def fastest_rad_s(chain: Chain, springs: Sequence[Spring], angles_rad: Sequence[
 
 
 @pytest.mark.parametrize("seed", range(60))
-def test_no_motion_near_upright_is_faster_than_what_was_looked_at(seed: int) -> None:
-    """By numpy's eigenvalues, which the bound does without. A step holds more than a radian of it
-    in no case, and so is within the region of stability."""
-    dice = random.Random(seed)
-    chain = some_chain(dice, dice.choice((1, 2, 3, 5)))
-    springs = some_springs(dice, [0.0] * chain.size)
-    found = demand(chain, springs)
+def test_the_step_rate_bounds_every_mode(seed: int) -> None:
+    """By NumPy's eigenvalues, |lambda| h is about 1 at most: inside the stability region."""
+    rng = random.Random(seed)
+    chain = some_chain(rng, rng.choice((1, 2, 3, 5)))
+    springs = some_springs(rng, [0.0] * chain.size)
+    required = demand(chain, springs)
     upright = fastest_rad_s(chain, springs, [0.0] * chain.size)
-    assert upright / found.steps_per_s <= 1.02
+    assert upright / required.steps_per_s <= 1.02
     for _ in range(5):
-        bent = numbers(dice, chain.size, 2.0)
-        assert fastest_rad_s(chain, springs, bent) / found.steps_per_s <= 2.0
+        bent = numbers(rng, chain.size, 2.0)
+        assert fastest_rad_s(chain, springs, bent) / required.steps_per_s <= 2.0
 
 
 @pytest.mark.parametrize(
@@ -67,46 +66,52 @@ def test_no_motion_near_upright_is_faster_than_what_was_looked_at(seed: int) -> 
     [(0.0, 2_000.0, "damping"), (1e6, 0.0, "stiffness"), (0.0, 0.0, "gravity")],
 )
 @pytest.mark.parametrize("joint", range(3))
-def test_the_cause_is_told_by_joint(
+def test_the_demand_names_its_cause_and_joint(
     joint: int, stiffness: float, damping: float, cause: str
 ) -> None:
     springs = [Spring(0.0, 1.0, 1.0)] * 3
     springs[joint] = Spring(0.0, stiffness, damping)
-    found = demand(PAPER, springs if cause != "gravity" else [Spring(0.0, 0.0, 0.0)] * 3)
-    assert found.cause == cause
-    assert cause == "gravity" or found.joint == joint
+    required = demand(PAPER, springs if cause != "gravity" else [Spring(0.0, 0.0, 0.0)] * 3)
+    assert required.cause == cause
+    assert cause == "gravity" or required.joint == joint
 
 
-def test_stiffer_and_longer_ask_for_more_and_a_damper_for_less() -> None:
-    """An undamped spring rings on: sixteen times the time asks for twice the steps."""
+def test_stiffness_and_duration_raise_the_demand_and_damping_lowers_it() -> None:
+    """An undamped spring keeps ringing, so 16 times the duration needs twice the steps."""
 
-    def asked(stiffness: float, damping: float, duration_s: float) -> float:
+    def steps_per_s(stiffness: float, damping: float, duration_s: float) -> float:
         elements = [Element(1, stiffness, damping)]
         return step_demand(
             PAPER.links, elements, initial_angles_rad=STILL, duration_s=duration_s
         ).steps_per_s
 
-    assert asked(1e5, 0.0, 16.0) == pytest.approx(2.0 * asked(1e5, 0.0, 1.0))
-    assert asked(1e6, 0.0, 1.0) > 3.0 * asked(1e5, 0.0, 1.0)
-    assert asked(1e5, 50.0, 16.0) == asked(1e5, 50.0, 160.0) < 0.5 * asked(1e5, 0.0, 16.0)
+    assert steps_per_s(1e5, 0.0, 16.0) == pytest.approx(2.0 * steps_per_s(1e5, 0.0, 1.0))
+    assert steps_per_s(1e6, 0.0, 1.0) > 3.0 * steps_per_s(1e5, 0.0, 1.0)
+    assert (
+        steps_per_s(1e5, 50.0, 16.0)
+        == steps_per_s(1e5, 50.0, 160.0)
+        < 0.5 * steps_per_s(1e5, 0.0, 16.0)
+    )
 
 
-def test_a_spring_that_stands_in_for_a_board_counts_with_and_without_the_joints_own() -> None:
-    own, other = Element(1, 1e5, 50.0), Element(1, 0.0, 500.0)
+def test_the_demand_covers_a_joint_with_and_without_its_passive_element() -> None:
+    built_in, passive = Element(1, 1e5, 50.0), Element(1, 0.0, 500.0)
 
-    def asked(*elements: Element) -> float:
+    def steps_per_s(*elements: Element) -> float:
         return step_demand(
             PAPER.links, elements, initial_angles_rad=STILL, duration_s=10.0
         ).steps_per_s
 
-    assert asked(own, other) >= max(asked(own), asked(Element(1, 1e5, 550.0)))
+    assert steps_per_s(built_in, passive) >= max(
+        steps_per_s(built_in), steps_per_s(Element(1, 1e5, 550.0))
+    )
 
 
 def ends(
     chain: Chain, springs: Sequence[Spring], angles_rad: Sequence[float], substeps: int, seed: int
 ) -> tuple[float, list[float], float]:
-    """Absolute work of torques at random, the posture at the end, and the largest angle."""
-    dice = random.Random(seed)
+    """Apply random torques; return the absolute work, final posture and largest angle."""
+    rng = random.Random(seed)
     moving = Body(
         chain,
         initial_angles_rad=angles_rad,
@@ -119,7 +124,7 @@ def ends(
     torques = STILL
     for tick in range(round(DURATION_S / TICK_S)):
         if tick % 20 == 0:
-            torques = numbers(dice, chain.size, 30.0)
+            torques = numbers(rng, chain.size, 30.0)
         before = moving.angles_rad
         moving.step(torques)
         turned = zip(torques, before, moving.angles_rad, strict=True)
@@ -130,12 +135,12 @@ def ends(
 
 
 def check_what_is_accepted(seed: int) -> None:
-    dice = random.Random(seed)
-    chain = some_chain(dice, dice.choice((1, 2, 3)))
-    angles = numbers(dice, chain.size, 0.3)
-    springs = some_springs(dice, angles)
+    rng = random.Random(seed)
+    chain = some_chain(rng, rng.choice((1, 2, 3)))
+    angles = numbers(rng, chain.size, 0.3)
+    springs = some_springs(rng, angles)
     substeps = demand(chain, springs, angles).substeps(TICK_S)
-    if substeps > 25:  # Eight times as many take their time.
+    if substeps > 25:  # The reference with eight times the steps would be too slow.
         return
     (work_j, posture, largest), (exact_j, exact, _) = (
         ends(chain, springs, angles, steps, seed) for steps in (substeps, 8 * substeps)
@@ -146,12 +151,12 @@ def check_what_is_accepted(seed: int) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
-def test_what_is_accepted_is_right(seed: int) -> None:
-    """Energy and end posture are those of eight times the steps, to 1e-4."""
+def test_the_required_substeps_are_accurate(seed: int) -> None:
+    """Work and final posture match a run with eight times the steps to 1e-4."""
     check_what_is_accepted(seed)
 
 
 @pytest.mark.sampling
 @pytest.mark.parametrize("seed", range(100, 125))
-def test_what_is_accepted_is_right_whatever_the_body(seed: int) -> None:
+def test_the_required_substeps_are_accurate_for_more_bodies(seed: int) -> None:
     check_what_is_accepted(seed)

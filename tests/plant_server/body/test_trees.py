@@ -1,4 +1,4 @@
-"""Bodies that branch: the mechanics of MuJoCo, energy that is kept, brakes that hold."""
+"""Branching bodies: agreement with MuJoCo, conservation of energy, and brakes."""
 
 from math import pi
 
@@ -20,38 +20,38 @@ from tests.plant_server.body.oracle import (
 )
 
 TOLERANCE = 1e-9
-"""Of the largest entry, as of chains."""
+"""Relative to the largest entry, as for chains."""
 SEEDS = range(12)
 ARMS = Structure((-1, 0, 1, 2, 3, 2, 5))
-"""Shank, thigh, trunk, and two arms of two links each."""
+"""Shank, thigh, trunk, and two arms of two segments each."""
 
 
 def tree(seed: int, size: int = 9) -> Tree:
     structure = ARMS if seed == 0 else random_structure(size, seed=seed)
-    links = random_links(len(structure.parents), seed=seed, beside=0.3 * (seed % 2))
-    return Tree(links, structure=structure)
+    segments = random_links(len(structure.parents), seed=seed, beside=0.3 * (seed % 2))
+    return Tree(segments, structure=structure)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_a_tree_moves_as_mujoco_says(seed: int) -> None:
+def test_tree_dynamics_agree_with_mujoco(seed: int) -> None:
     body = tree(seed)
     oracle = Oracle(body.links, body.structure)
     for state in random_states(body.size, count=10):
         angles, rates, torques = state
-        theirs = oracle.at(state)
-        ours = body.accelerations_rad_s2(angles, rates, torques)
-        assert relative_error(ours, theirs.accelerations_rad_s2) < TOLERANCE
-        assert relative_error(body.bias_nm(angles, rates), theirs.bias_nm) < TOLERANCE
-        assert relative_error(body.mass_matrix(angles), theirs.mass_matrix) < TOLERANCE
-        assert relative_error(body.com_m(angles), theirs.com_m) < TOLERANCE
-        assert body.com_rise_m_s(angles, rates) == pytest.approx(theirs.com_rise_m_s, abs=1e-9)
-        back = body.inverse_nm(angles, rates, ours)
-        assert relative_error(back, np.array(torques)) < 1e-7, "the inverse of the dynamics"
+        expected = oracle.at(state)
+        actual = body.accelerations_rad_s2(angles, rates, torques)
+        assert relative_error(actual, expected.accelerations_rad_s2) < TOLERANCE
+        assert relative_error(body.bias_nm(angles, rates), expected.bias_nm) < TOLERANCE
+        assert relative_error(body.mass_matrix(angles), expected.mass_matrix) < TOLERANCE
+        assert relative_error(body.com_m(angles), expected.com_m) < TOLERANCE
+        assert body.com_rise_m_s(angles, rates) == pytest.approx(expected.com_rise_m_s, abs=1e-9)
+        recovered = body.inverse_nm(angles, rates, actual)
+        assert relative_error(recovered, np.array(torques)) < 1e-7, "the inverse of the dynamics"
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_brakes_take_joints_away(seed: int) -> None:
-    """The mass matrix without the rows and columns of braked joints says how the others move."""
+def test_brakes_remove_degrees_of_freedom(seed: int) -> None:
+    """The free joints obey the mass matrix without the braked joints' rows and columns."""
     body = tree(seed)
     rng = np.random.default_rng(seed)
     for angles, rates, torques in random_states(body.size, count=5):
@@ -64,18 +64,18 @@ def test_brakes_take_joints_away(seed: int) -> None:
         if len(free):
             expected = np.linalg.solve(matrix, momenta)
             assert relative_error(np.array(after)[free], expected) < 1e-8
-        turning = body.braked_accelerations_rad_s2(angles, after, torques, held.tolist())
-        assert not np.array(turning)[held].any()
+        accelerations = body.braked_accelerations_rad_s2(angles, after, torques, held.tolist())
+        assert not np.array(accelerations)[held].any()
         if len(free):
             loads = (np.array(torques) - body.bias_nm(angles, after))[free]
             expected = np.linalg.solve(matrix, loads)
-            assert relative_error(np.array(turning)[free], expected) < 1e-8
+            assert relative_error(np.array(accelerations)[free], expected) < 1e-8
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("held", [(), (3,), (2, 5)])
-def test_a_swinging_tree_keeps_its_energy(held: tuple[int, ...]) -> None:
-    """Two seconds near hanging, in steps of 1 ms: to 1e-7 of what swings."""
+def test_a_swinging_tree_conserves_energy(held: tuple[int, ...]) -> None:
+    """Two seconds near hanging, in 1 ms steps, to 1e-7 of the range of potential energy."""
     body = tree(0)
     start = [pi + 0.2, 0.1, -0.1, 0.1, 0.05, -0.1, 0.1]
     swinging = Body(body, initial_angles_rad=start, tick_s=1e-3, substeps=1, fallen_below=-2.0)
@@ -92,11 +92,11 @@ def test_a_swinging_tree_keeps_its_energy(held: tuple[int, ...]) -> None:
 
 
 @pytest.mark.slow
-def test_all_that_acts_on_a_tree_is_in_its_balance_of_energy() -> None:
+def test_the_energy_balance_of_a_tree_includes_all_loads() -> None:
     """Motors, pushes, a wrench on a hand, springs, and a support that tilts and moves."""
     body = tree(0)
     body = Tree(
-        [replace(link, com_forward_m=0.1 * link.length_m) for link in body.links],
+        [replace(segment, com_forward_m=0.1 * segment.length_m) for segment in body.links],
         structure=body.structure,
     )
     moving = Body(
@@ -120,5 +120,5 @@ def test_all_that_acts_on_a_tree_is_in_its_balance_of_energy() -> None:
     assert gained_j == pytest.approx(moving.work_j, abs=1e-6 * abs(first_j))
 
 
-def test_what_branches_is_a_tree_however_short() -> None:
+def test_a_short_branching_body_uses_the_tree_solver() -> None:
     assert isinstance(chain_of(random_links(3, seed=1), structure=Structure((-1, 0, 0))), Tree)

@@ -44,7 +44,7 @@ def test_the_second_instance_of_a_message_can_be_the_slowest():
         ([300, 310, 1350, 1080, 540], [85, 55, 135, 65, 65], [220, 275, 340, 545, 545]),
     ],
 )
-def test_response_times_are_those_of_pycpa(periods, costs, expected):
+def test_response_times_match_pycpa(periods, costs, expected):
     """Computed with `SPNPScheduler(cycle_time=1)` of pyCPA 1.2 (github.com/IDA-TUBS/pycpa)."""
     streams = [Stream(period, (cost,)) for period, cost in zip(periods, costs, strict=True)]
     assert response_times_ns(streams) == expected
@@ -52,19 +52,19 @@ def test_response_times_are_those_of_pycpa(periods, costs, expected):
 
 @pytest.mark.parametrize("seed", range(30))
 def test_delays_reach_the_analytic_bound_and_never_exceed_it(seed):
-    draw = random.Random(seed)
-    bus = bus_settings(draw.choice(["can", "can-fd"]), queue_frames=8)
-    sizes = [draw.randint(1, 100) for _ in range(4)]
-    periods_ns = [int(frame_time_ns(bus, size) * draw.uniform(4.1, 7)) for size in sizes]
+    rng = random.Random(seed)
+    bus = bus_settings(rng.choice(["can", "can-fd"]), queue_frames=8)
+    sizes = [rng.randint(1, 100) for _ in range(4)]
+    periods_ns = [int(frame_time_ns(bus, size) * rng.uniform(4.1, 7)) for size in sizes]
     periods_ns = [max(period_ns, max(periods_ns) // 4) for period_ns in periods_ns]
     times_ns = [fragment_times_ns(bus, size) for size in sizes]
     bounds = response_times_ns(list(map(Stream, periods_ns, times_ns)))
     until_ns = 20 * max(periods_ns)
-    offsets_ns = [draw.randrange(period_ns) for period_ns in periods_ns]
-    found = worst_delays_ns(bus, sizes, periods_ns, offsets_ns, until_ns)
-    assert all(delay <= bound for delay, bound in zip(found, bounds, strict=True))
+    offsets_ns = [rng.randrange(period_ns) for period_ns in periods_ns]
+    delays = worst_delays_ns(bus, sizes, periods_ns, offsets_ns, until_ns)
+    assert all(delay <= bound for delay, bound in zip(delays, bounds, strict=True))
     assert worst_delays_ns(bus, sizes, periods_ns, [0] * 4, until_ns)[-1] == bounds[-1]
-    # The critical instant of the first: the longest lower fragment has started 1 ns earlier.
+    # The first stream's critical instant: the longest lower fragment started 1 ns earlier.
     offsets_ns = [1] * 4
     offsets_ns[max((1, 2, 3), key=lambda i: times_ns[i][0])] = 0
     assert worst_delays_ns(bus, sizes, periods_ns, offsets_ns, until_ns)[0] == bounds[0] - 1
@@ -76,21 +76,21 @@ def test_an_overloaded_level_has_no_bound():
 
 def test_a_full_queue_drops_its_oldest_waiting_frame():
     frames = [BusFrame(0, 1, 64, ready_ns) for ready_ns in range(4)]
-    found = dict(schedule(bus_settings("can", queue_frames=2), {(0, 1): 64}, frames, tick_ns=MS))
-    assert [found[frame] is not None for frame in frames] == [True, False, True, True]
+    arrivals = dict(schedule(bus_settings("can", queue_frames=2), {(0, 1): 64}, frames, tick_ns=MS))
+    assert [arrivals[frame] is not None for frame in frames] == [True, False, True, True]
 
 
 def test_uart_links_do_not_compete():
     bus, links = bus_settings("uart"), {(0, 1): 64, (1, 0): 64}
-    found = schedule(bus, links, [BusFrame(*link, 64, 0) for link in links], tick_ns=MS)
-    assert [one.arrived_ns for one in found] == [220_000] * 2
+    deliveries = schedule(bus, links, [BusFrame(*link, 64, 0) for link in links], tick_ns=MS)
+    assert [delivery.arrived_ns for delivery in deliveries] == [220_000] * 2
 
 
 def test_an_unused_slot_stays_empty_and_an_oversized_frame_is_dropped():
     bus, links = bus_settings("rs485", bit_rate=1_000_000), {(0, 1): 64, (1, 0): 64}
     frames = [BusFrame(1, 0, 6, 0), BusFrame(1, 0, 6, MS), BusFrame(0, 1, 65, 2 * MS)]
-    found = dict(schedule(bus, links, frames, tick_ns=MS))
-    assert [found[frame] for frame in frames] == [780_000, 2 * MS + 780_000, None]
+    arrivals = dict(schedule(bus, links, frames, tick_ns=MS))
+    assert [arrivals[frame] for frame in frames] == [780_000, 2 * MS + 780_000, None]
 
 
 @pytest.mark.parametrize("kind", ["can", "can-fd", "rs485"])
@@ -101,8 +101,8 @@ def test_background_takes_its_share_and_transmissions_never_overlap(kind):
         for link, size in links.items():
             scheduler.submit(BusFrame(*link, size, tick * MS))
         sent += scheduler.run_until((tick + 1) * MS).transmissions
-    assert all(one.end_ns <= then.start_ns for one, then in pairwise(sorted(sent)))
-    background_ns = sum(one.end_ns - one.start_ns for one in sent if one.frame is None)
+    assert all(item.end_ns <= following.start_ns for item, following in pairwise(sorted(sent)))
+    background_ns = sum(item.end_ns - item.start_ns for item in sent if item.frame is None)
     assert background_ns / (200 * MS) == pytest.approx(0.3, abs=0.005)
 
 

@@ -1,4 +1,4 @@
-"""The accelerometer says what MuJoCo's does, and boards reckon from it what acts on the body."""
+"""The accelerometer agrees with MuJoCo's, and lets the boards estimate external loads."""
 
 import random
 from collections.abc import Sequence
@@ -23,35 +23,35 @@ from tests.plant_server.body.bodies import numbers
 from tests.plant_server.body.oracle import MovingOracle, random_links
 
 TOLERANCE = 1e-9
-"""Of the largest force: rounding, times the condition number of the mass matrix."""
+"""Relative to the largest force: rounding times the condition number of the mass matrix."""
 
 
-def moving(dice: random.Random) -> Body:
-    """A body that has moved for a tick: shaken, pushed, with a spring and perhaps a brake."""
-    size = dice.choice((1, 2, 3, 5))
+def moving(rng: random.Random) -> Body:
+    """Return a body after one tick with a moving support, pushes, a spring and maybe a brake."""
+    size = rng.choice((1, 2, 3, 5))
     body = Body(
-        Chain(random_links(size, seed=dice.randrange(1000), beside=dice.choice((0.0, 0.3)))),
-        initial_angles_rad=numbers(dice, size, 1.0),
-        initial_rates_rad_s=numbers(dice, size, 3.0),
+        Chain(random_links(size, seed=rng.randrange(1000), beside=rng.choice((0.0, 0.3)))),
+        initial_angles_rad=numbers(rng, size, 1.0),
+        initial_rates_rad_s=numbers(rng, size, 3.0),
         tick_s=1e-4,
         substeps=1,
         fallen_below=-2.0,
         passive=[Spring(0.1, 60.0, 2.0)],
-        support=Support(*(dice.uniform(-x, x) for x in (0.5, 3.0, 20.0, 0, 1, 2, 10.0, 0))),
+        support=Support(*(rng.uniform(-x, x) for x in (0.5, 3.0, 20.0, 0, 1, 2, 10.0, 0))),
     )
-    link = dice.randrange(size)
-    contact = Contact(link, 0.7 * body.chain.links[link].length_m, *numbers(dice, 3, 100.0))
-    body.loads = ExternalLoads(numbers(dice, size, 50.0), [contact])
-    if size > 2 and dice.random() < 0.5:
+    segment = rng.randrange(size)
+    contact = Contact(segment, 0.7 * body.chain.links[segment].length_m, *numbers(rng, 3, 100.0))
+    body.loads = ExternalLoads(numbers(rng, size, 50.0), [contact])
+    if size > 2 and rng.random() < 0.5:
         body.brake(1)
-    body.step(numbers(dice, size, 50.0))
+    body.step(numbers(rng, size, 50.0))
     return body
 
 
-def mujocos_m_s2(body: Body, link: int, at_m: float) -> Sequence[float]:
-    """Its accelerometer, forward and up in the frame of the link, in the very same motion."""
+def mujocos_m_s2(body: Body, segment: int, at_m: float) -> Sequence[float]:
+    """Return MuJoCo's reading for the same motion: forward and up in the segment's frame."""
     oracle = MovingOracle(body.chain)
-    oracle.carry_accelerometer(link, at_m)
+    oracle.carry_accelerometer(segment, at_m)
     accelerations = body.accelerations_rad_s2(body.torques_nm)
     oracle.forces(body.support, body.angles_rad, body.rates_rad_s, accelerations)
     forward, _, up = oracle.data.sensordata
@@ -59,49 +59,56 @@ def mujocos_m_s2(body: Body, link: int, at_m: float) -> Sequence[float]:
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_it_says_what_mujocos_does(seed: int) -> None:
-    """On a moving support, under pushes, springs and brakes, at any place of any link."""
-    dice = random.Random(seed)
-    body = moving(dice)
-    for link, of in enumerate(body.chain.links):
-        at_m = dice.uniform(0.0, of.length_m)
-        found, theirs = specific_force_m_s2(body, link, at_m), mujocos_m_s2(body, link, at_m)
-        assert found == pytest.approx(theirs, rel=TOLERANCE, abs=TOLERANCE * max(map(abs, theirs)))
+def test_specific_force_agrees_with_mujoco(seed: int) -> None:
+    """Covers a moving support, pushes, springs and brakes, at any point of any segment."""
+    rng = random.Random(seed)
+    body = moving(rng)
+    for segment, spec in enumerate(body.chain.links):
+        at_m = rng.uniform(0.0, spec.length_m)
+        actual, expected = (
+            specific_force_m_s2(body, segment, at_m),
+            mujocos_m_s2(body, segment, at_m),
+        )
+        assert actual == pytest.approx(
+            expected, rel=TOLERANCE, abs=TOLERANCE * max(map(abs, expected))
+        )
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_from_it_boards_reckon_what_comes_from_outside(seed: int) -> None:
-    """What a joint has to give for the motion, less what it gives, is all that pushes above it.
+def test_boards_recover_external_torques_from_the_accelerometer(seed: int) -> None:
+    """The external torque on a joint is the torque needed for the motion minus the applied one.
 
-    Each board with its own link, and what the one above says.
+    Each board uses only its own segment and the data from the board above.
     """
-    dice = random.Random(seed)
-    body = moving(dice)
-    links, joints = body.chain.links, body.accelerations_rad_s2(body.torques_nm)
+    rng = random.Random(seed)
+    body = moving(rng)
+    segments, joints = body.chain.links, body.accelerations_rad_s2(body.torques_nm)
     angles, rates = zip(*map(body.orientation, range(body.chain.size)), strict=True)
-    turning, top = list(body.chain.in_space(body.motion_in_space()[2])), len(links) - 1
-    height_m = 0.3 * links[top].length_m
-    own = MeasuredAccelerations(0.0, turning[top], *specific_force_m_s2(body, top, height_m))
-    end = felt_at_upper_end(own, links[top].length_m - height_m, angles[top], rates[top])
-    heard: JointDynamics | None = UNLOADED._replace(
-        lower_link_rad_s2=turning[top], x_m_s2=end[0], y_m_s2=end[1]
+    alphas, top = list(body.chain.in_space(body.motion_in_space()[2])), len(segments) - 1
+    height_m = 0.3 * segments[top].length_m
+    measured = MeasuredAccelerations(0.0, alphas[top], *specific_force_m_s2(body, top, height_m))
+    end = felt_at_upper_end(measured, segments[top].length_m - height_m, angles[top], rates[top])
+    dynamics: JointDynamics | None = UNLOADED._replace(
+        lower_link_rad_s2=alphas[top], x_m_s2=end[0], y_m_s2=end[1]
     )
-    outside = body.loads.torques_nm(body.chain, body.support.angles_rad(body.angles_rad))
+    external_nm = body.loads.torques_nm(body.chain, body.support.angles_rad(body.angles_rad))
     for i in range(top, -1, -1):
-        assert heard is not None
-        heard = add_forces(links[i], angles[i], rates[i], joints[i], heard)
-        assert heard is not None
-        given_nm = body.torques_nm[i] + body.passive_nm(i)
+        assert dynamics is not None
+        dynamics = add_forces(segments[i], angles[i], rates[i], joints[i], dynamics)
+        assert dynamics is not None
+        applied_nm = body.torques_nm[i] + body.passive_nm(i)
         if not body._braked[i]:
-            scale = abs(heard.moment_nm) + abs(given_nm) + 1.0
-            assert heard.moment_nm - given_nm == pytest.approx(outside[i], abs=1e-8 * scale)
-    assert heard is not None
-    assert heard.x_m_s2 == pytest.approx(body.support.translation_m_s2, abs=1e-7)
-    assert heard.y_m_s2 == pytest.approx(0.0, abs=1e-7)
-    assert heard.lower_link_rad_s2 == pytest.approx(body.support.tilt_rad_s2, abs=1e-7)
+            scale = abs(dynamics.moment_nm) + abs(applied_nm) + 1.0
+            assert dynamics.moment_nm - applied_nm == pytest.approx(
+                external_nm[i], abs=1e-8 * scale
+            )
+    assert dynamics is not None
+    assert dynamics.x_m_s2 == pytest.approx(body.support.translation_m_s2, abs=1e-7)
+    assert dynamics.y_m_s2 == pytest.approx(0.0, abs=1e-7)
+    assert dynamics.lower_link_rad_s2 == pytest.approx(body.support.tilt_rad_s2, abs=1e-7)
 
 
-def test_at_rest_it_shows_the_weight_also_before_the_release() -> None:
+def test_it_reads_gravity_before_the_release() -> None:
     chain = Chain(random_links(2, seed=1))
     body = Body(chain, initial_angles_rad=[0.2, 0.3], tick_s=1e-3, substeps=1)
     weight = GRAVITY_M_S2 * np.array([-np.sin(0.5), np.cos(0.5)])

@@ -1,4 +1,4 @@
-"""Motors: steps, a rate limit, a lag; and what they do when nobody drives them."""
+"""Motor quantisation, rate limit and lag, and the behaviour of undriven motors."""
 
 from math import exp, expm1, inf, nan
 from typing import Any
@@ -16,12 +16,12 @@ LAW = settings(max_examples=100, deadline=None, derandomize=True)
 TORQUES = st.lists(st.floats(-200.0, 200.0), min_size=1, max_size=50)
 
 
-def motor(**sheet: Any) -> Motor:
-    return Motor(MotorSpec(**sheet), tick_s=TICK_S)
+def motor(**spec: Any) -> Motor:
+    return Motor(MotorSpec(**spec), tick_s=TICK_S)
 
 
 def integral_of_lag_nms(commands_nm: list[float], lag_s: float, tick_s: float) -> list[float]:
-    """Of tau' = (u - tau) / T over each tick: u h + (tau_0 - u) T (1 - e^(-h/T))."""
+    """Integrate tau' = (u - tau) / T over each tick: u h + (tau_0 - u) T (1 - e^(-h/T))."""
     impulses_nms, torque_nm = [], 0.0
     for command_nm in commands_nm:
         gap_nm = torque_nm - command_nm
@@ -32,69 +32,70 @@ def integral_of_lag_nms(commands_nm: list[float], lag_s: float, tick_s: float) -
 
 @LAW
 @given(
-    asked=TORQUES,
+    commands=TORQUES,
     lag_s=st.floats(1e-5, 10.0),
     tick_s=st.sampled_from([1e-4, TICK_S, 1e-2]),
 )
 def test_a_tick_has_the_impulse_of_the_first_order_response(
-    asked: list[float], lag_s: float, tick_s: float
+    commands: list[float], lag_s: float, tick_s: float
 ) -> None:
-    """So the body gets the momentum that it should, whatever was asked for and whatever the lag."""
-    one = Motor(MotorSpec(lag_s=lag_s), tick_s=tick_s)
+    """The body therefore gets the correct momentum for any commands and lag."""
+    model = Motor(MotorSpec(lag_s=lag_s), tick_s=tick_s)
     for command_nm, impulse_nms in zip(
-        asked, integral_of_lag_nms(asked, lag_s, tick_s), strict=True
+        commands, integral_of_lag_nms(commands, lag_s, tick_s), strict=True
     ):
-        given_nms = one.torque_nm(command_nm) * tick_s
-        assert given_nms == pytest.approx(impulse_nms, rel=1e-9, abs=1e-9 * tick_s)
+        applied_nms = model.torque_nm(command_nm) * tick_s
+        assert applied_nms == pytest.approx(impulse_nms, rel=1e-9, abs=1e-9 * tick_s)
 
 
 @pytest.mark.parametrize("lag_s", [5e-4, 2e-3, 0.02])
-def test_a_step_comes_late_by_the_lag_and_by_nothing_else(lag_s: float) -> None:
-    """What a step of 10 N m lacks of its impulse, in the end, is 10 N m times the lag."""
-    one = motor(lag_s=lag_s)
-    lacking_nms = sum((10.0 - one.torque_nm(10.0)) * TICK_S for _ in range(1000))
-    assert lacking_nms == pytest.approx(10.0 * lag_s, rel=1e-9)
+def test_a_step_is_delayed_by_exactly_the_lag(lag_s: float) -> None:
+    """The total missing impulse of a 10 N m step is 10 N m times the lag."""
+    model = motor(lag_s=lag_s)
+    missing_nms = sum((10.0 - model.torque_nm(10.0)) * TICK_S for _ in range(1000))
+    assert missing_nms == pytest.approx(10.0 * lag_s, rel=1e-9)
 
 
 @LAW
-@given(asked=TORQUES, rate=st.floats(100.0, 50_000.0))
-def test_the_torque_never_changes_faster_than_its_limit_and_gets_there(
-    asked: list[float], rate: float
+@given(commands=TORQUES, rate=st.floats(100.0, 50_000.0))
+def test_the_torque_approaches_the_command_within_the_rate_limit(
+    commands: list[float], rate: float
 ) -> None:
-    one, before = motor(torque_rate_nm_s=rate), 0.0
-    most = rate * TICK_S
-    for wanted in asked:
-        given_nm = one.torque_nm(wanted)
-        assert abs(given_nm - before) <= most * (1.0 + 1e-9)
-        reached = abs(wanted - before) <= most
-        assert given_nm == pytest.approx(wanted, abs=1e-9) or not reached
-        assert abs(given_nm - wanted) <= max(abs(before - wanted) - most, 0.0) + 1e-9
-        before = given_nm
+    model, before = motor(torque_rate_nm_s=rate), 0.0
+    change_max_nm = rate * TICK_S
+    for command_nm in commands:
+        applied_nm = model.torque_nm(command_nm)
+        assert abs(applied_nm - before) <= change_max_nm * (1.0 + 1e-9)
+        reached = abs(command_nm - before) <= change_max_nm
+        assert applied_nm == pytest.approx(command_nm, abs=1e-9) or not reached
+        assert (
+            abs(applied_nm - command_nm)
+            <= max(abs(before - command_nm) - change_max_nm, 0.0) + 1e-9
+        )
+        before = applied_nm
 
 
 @LAW
-@given(asked=TORQUES, step=st.sampled_from([0.05, 0.1, 1.0]))
-def test_a_command_is_a_whole_number_of_steps_half_a_step_off_at_most(
-    asked: list[float], step: float
-) -> None:
-    one = motor(torque_step_nm=step)
-    for wanted in asked:
-        given_nm = one.torque_nm(wanted)
-        assert abs(given_nm - wanted) <= 0.5 * step * (1.0 + 1e-9)
-        assert given_nm / step == pytest.approx(round(given_nm / step), abs=1e-6)
+@given(commands=TORQUES, step=st.sampled_from([0.05, 0.1, 1.0]))
+def test_a_command_is_rounded_to_the_nearest_step(commands: list[float], step: float) -> None:
+    model = motor(torque_step_nm=step)
+    for command_nm in commands:
+        applied_nm = model.torque_nm(command_nm)
+        assert abs(applied_nm - command_nm) <= 0.5 * step * (1.0 + 1e-9)
+        assert applied_nm / step == pytest.approx(round(applied_nm / step), abs=1e-6)
 
 
-def test_a_motor_that_was_stopped_begins_at_nothing() -> None:
-    one = motor(torque_rate_nm_s=1000.0, lag_s=0.01)
+def test_a_stopped_motor_restarts_from_zero() -> None:
+    model = motor(torque_rate_nm_s=1000.0, lag_s=0.01)
     for _ in range(100):
-        one.torque_nm(50.0)
-    one.stop()
-    again, fresh = one.torque_nm(50.0), motor(torque_rate_nm_s=1000.0, lag_s=0.01).torque_nm(50.0)
+        model.torque_nm(50.0)
+    model.stop()
+    again, fresh = model.torque_nm(50.0), motor(torque_rate_nm_s=1000.0, lag_s=0.01).torque_nm(50.0)
     assert again == fresh
 
 
-def test_the_plant_applies_and_records_what_the_motor_gives() -> None:
-    """The limit first, then the motor; ideal ones at the other joints change nothing."""
+def test_the_plant_applies_and_records_the_motor_output() -> None:
+    """The torque limit applies before the motor model. Ideal motors pass the torque through."""
     slow = MotorSpec(torque_rate_nm_s=5000.0)
     ideal = MotorSpec()
     lockstep = plant(motor_sheets=(slow, ideal, ideal))
@@ -108,25 +109,25 @@ def test_the_plant_applies_and_records_what_the_motor_gives() -> None:
 
 
 @pytest.mark.parametrize("broken", [nan, inf, -inf])
-def test_what_is_no_number_never_reaches_a_motor(broken: float) -> None:
+def test_a_non_finite_command_never_reaches_a_motor(broken: float) -> None:
     lagging = MotorSpec(lag_s=0.01)
     lockstep = plant(motor_sheets=(lagging,) * 3)
     play(lockstep, 10.0, 10.0, 10.0)
     torques = [play(lockstep, broken, 10.0, 10.0).torques_nm[ANKLE] for _ in range(50)]
     assert all(abs(torque) < 10.0 for torque in torques)
-    assert torques[9] > torques[0], "held for ten ticks, so the motor goes on towards it"
-    assert torques[-1] < 0.1 * torques[9], "then none"
+    assert torques[9] > torques[0], "the last valid command is held for ten ticks"
+    assert torques[-1] < 0.1 * torques[9], "then the command is 0"
 
 
-def test_a_motor_in_the_warm_up_is_off() -> None:
+def test_motors_are_off_during_warm_up() -> None:
     lockstep = plant(warm_up_ticks=5, motor_sheets=(MotorSpec(torque_rate_nm_s=1000.0),) * 3)
     warm_up = [play(lockstep, 10.0, 10.0, 10.0).torques_nm for _ in range(5)]
     assert set(warm_up) == {(0.0, 0.0, 0.0)}
     assert play(lockstep, 10.0, 10.0, 10.0).torques_nm == (1.0, 1.0, 1.0)
 
 
-def test_a_board_that_goes_takes_its_torque_along() -> None:
-    """Its successor begins at nothing, as its motor does."""
+def test_removing_a_board_clears_its_torque() -> None:
+    """The next board starts from zero torque, and so does the motor."""
     lockstep = plant(motor_sheets=(MotorSpec(torque_rate_nm_s=1000.0),) * 3)
     for _ in range(8):
         play(lockstep, 10.0, 10.0, 10.0)

@@ -1,4 +1,4 @@
-"""The foot: how much torque the sole can pass on, and what is recorded of too much."""
+"""The foot's limit on the ankle torque, and the recording of tipping."""
 
 import pytest
 from hypothesis import given, settings
@@ -15,15 +15,15 @@ LAW = settings(max_examples=200, deadline=None, derandomize=True)
 
 
 def body(force_n: float = 300.0, spring: Spring | None = None, angle_rad: float = 0.0) -> Body:
-    one = Body(
+    result = Body(
         Chain([LINK]),
         initial_angles_rad=[angle_rad],
         tick_s=1e-3,
         substeps=1,
         passive=[spring],
     )
-    one.foot_force_n = force_n
-    return one
+    result.foot_force_n = force_n
+    return result
 
 
 @LAW
@@ -41,14 +41,14 @@ def test_the_centre_of_pressure_stays_under_the_sole(torque_nm: float, force_n: 
 
 @LAW
 @given(torque_nm=st.floats(-15.0, 14.0))
-def test_what_the_sole_can_bear_is_passed_on_to_the_bit(torque_nm: float) -> None:
+def test_a_torque_within_the_limits_is_unchanged(torque_nm: float) -> None:
     foot = Foot(SOLE)
     assert foot.pass_on(torque_nm, body()) == torque_nm
     assert not foot.tipping
 
 
-def test_a_foot_that_nothing_was_asked_of_does_not_tip() -> None:
-    """Neither before the first tick, nor when it is lifted."""
+def test_a_foot_without_motor_torque_does_not_tip() -> None:
+    """This holds before the first tick, and after the ankle becomes undriven."""
     foot = Foot(SOLE)
     assert not foot.tipping
     foot.pass_on(-100.0, body())
@@ -58,21 +58,21 @@ def test_a_foot_that_nothing_was_asked_of_does_not_tip() -> None:
 
 
 def test_the_toes_bear_more_than_the_heel() -> None:
-    """Leaning forward takes a torque backwards, and pressure ahead of the ankle."""
+    """Leaning forward needs a backward torque, which puts the pressure ahead of the ankle."""
     foot = Foot(SOLE)
     assert foot.pass_on(-100.0, body()) == -300.0 * 0.2
     assert foot.pass_on(100.0, body()) == 300.0 * 0.05
 
 
-def test_a_spring_in_the_ankle_presses_on_the_sole_as_well() -> None:
-    """It pulls with 10 N m; the motor may add what is left to the edge."""
+def test_the_ankle_spring_counts_towards_the_limit() -> None:
+    """The spring exerts 10 N m, and the motor may add the rest of the limit."""
     spring = Spring(rest_rad=0.1, stiffness_nm_rad=100.0, damping_nm_s_rad=0.0)
     foot = Foot(SOLE)
     assert foot.pass_on(20.0, body(spring=spring)) == pytest.approx(300.0 * 0.05 - 10.0)
     assert foot.pass_on(-100.0, body(spring=spring)) == pytest.approx(-300.0 * 0.2 - 10.0)
 
 
-def test_the_plant_records_from_when_to_when_the_foot_tips() -> None:
+def test_the_plant_records_the_start_and_end_of_tipping() -> None:
     lockstep = plant(foot=SOLE)
     weight_n = lockstep.plant.body.foot_force_n
     assert happened(play(lockstep, -1.0, 0.0, 0.0), "tipping") == []
@@ -84,7 +84,7 @@ def test_the_plant_records_from_when_to_when_the_foot_tips() -> None:
     assert happened(play(lockstep, -1.0, 0.0, 0.0), "tipping") == [[False]]
 
 
-def test_without_a_foot_the_ground_takes_any_torque() -> None:
+def test_without_a_foot_the_ankle_torque_is_not_limited() -> None:
     assert play(plant(), -50.0, 0.0, 0.0).torques_nm[ANKLE] == -50.0
 
 

@@ -1,4 +1,4 @@
-"""Sensors that break: what a board is shown in place of its readings."""
+"""The readings that a board gets from faulty sensors."""
 
 from math import isnan
 
@@ -34,44 +34,44 @@ def shown(broken: SensorFaults, ticks: range) -> list[Readings]:
     return [broken.apply(tick, truth(tick)) for tick in ticks]
 
 
-def angles(kind: FaultKind, amount: float = 0.0, ticks: int = 0, seen: int = 300) -> list[float]:
+def angles(kind: FaultKind, amount: float = 0.0, ticks: int = 0, count: int = 300) -> list[float]:
     broken = faults()
     broken.obey(START, SensorFault(1, "encoder", kind, amount, ticks))
-    return [values[0] for values in shown(broken, range(START, START + seen))]
+    return [values[0] for values in shown(broken, range(START, START + count))]
 
 
 def true_angles(ticks: range) -> list[float]:
     return [truth(tick)[0] for tick in ticks]
 
 
-def test_off_says_nothing() -> None:
+def test_off_reads_nan() -> None:
     assert all(map(isnan, angles("off")))
 
 
-def test_stuck_says_for_ever_what_it_said_when_it_broke() -> None:
+def test_stuck_repeats_the_first_reading() -> None:
     assert set(angles("stuck")) == {truth(START)[0]}
 
 
-def test_slow_says_something_new_every_so_many_ticks() -> None:
+def test_slow_updates_at_the_given_interval() -> None:
     every = 20
     assert angles("slow", every) == [truth(START + tick // every * every)[0] for tick in range(300)]
 
 
-def test_delayed_stands_still_for_the_delay_and_is_then_late_by_it() -> None:
+def test_delayed_holds_its_first_reading_and_then_lags() -> None:
     late = 30
     expected = [truth(START)[0]] * late + true_angles(range(START, START + 300 - late))
     assert angles("delayed", late) == expected
 
 
-def test_intermittent_says_the_truth_or_nothing() -> None:
-    seen = angles("intermittent", 0.3, seen=4000)
-    gone = [isnan(angle) for angle in seen]
-    for angle, true_angle in zip(seen, true_angles(range(START, START + 4000)), strict=True):
+def test_intermittent_reads_the_true_value_or_nan() -> None:
+    readings = angles("intermittent", 0.3, count=4000)
+    dropped = [isnan(angle) for angle in readings]
+    for angle, true_angle in zip(readings, true_angles(range(START, START + 4000)), strict=True):
         assert isnan(angle) or angle == true_angle
-    assert abs(sum(gone) / len(gone) - 0.3) < 0.03
+    assert abs(sum(dropped) / len(dropped) - 0.3) < 0.03
 
 
-def test_garbage_is_anything_that_the_sensor_can_show() -> None:
+def test_garbage_covers_the_full_scale() -> None:
     broken = faults()
     broken.obey(START, SensorFault(1, ALL, "garbage", 0.0, 0))
     for field, values in enumerate(zip(*shown(broken, range(START, START + 2000)), strict=True)):
@@ -82,7 +82,7 @@ def test_garbage_is_anything_that_the_sensor_can_show() -> None:
 
 
 @pytest.mark.parametrize("kind", FAULTS)
-def test_a_fault_touches_its_sensor_and_no_other_and_ends(kind: FaultKind) -> None:
+def test_a_fault_affects_only_its_sensor_and_expires(kind: FaultKind) -> None:
     amount = {"slow": 5.0, "delayed": 5.0, "intermittent": 1.0}.get(kind, 0.0)
     for name in SENSORS:
         broken = faults()
@@ -96,7 +96,7 @@ def test_a_fault_touches_its_sensor_and_no_other_and_ends(kind: FaultKind) -> No
                 assert values == truth(tick)
 
 
-def test_another_command_takes_the_place_of_the_one_before() -> None:
+def test_a_new_fault_replaces_the_previous_one() -> None:
     broken = faults()
     broken.obey(START, SensorFault(1, "imu", "off", 0.0, 1000))
     broken.obey(START + 1, SensorFault(1, "imu", "stuck", 0.0, 0))
@@ -105,7 +105,7 @@ def test_another_command_takes_the_place_of_the_one_before() -> None:
     assert broken.apply(START + 2, truth(3)) == truth(3)
 
 
-def test_all_are_those_that_the_board_has() -> None:
+def test_all_selects_only_the_sensors_of_the_board() -> None:
     broken = faults(has=("encoder", "torque"))
     broken.obey(START, SensorFault(1, ALL, "off", 0.0, 0))
     assert broken.active(START) == {"encoder": "off", "torque": "off"}
@@ -114,7 +114,7 @@ def test_all_are_those_that_the_board_has() -> None:
 
 
 @pytest.mark.parametrize(("kind", "amount"), [("garbage", 0.0), ("intermittent", 0.5)])
-def test_chance_follows_from_seed_and_board(kind: FaultKind, amount: float) -> None:
+def test_random_faults_depend_only_on_seed_and_board(kind: FaultKind, amount: float) -> None:
     def run(seed: int, board: int) -> str:
         broken = faults(seed, board)
         broken.obey(START, SensorFault(1, ALL, kind, amount, 0))
@@ -127,10 +127,10 @@ def test_chance_follows_from_seed_and_board(kind: FaultKind, amount: float) -> N
 
 @pytest.mark.parametrize("start", [100, 101])
 @pytest.mark.parametrize("every", [1, 2, 5])
-def test_a_sensor_that_is_read_seldom_is_slow_and_late_by_the_same_time(
+def test_slow_and_delayed_faults_are_independent_of_the_sampling_period(
     start: int, every: int
 ) -> None:
-    """In realtime a board's period is several ticks; amounts are in ticks all the same."""
+    """In realtime a board's period is several ticks, but fault amounts are still in ticks."""
     ticks = range(100, 300, every)
     kinds: tuple[FaultKind, ...] = "slow", "delayed"
     for kind in kinds:

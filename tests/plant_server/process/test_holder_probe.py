@@ -1,4 +1,4 @@
-"""The plant's probe of a joint's holder, with made-up connections and time."""
+"""The plant's probe of a joint's holder, with simulated connections and time."""
 
 import pytest
 
@@ -43,7 +43,7 @@ def test_a_holder_gets_one_probe_after_the_claim():
     [(peer("h", 60.0, "hip", port=2), {}), (peer("h", 60.0, port=2), {"hip": "h"})],
     ids=["by certificate", "by elimination"],
 )
-def test_a_board_that_does_not_name_its_session_is_found(hip, sessions):
+def test_a_holder_without_a_session_id_is_identified(hip, sessions):
     sessions = {**sessions, "knee": None}
     assert claim([peer("k", 60.0), hip], sessions) == (None, {1})
     rejected_s, reset = claim([peer("k", 0.0), hip], sessions)

@@ -1,4 +1,4 @@
-"""What a user's own Zenoh configuration may say of a plant, and what not."""
+"""The settings that a custom Zenoh configuration may and may not change."""
 
 from pathlib import Path
 
@@ -17,28 +17,28 @@ def written(folder: Path, text: str) -> Path:
     return file
 
 
-def test_a_router_is_dialled_besides(tmp_path: Path) -> None:
-    ours = plant_session(RIG)
+def test_a_router_endpoint_is_added(tmp_path: Path) -> None:
+    base = plant_session(RIG)
     file = written(tmp_path, "{connect: {endpoints: ['tcp/10.0.0.9:7447']}, /* and */ id: null}")
-    merged = with_users_own(ours, file)
-    assert merged["connect"] == {**ours["connect"], "endpoints": ["tcp/10.0.0.9:7447"]}
-    spare = ours["transport"]["unicast"]["max_sessions"]
+    merged = with_users_own(base, file)
+    assert merged["connect"] == {**base["connect"], "endpoints": ["tcp/10.0.0.9:7447"]}
+    spare = base["transport"]["unicast"]["max_sessions"]
     assert merged["transport"]["unicast"]["max_sessions"] == spare + 1
-    assert {**merged, "connect": 0, "transport": 0} == {**ours, "connect": 0, "transport": 0}
+    assert {**merged, "connect": 0, "transport": 0} == {**base, "connect": 0, "transport": 0}
 
 
-def test_the_plant_still_listens_where_its_boards_dial(tmp_path: Path) -> None:
+def test_a_listen_endpoint_does_not_replace_the_one_for_boards(tmp_path: Path) -> None:
     file = written(tmp_path, "{listen: {endpoints: ['tcp/127.0.0.1:7000']}}")
     merged = with_users_own(plant_session(RIG), file)
     assert merged["listen"]["endpoints"] == ["tcp/127.0.0.1:17700", "tcp/127.0.0.1:7000"]
 
 
-def test_what_is_as_usual_changes_nothing(tmp_path: Path) -> None:
+def test_an_empty_configuration_changes_nothing(tmp_path: Path) -> None:
     assert with_users_own(plant_session(RIG), written(tmp_path, "{}")) == plant_session(RIG)
 
 
 @pytest.mark.parametrize(
-    ("text", "complaint"),
+    ("text", "message"),
     [
         ("{transport: {unicast: {qos: {enabled: false}}}}", "transport/unicast/qos/enabled"),
         ("{scouting: {gossip: {enabled: true}}}", "scouting/gossip/enabled cannot"),
@@ -47,7 +47,9 @@ def test_what_is_as_usual_changes_nothing(tmp_path: Path) -> None:
         ("{", "invalid Zenoh configuration"),
     ],
 )
-def test_what_robots_rely_on_is_refused_by_name(tmp_path: Path, text: str, complaint: str) -> None:
-    with pytest.raises(ScenarioError, match=complaint) as refused:
+def test_reserved_and_invalid_settings_are_rejected(
+    tmp_path: Path, text: str, message: str
+) -> None:
+    with pytest.raises(ScenarioError, match=message) as raised:
         with_users_own(plant_session(RIG), written(tmp_path, text))
-    assert "\n" not in str(refused.value)
+    assert "\n" not in str(raised.value)

@@ -1,4 +1,4 @@
-"""What a terminal can ask of a running robot, and what it is refused, with the reason."""
+"""The requests of control clients: status, commands, and the reasons for rejections."""
 
 import json
 import random
@@ -54,16 +54,16 @@ def ask(
     version: object = VERSION,
     watch: PlantWatch | None = None,
 ) -> dict[str, Any]:
-    """Ask as the command line does; anything but the status is a command in JSON."""
+    """Send a request as the command line does; commands are encoded as JSON."""
     content = request if request in (STATUS, EVENTS) else json.dumps(request, default=values_of)
     control = Control(lockstep, watch or PlantWatch(list(JOINTS)))
     return asked(control, seal(msgpack.packb((version, content, 1))))
 
 
 def asked(control: Control, payload: bytes) -> dict[str, Any]:
-    said = json.loads(decompress(control.answer(payload)))
-    assert isinstance(said, dict)
-    return said
+    response = json.loads(decompress(control.answer(payload)))
+    assert isinstance(response, dict)
+    return response
 
 
 COMMANDS: list[Command] = [
@@ -82,8 +82,8 @@ COMMANDS: list[Command] = [
 
 
 @pytest.mark.parametrize("command", COMMANDS, ids=str)
-def test_a_command_takes_effect_in_the_tick_that_is_named(command: Command) -> None:
-    """And in no other, in the open tick least of all (S15)."""
+def test_a_command_takes_effect_in_the_tick_of_its_reply(command: Command) -> None:
+    """It takes effect in no other tick, and never in the open one (S15)."""
     lockstep = plant()
     play(lockstep)
     opened(lockstep)
@@ -93,11 +93,11 @@ def test_a_command_takes_effect_in_the_tick_that_is_named(command: Command) -> N
     assert command not in play(lockstep).events
 
 
-def test_commands_given_at_once_are_told_each_its_own_tick() -> None:
+def test_simultaneous_commands_get_consecutive_ticks() -> None:
     lockstep = plant(events=[(1, Push(HIP, 1.0, 1))])
     opened(lockstep)
-    told = [ask(lockstep, Push(HIP, force, 1))["tick"] for force in (2.0, 3.0, 4.0)]
-    assert told == [2, 3, 4]
+    ticks = [ask(lockstep, Push(HIP, force, 1))["tick"] for force in (2.0, 3.0, 4.0)]
+    assert ticks == [2, 3, 4]
     finish(lockstep)
     begun = {}
     for tick in range(1, 6):
@@ -138,19 +138,17 @@ REFUSED: list[tuple[object, str]] = [
 
 
 @pytest.mark.parametrize(("command", "reason"), REFUSED, ids=str)
-def test_a_command_that_cannot_take_effect_is_refused_with_its_reason(
-    command: object, reason: str
-) -> None:
-    """There is no hip, and nothing is on the agenda after it."""
+def test_an_invalid_command_is_rejected_with_a_reason(command: object, reason: str) -> None:
+    """The robot has no hip board. A rejected command is not queued."""
     lockstep = plant(here=(ANKLE, KNEE))
     play(lockstep)
-    said = ask(lockstep, command)
-    assert set(said) == {"refused"}
-    assert said["refused"].startswith(reason)
+    response = ask(lockstep, command)
+    assert set(response) == {"refused"}
+    assert response["refused"].startswith(reason)
     assert all(play(lockstep).events == () for _ in range(3))
 
 
-def test_a_command_for_after_the_end_is_refused() -> None:
+def test_a_command_after_the_last_tick_is_rejected() -> None:
     lockstep = plant(ticks=3)
     opened(lockstep)
     assert ask(lockstep, Push(HIP, 1.0, 1)) == {"tick": 1}
@@ -160,16 +158,16 @@ def test_a_command_for_after_the_end_is_refused() -> None:
 
 @pytest.mark.parametrize("request_", [STATUS, LinkRepair(())], ids=str)
 @pytest.mark.parametrize("version", [VERSION + 1, 0, "1", None], ids=str)
-def test_another_version_is_refused_whatever_it_asks(version: object, request_: object) -> None:
+def test_any_request_of_another_version_is_rejected(version: object, request_: object) -> None:
     lockstep = plant()
-    said = ask(lockstep, request_, version)
-    refused = f"version: this plant uses protocol version {VERSION}, not {version}"
-    assert said == {"refused": refused}
+    response = ask(lockstep, request_, version)
+    reason = f"version: this plant uses protocol version {VERSION}, not {version}"
+    assert response == {"refused": reason}
     assert not happened(play(lockstep), "heal")
 
 
 def garbage() -> list[bytes]:
-    chance = random.Random(5)
+    rng = random.Random(5)
     sealed: list[object] = [
         (),
         (VERSION,),
@@ -197,32 +195,32 @@ def garbage() -> list[bytes]:
         b"",
         bytes(300),
         *(seal(msgpack.packb(content)) for content in sealed),
-        *(chance.randbytes(chance.randint(1, 256)) for _ in range(300)),
-        *(seal(chance.randbytes(chance.randint(1, 200))) for _ in range(300)),
+        *(rng.randbytes(rng.randint(1, 256)) for _ in range(300)),
+        *(seal(rng.randbytes(rng.randint(1, 200))) for _ in range(300)),
     ]
 
 
-def test_garbage_is_refused_and_harms_nobody() -> None:
+def test_garbage_is_rejected_without_effect() -> None:
     lockstep = plant()
     play(lockstep)
     for payload in garbage():
         opened(lockstep)
-        said = asked(Control(lockstep, PlantWatch(list(JOINTS))), payload)
-        assert set(said) == {"refused"}
-        assert said["refused"]
+        response = asked(Control(lockstep, PlantWatch(list(JOINTS))), payload)
+        assert set(response) == {"refused"}
+        assert response["refused"]
         assert finish(lockstep).events == ()
 
 
-def test_the_status_tells_of_boards_that_are_being_plugged_in_or_could_not_be() -> None:
-    """A new attempt forgets how the last one ended."""
+def test_the_status_reports_pending_and_failed_plugs() -> None:
+    """A new attempt clears the previous failure."""
     lockstep = plant(here=(ANKLE, HIP))
     play(lockstep)
     watch = PlantWatch(list(JOINTS))
 
     def knee() -> list[Any]:
         status = ask(lockstep, STATUS, watch=watch)
-        about = status["boards"][KNEE]
-        return [status["waits_for"], about["plugging"], about["plug_failure"]]
+        entry = status["boards"][KNEE]
+        return [status["waits_for"], entry["plugging"], entry["plug_failure"]]
 
     assert knee() == [[], False, None]
     watch.plugs.begin(KNEE, "plug", 0.0)
@@ -236,8 +234,8 @@ def test_the_status_tells_of_boards_that_are_being_plugged_in_or_could_not_be() 
     assert ask(lockstep, Plug(KNEE), watch=watch) == {"refused": "knee is already starting"}
 
 
-def test_who_repeats_a_command_is_answered_as_at_first_and_it_is_carried_out_once() -> None:
-    """The answer was slow, so the terminal has sent the same again; another terminal has not."""
+def test_a_retransmitted_command_is_executed_once_and_gets_the_same_reply() -> None:
+    """A retransmission has the same number; a new request has another number or content."""
     lockstep = plant(here=(ANKLE, KNEE))
     control = Control(lockstep, PlantWatch(list(JOINTS)))
 
@@ -249,7 +247,7 @@ def test_who_repeats_a_command_is_answered_as_at_first_and_it_is_carried_out_onc
     assert push(7) == {"tick": 1}
     finish(lockstep)
     events = list(play(lockstep).events)
-    assert push(7) == {"tick": 1}, "also when it is over"
+    assert push(7) == {"tick": 1}, "also after it was executed"
     assert push(8) == {"tick": 3}
     assert push(8, board=ANKLE) == {"tick": 4}, "a number may be used for another command"
     for _ in range(4):
@@ -257,7 +255,7 @@ def test_who_repeats_a_command_is_answered_as_at_first_and_it_is_carried_out_onc
     assert events == [Push(KNEE, 5.0, 1), Push(KNEE, 5.0, 1), Push(ANKLE, 5.0, 1)]
 
 
-def test_what_was_refused_stays_refused_when_it_is_repeated() -> None:
+def test_a_rejected_command_stays_rejected_when_retransmitted() -> None:
     lockstep = plant(here=(ANKLE, KNEE))
     control = Control(lockstep, PlantWatch(list(JOINTS)))
     request = encode_terminal_request(json.dumps(values_of(Unplug(HIP))), 3)
@@ -266,7 +264,7 @@ def test_what_was_refused_stays_refused_when_it_is_repeated() -> None:
     assert asked(control, request) == {"refused": "hip is not plugged in"}
 
 
-def test_no_more_answers_are_kept_than_terminals_can_wait_for() -> None:
+def test_the_reply_cache_is_bounded() -> None:
     lockstep = plant()
     control = Control(lockstep, PlantWatch(list(JOINTS)))
     request = json.dumps(values_of(Push(KNEE, 5.0, 1)))
@@ -282,34 +280,34 @@ def by_hand(within_s: float = 60.0) -> PlantWatch:
     return PlantWatch(joints, Plugs(joints, "python -m module_agent {}".format, within_s))
 
 
-def test_where_people_start_boards_the_answer_says_which_and_within_what_time() -> None:
+def test_the_reply_has_an_instruction_for_manually_started_boards() -> None:
     lockstep, watch = plant(here=(ANKLE, HIP)), by_hand()
     play(lockstep)
-    to_do = "start knee within 60 s: python -m module_agent knee"
-    assert ask(lockstep, Plug(KNEE), watch=watch) == {"tick": 2, "to_do": to_do}
-    assert ask(lockstep, STATUS, watch=watch)["to_do"] == [], "the tick has not come"
+    instruction = "start knee within 60 s: python -m module_agent knee"
+    assert ask(lockstep, Plug(KNEE), watch=watch) == {"tick": 2, "to_do": instruction}
+    assert ask(lockstep, STATUS, watch=watch)["to_do"] == [], "its tick is not due yet"
     watch.plugs.begin(KNEE, "plug", 0.0)
-    assert ask(lockstep, STATUS, watch=watch)["to_do"] == [to_do]
-    to_do = "end the process of hip within 60 s"
-    assert ask(lockstep, Unplug(HIP), watch=watch) == {"tick": 3, "to_do": to_do}
+    assert ask(lockstep, STATUS, watch=watch)["to_do"] == [instruction]
+    instruction = "end the process of hip within 60 s"
+    assert ask(lockstep, Unplug(HIP), watch=watch) == {"tick": 3, "to_do": instruction}
 
 
-def test_what_comes_after_a_tick_that_waits_for_a_board_is_promised_with_that() -> None:
-    """But for the unplugging of that board: then nobody waits for it any more."""
+def test_the_reply_names_the_late_boards_of_the_open_tick() -> None:
+    """The exception is an unplug of the late board, which ends the wait."""
     lockstep, watch = plant(), PlantWatch(list(JOINTS))
     opened(lockstep)
     watch.late = [KNEE]
     waits = {"open_tick": 0, "waits_for": ["knee"]}
     assert ask(lockstep, Push(HIP, 1.0, 1), watch=watch) == {"tick": 1, **waits}
     assert ask(lockstep, Unplug(HIP), watch=watch) == {"tick": 2, **waits}
-    refused = {"refused": "knee is plugged in already, but is not responding; unplug it first"}
-    assert ask(lockstep, Plug(KNEE), watch=watch) == refused
+    rejection = {"refused": "knee is plugged in already, but is not responding; unplug it first"}
+    assert ask(lockstep, Plug(KNEE), watch=watch) == rejection
     assert ask(lockstep, Unplug(KNEE), watch=watch) == {"tick": 3}
     assert watch.plugs.pulled == {HIP, KNEE}
     assert ask(lockstep, STATUS, watch=watch)["late"] == ["knee"]
 
 
-def test_the_status_tells_of_boards_and_of_whom_the_plant_waits_for() -> None:
+def test_the_status_reports_board_states_and_awaited_boards() -> None:
     lockstep = plant()
     assert [board["state"] for board in ask(lockstep, STATUS)["boards"]] == ["enrolling"] * 3
     play(lockstep, 7.0, 8.0, 9.0)
@@ -342,8 +340,8 @@ def test_the_status_tells_of_boards_and_of_whom_the_plant_waits_for() -> None:
     assert status["storms"] == []
 
 
-def test_the_status_tells_what_links_suffer_from() -> None:
-    """Standing faults and commands; a link without has none."""
+def test_the_status_reports_link_faults() -> None:
+    """Both initial faults and commands are listed; a perfect link has none."""
     lockstep = plant(standing={(KNEE, HIP): LinkParameters(loss=0.2)})
     ask(lockstep, LinkChange(((0, 1), (1, 0)), {"cut": 1.0}))
     play(lockstep)
@@ -365,27 +363,27 @@ def one_way(lockstep: Lockstep) -> list[tuple[str, str]]:
 
 
 @pytest.mark.parametrize(
-    ("unheard_ticks", "noticed"),
+    ("age_ticks", "detected"),
     [(0, False), (ONE_WAY_AFTER_TICKS, False), (ONE_WAY_AFTER_TICKS + 1, True)],
 )
-def test_a_one_way_link_is_noticed_by_whoever_is_not_heard(
-    unheard_ticks: int, *, noticed: bool
+def test_a_one_way_link_is_detected_from_the_receipts_of_its_sender(
+    age_ticks: int, *, detected: bool
 ) -> None:
-    """The hip hears from the knee that the knee has not heard it for long."""
+    """The knee's frames show the hip that its own frames have not arrived for a long time."""
     lockstep = plant()
     opened(lockstep)
-    unheard: TorqueFrame = torque_frame(0, board=HIP)
-    unheard = unheard._replace(links=(LinkUse(1, 0, unheard_ticks),))
-    lockstep.answer(HIP, encode(unheard))
-    assert one_way(lockstep) == []  # Nothing is known of the knee yet.
+    frame: TorqueFrame = torque_frame(0, board=HIP)
+    frame = frame._replace(links=(LinkUse(1, 0, age_ticks),))
+    lockstep.answer(HIP, encode(frame))
+    assert one_way(lockstep) == []  # The knee has not replied yet.
     finish(lockstep)
-    assert one_way(lockstep) == ([("hip", "knee")] if noticed else [])
+    assert one_way(lockstep) == ([("hip", "knee")] if detected else [])
     lockstep.remove(KNEE, "died")
     assert one_way(lockstep) == []
 
 
-def test_a_status_can_always_be_told() -> None:
-    """Of a body that has flown apart, and of a run that has not begun."""
+def test_the_status_is_always_available() -> None:
+    """This includes a run that has not begun and one with non-finite torques."""
     lockstep = plant(here=())
     assert ask(lockstep, STATUS)["sides"] == []
     lockstep = plant()
@@ -393,7 +391,7 @@ def test_a_status_can_always_be_told() -> None:
     assert ask(lockstep, STATUS)["boards"][0]["state"] == "running"
 
 
-def test_the_status_tells_of_a_support_that_has_moved() -> None:
+def test_the_status_reports_a_support_that_has_moved() -> None:
     lockstep = plant(events=[(0, Tilt(0.01, RaisedCosine(0.005, None)))])
     assert "support" not in ask(lockstep, STATUS)
     for _ in range(7):
@@ -401,20 +399,20 @@ def test_the_status_tells_of_a_support_that_has_moved() -> None:
     assert ask(lockstep, STATUS)["support"] == {"tilt_rad": 0.01, "translation_m": 0.0}
 
 
-def test_the_status_tells_what_each_board_knew_round_by_round() -> None:
-    """Of the election that it is in; the first is its own urgency."""
+def test_the_status_reports_the_best_candidate_of_each_round() -> None:
+    """It covers the current epoch; round 0 holds the board's own urgency."""
     lockstep = plant()
     last = (5, 2, 0.3, HIP)
-    told = [(4, 2, 0.9, HIP), (5, 0, 0.1, ANKLE), (5, 1, 0.2, KNEE), last, last]
-    for tick, (epoch, round_, urgency, candidate) in enumerate(told):
+    votes = [(4, 2, 0.9, HIP), (5, 0, 0.1, ANKLE), (5, 1, 0.2, KNEE), last, last]
+    for tick, (epoch, round_, urgency, candidate) in enumerate(votes):
         opened(lockstep)
-        said: dict[str, Any] = {
+        fields: dict[str, Any] = {
             "epoch": epoch,
             "round": round_,
             "urgency": urgency,
             "candidate": candidate,
         }
-        lockstep.answer(ANKLE, encode(torque_frame(tick)._replace(**said)))
+        lockstep.answer(ANKLE, encode(torque_frame(tick)._replace(**fields)))
         finish(lockstep)
     ankle, knee, _ = ask(lockstep, STATUS)["boards"]
     rounds = [[0, 0.1, "ankle"], [1, 0.2, "knee"], [2, 0.3, "hip"]]
@@ -422,7 +420,7 @@ def test_the_status_tells_what_each_board_knew_round_by_round() -> None:
     assert knee["election"] is None
 
 
-def test_the_status_tells_how_many_frames_came_over_each_link() -> None:
+def test_the_status_counts_the_consumed_frames_of_each_link() -> None:
     lockstep = plant()
     for tick, mask in enumerate([0b1, 0b0, 0b11, 0b1]):
         opened(lockstep)
@@ -430,24 +428,24 @@ def test_the_status_tells_how_many_frames_came_over_each_link() -> None:
         lockstep.answer(KNEE, encode(torque_frame(tick, board=KNEE)._replace(links=receipts)))
         finish(lockstep)
     links = ask(lockstep, STATUS)["links"]
-    heard = {(link["from"], link["to"]): link["heard"] for link in links}
-    assert (heard["ankle", "knee"], heard["hip", "knee"]) == (4, 4)
+    consumed = {(link["from"], link["to"]): link["heard"] for link in links}
+    assert (consumed["ankle", "knee"], consumed["hip", "knee"]) == (4, 4)
 
 
-def test_the_newest_events_are_told_with_their_ticks_and_how_many_there_were() -> None:
+def test_the_events_reply_has_the_latest_events_and_the_total() -> None:
     lockstep = plant()
     play(lockstep)
     admitted = ask(lockstep, STATUS)["events"]
     ask(lockstep, Push(HIP, 40.0, 5))
     for _ in range(3):
         play(lockstep)
-    told = ask(lockstep, EVENTS)
-    assert told["recorded"] == ask(lockstep, STATUS)["events"] == admitted + 1
-    assert told["newest"][-1] == [2, ["push", HIP, 40.0, 5]]
+    response = ask(lockstep, EVENTS)
+    assert response["recorded"] == ask(lockstep, STATUS)["events"] == admitted + 1
+    assert response["newest"][-1] == [2, ["push", HIP, 40.0, 5]]
 
 
-def test_a_held_body_plays_the_ticks_that_it_is_told_to() -> None:
-    """The open tick ends first; and the pace is one thing, to be held another."""
+def test_a_paused_run_steps_by_the_requested_ticks() -> None:
+    """An open tick is completed first. Pace and pause are independent."""
     lockstep, watch = plant(), PlantWatch(list(JOINTS))
     pace = watch.pace = Pace(tick_s=1e-3, pace=None)
     play(lockstep)

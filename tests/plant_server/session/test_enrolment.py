@@ -1,4 +1,4 @@
-"""Enrolment: one driver for each joint, and a reason for everybody else (S2)."""
+"""Enrolment accepts one board per joint and gives a reason for each rejection (S2)."""
 
 from itertools import product
 from typing import Any
@@ -25,7 +25,7 @@ JOINTS = ["ankle", "knee", "hip"]
 ANKLE, KNEE, HIP = range(3)
 BOOTS = (0xA, 0xB, 0xC)
 BELOW, ABOVE = 1, 2
-"""Bits of `links_up` of the board in the middle."""
+"""The `links_up` bits of the middle board."""
 
 
 def request(
@@ -69,32 +69,32 @@ REFUSALS: list[tuple[dict[str, Any], EnrolmentVerdict, tuple[str, str]]] = [
 
 
 @pytest.mark.parametrize(("wrong", "verdict", "sides"), REFUSALS, ids=lambda x: str(x)[:24])
-def test_a_refusal_has_its_verdict_and_names_both_sides(
+def test_a_rejection_has_a_verdict_and_the_values_of_both_sides(
     wrong: dict[str, Any], verdict: EnrolmentVerdict, sides: tuple[str, str]
 ) -> None:
-    """And leaves no trace: the one who holds the joint goes on."""
-    desk = enrolment()
-    desk.decide(request(KNEE, links_up=BELOW))
-    before = [repr(seat) for seat in desk.seats]
-    reply = desk.decide(request(KNEE, links_up=ABOVE)._replace(**wrong))
+    """A rejection changes no state, so the holder keeps its joint."""
+    registry = enrolment()
+    registry.decide(request(KNEE, links_up=BELOW))
+    before = [repr(seat) for seat in registry.seats]
+    reply = registry.decide(request(KNEE, links_up=ABOVE)._replace(**wrong))
     assert (reply.version, reply.verdict, reply.incarnation) == (VERSION, verdict, 0)
     assert all(side in reply.reason for side in sides)
-    assert [repr(seat) for seat in desk.seats] == before
-    assert desk.decide(request(KNEE, links_up=BELOW)) == accepted(1)
+    assert [repr(seat) for seat in registry.seats] == before
+    assert registry.decide(request(KNEE, links_up=BELOW)) == accepted(1)
 
 
-def test_the_first_thing_that_does_not_fit_is_the_verdict() -> None:
-    """Another version may mean anything by the rest; another rig has other joints."""
+def test_the_first_mismatch_determines_the_verdict() -> None:
+    """Another version may define the fields differently, and another rig has other joints."""
     wrong: dict[str, Any] = {}
     for change, verdict, _ in reversed(REFUSALS):
         wrong |= change
-        desk = enrolment()
-        desk.decide(request(KNEE))
-        asked = request(KNEE)._replace(**wrong)
-        assert desk.decide(asked).verdict == verdict
+        registry = enrolment()
+        registry.decide(request(KNEE))
+        invalid = request(KNEE)._replace(**wrong)
+        assert registry.decide(invalid).verdict == verdict
 
 
-def test_every_verdict_of_a_plant_that_runs_has_been_seen() -> None:
+def test_the_cases_cover_every_ordinary_verdict() -> None:
     seen = {verdict for _, verdict, _ in REFUSALS} | {EnrolmentVerdict.ACCEPTED}
     assert seen == set(EnrolmentVerdict) - {
         EnrolmentVerdict.RUN_OVER,
@@ -102,102 +102,102 @@ def test_every_verdict_of_a_plant_that_runs_has_been_seen() -> None:
     }
 
 
-def test_asking_again_is_harmless() -> None:
-    """It tells the plant which links are up, and is told the same."""
-    desk = enrolment()
+def test_a_repeated_request_is_harmless() -> None:
+    """A repeated request updates `links_up` and gets the same reply."""
+    registry = enrolment()
     for links_up in (0, BELOW, BELOW | ABOVE, BELOW):
-        assert desk.decide(request(KNEE, links_up=links_up)) == accepted(1)
-        assert desk.seats[KNEE].links_up == links_up
+        assert registry.decide(request(KNEE, links_up=links_up)) == accepted(1)
+        assert registry.seats[KNEE].links_up == links_up
 
 
 def test_incarnations_are_counted_for_each_joint() -> None:
-    """So they do not depend on who came first, and no earlier one ever comes back."""
-    desk = enrolment()
-    assert [desk.decide(request(board)) for board in (HIP, ANKLE, KNEE)] == [accepted(1)] * 3
+    """They do not depend on the order of enrolment and are never reused."""
+    registry = enrolment()
+    assert [registry.decide(request(board)) for board in (HIP, ANKLE, KNEE)] == [accepted(1)] * 3
     for incarnation, boot in enumerate((0x20, 0x21, BOOTS[HIP]), start=2):
-        holder = desk.seats[HIP].boot
+        holder = registry.seats[HIP].boot
         assert holder is not None
-        assert desk.gone(HIP, holder)
-        assert desk.decide(request(HIP, boot)) == accepted(incarnation)
-    assert desk.decide(request(ANKLE)) == accepted(1)
+        assert registry.gone(HIP, holder)
+        assert registry.decide(request(HIP, boot)) == accepted(incarnation)
+    assert registry.decide(request(ANKLE)) == accepted(1)
 
 
-def test_only_the_end_of_the_one_who_holds_a_joint_frees_it() -> None:
-    """A process that was refused, or given up, ends too; and a late word of it changes nothing."""
-    desk = enrolment()
-    desk.decide(request(KNEE, links_up=BELOW))
-    assert not desk.gone(KNEE, 0xF)
-    assert desk.decide(request(KNEE, 0xF)).verdict == EnrolmentVerdict.JOINT_TAKEN
-    assert desk.gone(KNEE, BOOTS[KNEE])
-    assert not desk.gone(KNEE, BOOTS[KNEE])
-    assert (desk.seats[KNEE].boot, desk.seats[KNEE].links_up) == (None, 0)
+def test_only_the_exit_of_the_holder_frees_a_joint() -> None:
+    """The exit of a rejected or evicted process, or a duplicate notice, changes nothing."""
+    registry = enrolment()
+    registry.decide(request(KNEE, links_up=BELOW))
+    assert not registry.gone(KNEE, 0xF)
+    assert registry.decide(request(KNEE, 0xF)).verdict == EnrolmentVerdict.JOINT_TAKEN
+    assert registry.gone(KNEE, BOOTS[KNEE])
+    assert not registry.gone(KNEE, BOOTS[KNEE])
+    assert (registry.seats[KNEE].boot, registry.seats[KNEE].links_up) == (None, 0)
 
 
-def test_a_dismissed_board_may_enrol_again_as_another_incarnation() -> None:
-    """The same boot: a process that was stopped and goes on."""
-    desk = enrolment()
-    desk.decide(request(KNEE, links_up=BELOW | ABOVE))
-    desk.dismiss(KNEE)
-    assert not desk.linked(KNEE)
-    assert not desk.gone(KNEE, BOOTS[KNEE])  # It held nothing any more.
-    assert desk.decide(request(KNEE)) == accepted(2)
-    assert desk.decide(request(KNEE)) == accepted(2)
+def test_an_evicted_board_may_enrol_again_as_a_new_incarnation() -> None:
+    """The boot number is the same, as for a process that was suspended and has resumed."""
+    registry = enrolment()
+    registry.decide(request(KNEE, links_up=BELOW | ABOVE))
+    registry.dismiss(KNEE)
+    assert not registry.linked(KNEE)
+    assert not registry.gone(KNEE, BOOTS[KNEE])  # It no longer held the joint.
+    assert registry.decide(request(KNEE)) == accepted(2)
+    assert registry.decide(request(KNEE)) == accepted(2)
 
 
-def test_a_joint_that_was_given_to_another_is_taken_for_the_dismissed() -> None:
-    desk = enrolment()
-    desk.decide(request(KNEE))
-    desk.dismiss(KNEE)
-    assert desk.decide(request(KNEE, 0x20)) == accepted(2)
-    assert desk.decide(request(KNEE)).verdict == EnrolmentVerdict.JOINT_TAKEN
+def test_an_evicted_board_is_rejected_once_its_joint_is_taken() -> None:
+    registry = enrolment()
+    registry.decide(request(KNEE))
+    registry.dismiss(KNEE)
+    assert registry.decide(request(KNEE, 0x20)) == accepted(2)
+    assert registry.decide(request(KNEE)).verdict == EnrolmentVerdict.JOINT_TAKEN
 
 
 @pytest.mark.parametrize("up", list(product((0, 1), repeat=4)), ids=str)
-def test_a_board_is_linked_when_it_hears_and_is_heard(up: tuple[int, ...]) -> None:
-    """By each of its neighbours, in both directions; other links are the affair of others."""
+def test_a_board_is_linked_when_its_links_are_up_both_ways(up: tuple[int, ...]) -> None:
+    """Only a board's own links count, and each must be up in both directions."""
     ankle_up, below_up, above_up, hip_up = up
-    desk = enrolment()
-    desk.decide(request(ANKLE, links_up=ankle_up))
-    desk.decide(request(KNEE, links_up=below_up * BELOW | above_up * ABOVE))
-    desk.decide(request(HIP, links_up=hip_up))
-    assert desk.linked(ANKLE) == (ankle_up and below_up)
-    assert desk.linked(HIP) == (above_up and hip_up)
-    assert desk.linked(KNEE) == all(up)
+    registry = enrolment()
+    registry.decide(request(ANKLE, links_up=ankle_up))
+    registry.decide(request(KNEE, links_up=below_up * BELOW | above_up * ABOVE))
+    registry.decide(request(HIP, links_up=hip_up))
+    assert registry.linked(ANKLE) == (ankle_up and below_up)
+    assert registry.linked(HIP) == (above_up and hip_up)
+    assert registry.linked(KNEE) == all(up)
 
 
-def test_whoever_is_absent_is_not_asked() -> None:
-    """A board whose neighbours are not there has nobody to be linked with, but has to be there."""
-    desk = enrolment()
-    assert not desk.linked(KNEE)
-    desk.decide(request(KNEE))
-    assert desk.linked(KNEE)
-    desk.decide(request(HIP, links_up=1))
-    assert not desk.linked(KNEE)
-    desk.decide(request(KNEE, links_up=ABOVE))
-    assert desk.linked(KNEE)
-    assert desk.gone(HIP, BOOTS[HIP])
-    desk.decide(request(KNEE, links_up=0))
-    assert desk.linked(KNEE)
+def test_links_to_absent_neighbours_are_not_required() -> None:
+    """A board without enrolled neighbours needs no links, but must be enrolled itself."""
+    registry = enrolment()
+    assert not registry.linked(KNEE)
+    registry.decide(request(KNEE))
+    assert registry.linked(KNEE)
+    registry.decide(request(HIP, links_up=1))
+    assert not registry.linked(KNEE)
+    registry.decide(request(KNEE, links_up=ABOVE))
+    assert registry.linked(KNEE)
+    assert registry.gone(HIP, BOOTS[HIP])
+    registry.decide(request(KNEE, links_up=0))
+    assert registry.linked(KNEE)
 
 
 def test_a_robot_of_one_joint_has_no_links() -> None:
-    desk = Enrolment(rig="robot", joints=["ankle"], near=((),), digest=DIGEST)
-    desk.decide(request(ANKLE))
-    assert desk.linked(ANKLE)
+    registry = Enrolment(rig="robot", joints=["ankle"], near=((),), digest=DIGEST)
+    registry.decide(request(ANKLE))
+    assert registry.linked(ANKLE)
 
 
-def test_a_run_has_another_name_than_the_one_that_its_boards_come_from() -> None:
-    """The plant was started again, two of its boards outlived it: nothing of before may fit."""
+def test_the_run_id_differs_from_the_former_run_of_its_boards() -> None:
+    """Two boards have outlived the previous plant, and none of its frames may be valid."""
     plant = enrolment()
     assert plant.decide(request(KNEE)).run_id == RUN
     assert plant.decide(request(HIP, former_run=RUN)).run_id == RUN + 1
     assert plant.decide(request(ANKLE, former_run=RUN)).run_id == RUN + 1
-    assert not plant.linked(KNEE), "it has been told of the run before"
+    assert not plant.linked(KNEE), "its last reply had the previous run ID"
     assert plant.decide(request(KNEE)).run_id == RUN + 1
 
 
-def test_a_run_that_has_begun_keeps_its_name() -> None:
-    """A board that was given up on enrols again, and comes from this very run."""
+def test_a_run_that_has_begun_keeps_its_id() -> None:
+    """An evicted board that enrols again reports the current run as its former one."""
     plant = enrolment()
     plant.decide(request(KNEE))
     plant.begun = True
@@ -217,12 +217,14 @@ def test_a_run_that_has_begun_keeps_its_name() -> None:
 )
 def test_a_board_must_declare_the_features_that_change_the_frames(name, settings, mask, features):
     assert required_features(load(name, settings)) == mask
-    desk = Enrolment(rig="robot", joints=JOINTS, near=in_line(3).near, digest=DIGEST, features=mask)
-    reply = desk.decide(request(KNEE)._replace(features=15 - mask))
+    registry = Enrolment(
+        rig="robot", joints=JOINTS, near=in_line(3).near, digest=DIGEST, features=mask
+    )
+    reply = registry.decide(request(KNEE)._replace(features=15 - mask))
     assert reply.verdict == EnrolmentVerdict.WRONG_VERSION
     sent = decode_reply(encode_enrolment(reply)).reason
     assert all(f"{feature} (" in sent for feature in features)
-    assert desk.decide(request(KNEE)._replace(features=15)) == accepted(1)
+    assert registry.decide(request(KNEE)._replace(features=15)) == accepted(1)
 
 
 @pytest.mark.parametrize("name", ["paper", "hysteresis", "hardware"])

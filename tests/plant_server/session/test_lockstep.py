@@ -1,4 +1,4 @@
-"""The barrier and what it lets through: answers are a set, and no answer can hurt the body."""
+"""The tick barrier: replies count in any order, and invalid ones never reach the body."""
 
 from collections import Counter
 from math import inf, nan
@@ -45,7 +45,7 @@ from tests.plant_server.plant import (
 
 
 def unusable(tick: int, board: int) -> list[tuple[Reason, bytes]]:
-    """Frames that are no answer to `tick`, and why. None of them carries a torque to be seen."""
+    """Return invalid replies for `tick`, each with the reason for its rejection."""
     good = torque_frame(tick, 40.0 + board, board=board)
     flipped = bytearray(encode(good))
     flipped[5] ^= 0x10
@@ -66,12 +66,12 @@ def unusable(tick: int, board: int) -> list[tuple[Reason, bytes]]:
     ]
 
 
-@pytest.mark.parametrize("which", range(12))
-def test_what_is_no_answer_is_counted_by_its_reason(which: int) -> None:
-    """Each reason by itself; the board is still waited for, and its answer still counts."""
+@pytest.mark.parametrize("case", range(12))
+def test_an_invalid_reply_is_counted_by_reason(case: int) -> None:
+    """The plant still waits for the board and accepts its valid reply afterwards."""
     lockstep = plant()
     opened(lockstep)
-    reason, payload = unusable(0, 0)[which]
+    reason, payload = unusable(0, 0)[case]
     assert not lockstep.answer(0, payload)
     assert lockstep.plant.refused == Counter({reason: 1})
     assert lockstep.waiting_for == [0, 1, 2]
@@ -83,26 +83,24 @@ def test_what_is_no_answer_is_counted_by_its_reason(which: int) -> None:
     "impossible",
     [
         {"enabled": 2},
-        {
-            "enabled": 2**63
-        },  # `decmesh.recording.trajectory` cannot hold it: OverflowError after the run.
+        {"enabled": 2**63},  # This would overflow in `decmesh.recording.trajectory` after the run.
         {"state": 77},
         {"candidate": 3},
         {"candidate": -1},
         {"round": -1},
         {"epoch": 2**31},
-        {"counter": 16},  # There are sixteen, from 0.
+        {"counter": 16},  # The counters are numbered 0 to 15.
         {"counted": 2**63},
-        {"links": ()},  # Whoever asks for the status would look for what is not there.
+        {"links": ()},  # The status would index a missing receipt.
         {"links": (LinkUse(1, 0, 0), LinkUse(1, 0, 0))},
     ],
     ids=str,
 )
-def test_an_answer_with_impossible_numbers_is_refused(impossible: dict[str, Any]) -> None:
-    """S1: range is the last of the checks.
+def test_a_reply_with_out_of_range_values_is_rejected(impossible: dict[str, Any]) -> None:
+    """S1: the range is checked last.
 
-    Of whole numbers, which only a mad sender gets wrong. A NaN is what a diverging body makes of
-    honest boards; to refuse it would leave the plant waiting.
+    Only integers are checked, which a correct sender never gets wrong. A correct board can send NaN
+    if the body diverges, and rejecting that would leave the plant waiting.
     """
     lockstep = plant()
     opened(lockstep)
@@ -116,8 +114,8 @@ TORQUES_NM = [(7.0, -3.0, 1.0), (6.5, 2.0, -1.0), (-8.0, 0.0, 60.0)]
 
 @settings(max_examples=60, deadline=None)
 @given(st.data())
-def test_answers_are_a_set(data: st.DataObject) -> None:
-    """Order, repetition and anything that is no answer change nothing, to the bit (rule 1)."""
+def test_order_and_duplicates_of_replies_have_no_effect(data: st.DataObject) -> None:
+    """Order, duplicates and invalid frames leave the result bit-identical (rule 1)."""
     orderly, chaotic = plant(), plant()
     expected: Counter[Reason] = Counter()
     for tick, torques in enumerate(TORQUES_NM):
@@ -126,11 +124,11 @@ def test_answers_are_a_set(data: st.DataObject) -> None:
         answers = [
             (board, None, answer(tick, torque, board=board)) for board, torque in enumerate(torques)
         ]
-        # The last valid answer of a board ends the tick, so noise comes before it.
+        # Invalid frames are mixed in while the tick is still open.
         noise = [(b, reason, bad) for b in range(3) for reason, bad in unusable(tick, b)]
         repeats = data.draw(st.lists(st.sampled_from(answers), max_size=5))
-        heard = data.draw(st.lists(st.sampled_from(noise), max_size=8))
-        for board, reason, payload in data.draw(st.permutations([*answers, *repeats, *heard])):
+        invalid = data.draw(st.lists(st.sampled_from(noise), max_size=8))
+        for board, reason, payload in data.draw(st.permutations([*answers, *repeats, *invalid])):
             waited_for = board in chaotic.waiting_for
             assert chaotic.answer(board, payload) == (waited_for and reason is None)
             if reason is not None:
@@ -142,8 +140,8 @@ def test_answers_are_a_set(data: st.DataObject) -> None:
     assert orderly.plant.outcome(0.0) == chaotic.plant.outcome(0.0)
 
 
-def test_the_first_answer_of_a_tick_stands() -> None:
-    """A board that changes its mind within a tick has already said its torque."""
+def test_only_the_first_reply_of_a_tick_counts() -> None:
+    """A second, different torque for the same tick is ignored."""
     lockstep = plant()
     opened(lockstep)
     assert lockstep.answer(0, answer(0, 5.0))
@@ -155,7 +153,7 @@ def test_the_first_answer_of_a_tick_stands() -> None:
     assert lockstep.plant.actuators.invalid_torques == 0
 
 
-def test_a_tick_is_not_over_before_everybody_has_answered() -> None:
+def test_a_tick_cannot_close_before_every_board_has_replied() -> None:
     lockstep = plant()
     opened(lockstep)
     reply(lockstep, KNEE)
@@ -165,15 +163,15 @@ def test_a_tick_is_not_over_before_everybody_has_answered() -> None:
 
 
 @pytest.mark.parametrize("number", [nan, inf, -inf])
-def test_a_torque_that_is_no_number_is_bridged_for_ten_ticks(number: float) -> None:
-    """Then the joint gets none. It is an answer all the same: nobody waits for a better one."""
+def test_a_non_finite_torque_is_bridged_for_ten_ticks(number: float) -> None:
+    """After that the torque is 0. The frame still counts as the board's reply."""
     lockstep = plant()
     play(lockstep, 12.0, 0.0, 0.0)
     applied = [play(lockstep, number, 0.0, 0.0).torques_nm[0] for _ in range(15)]
     assert applied == [12.0] * 10 + [0.0] * 5
     assert lockstep.plant.actuators.invalid_torques == 15
     assert lockstep.plant.actuators.saturated == 0
-    # A valid torque ends it, and the next gap has ten ticks of its own.
+    # A valid torque resets the count, so the next gap is also bridged for ten ticks.
     assert play(lockstep, -4.0, 0.0, 0.0).torques_nm[0] == -4.0
     applied = [play(lockstep, number, 0.0, 0.0).torques_nm[0] for _ in range(11)]
     assert applied == [-4.0] * 10 + [0.0]
@@ -181,7 +179,7 @@ def test_a_torque_that_is_no_number_is_bridged_for_ten_ticks(number: float) -> N
 
 
 @pytest.mark.parametrize("hold_ticks", [0, 3])
-def test_how_long_it_is_bridged_is_in_the_motors_data_sheet(hold_ticks: int) -> None:
+def test_the_motor_spec_sets_how_long_a_torque_is_held(hold_ticks: int) -> None:
     lockstep = plant(motor_sheets=(MotorSpec(hold_ticks=hold_ticks), IDEAL, IDEAL))
     play(lockstep, 12.0, 12.0, 0.0)
     applied = [play(lockstep, nan, nan, 0.0).torques_nm for _ in range(12)]
@@ -189,14 +187,14 @@ def test_how_long_it_is_bridged_is_in_the_motors_data_sheet(hold_ticks: int) -> 
     assert [torques[1] for torques in applied] == [12.0] * 10 + [0.0] * 2
 
 
-def test_a_board_that_never_said_a_number_drives_nothing() -> None:
+def test_a_board_that_only_sends_nan_applies_no_torque() -> None:
     lockstep = plant()
     for _ in range(12):
         assert play(lockstep, 0.0, nan, 0.0).torques_nm == (0.0, 0.0, 0.0)
 
 
 def test_torques_beyond_the_limit_are_saturated_and_counted() -> None:
-    """The limit itself is within it; what bridges a gap afterwards is what was applied."""
+    """The limit itself is allowed. A later gap is bridged with the saturated torque."""
     lockstep = plant()
     assert play(lockstep, LIMIT_NM, -LIMIT_NM, 0.0).torques_nm == (LIMIT_NM, -LIMIT_NM, 0.0)
     assert lockstep.plant.actuators.saturated == 0
@@ -208,7 +206,7 @@ def test_torques_beyond_the_limit_are_saturated_and_counted() -> None:
 
 
 def test_the_body_is_held_through_the_warm_up_and_released_by_tick_zero() -> None:
-    """S8: ticks -W to -1, torques answered but not applied, not felt and not recorded."""
+    """S8: in ticks -W to -1, torques are accepted but not applied, sensed or recorded."""
     lockstep = plant(warm_up_ticks=4)
     for tick in range(-4, 0):
         assert lockstep.plant.tick == tick
@@ -225,60 +223,63 @@ def test_the_body_is_held_through_the_warm_up_and_released_by_tick_zero() -> Non
 
 
 def test_the_warm_up_leaves_no_trace() -> None:
-    """A run with and one without a warm-up are the same from tick 0, to the bit."""
-    with_it, without = plant(warm_up_ticks=7), plant()
+    """Runs with and without a warm-up are bit-identical from tick 0."""
+    with_warm_up, without = plant(warm_up_ticks=7), plant()
     for _ in range(7):
-        play(with_it, 30.0, -30.0, 30.0)
+        play(with_warm_up, 30.0, -30.0, 30.0)
     for torques in TORQUES_NM * 5:
-        record, other = play(with_it, *torques), play(without, *torques)
+        record, other = play(with_warm_up, *torques), play(without, *torques)
         assert record[:-2] == other[:-2]
         assert record.answers == other.answers
 
 
-def test_a_board_senses_its_own_joint_and_what_it_carries() -> None:
-    """Joint sensors everywhere; the IMU in the trunk and the plate under the foot, nowhere else."""
+def test_a_board_reads_only_its_own_sensors() -> None:
+    """Every joint has its sensors; only the hip has the IMU and only the ankle the force plate."""
     lockstep = plant()
     play(lockstep, 20.0, -10.0, 5.0)
     body = lockstep.plant.body
-    seen = list(opened(lockstep).values())
-    for board, observation in enumerate(seen):
+    frames = list(opened(lockstep).values())
+    for board, observation in enumerate(frames):
         assert (observation.run_id, observation.incarnation, observation.tick) == (RUN, 1, 1)
         assert observation.readings.joint_rad == body.angles_rad[board]
         assert observation.readings.joint_rad_s == body.rates_rad_s[board]
         assert observation.readings.joint_torque_nm == (20.0, -10.0, 5.0)[board]
     assert (
-        [o.readings.imu_rad for o in seen[:2]]
-        == [o.readings.imu_rad_s for o in seen[:2]]
+        [o.readings.imu_rad for o in frames[:2]]
+        == [o.readings.imu_rad_s for o in frames[:2]]
         == [0.0, 0.0]
     )
-    assert seen[2].readings.imu_rad == body.angles_rad[0] + body.angles_rad[1] + body.angles_rad[2]
     assert (
-        seen[2].readings.imu_rad_s
+        frames[2].readings.imu_rad == body.angles_rad[0] + body.angles_rad[1] + body.angles_rad[2]
+    )
+    assert (
+        frames[2].readings.imu_rad_s
         == body.rates_rad_s[0] + body.rates_rad_s[1] + body.rates_rad_s[2]
     )
-    assert [(o.readings.foot_force_n, o.readings.foot_cop_m) for o in seen[1:]] == [(0.0, 0.0)] * 2
-    assert (seen[0].readings.foot_force_n, seen[0].readings.foot_cop_m) == (
+    assert [(o.readings.foot_force_n, o.readings.foot_cop_m) for o in frames[1:]] == [
+        (0.0, 0.0)
+    ] * 2
+    assert (frames[0].readings.foot_force_n, frames[0].readings.foot_cop_m) == (
         body.foot_force_n,
         body.foot_cop_m,
     )
 
 
-def test_a_board_cannot_tell_what_happens_at_other_joints() -> None:
-    """Its observation is the same bytes whatever the others' joints do (the knee has neither IMU
-    nor force plate)."""
-    here, elsewhere = plant(), plant()
-    elsewhere.plant.body.angles_rad = [0.7, POSTURE_RAD[1], -0.4]
-    elsewhere.plant.body.rates_rad_s = [1.0, 0.0, -2.0]
-    elsewhere.plant.body.torques_nm = [9.0, 0.0, -9.0]
-    elsewhere.plant.body.foot_force_n = 1.0
-    mine, other = list(here.open()), list(elsewhere.open())
-    assert mine[1] == other[1]
-    assert mine[0] != other[0]
-    assert mine[2] != other[2]
+def test_an_observation_reveals_nothing_of_other_joints() -> None:
+    """The knee has no IMU or force plate, so its observation is independent of other joints."""
+    original, changed = plant(), plant()
+    changed.plant.body.angles_rad = [0.7, POSTURE_RAD[1], -0.4]
+    changed.plant.body.rates_rad_s = [1.0, 0.0, -2.0]
+    changed.plant.body.torques_nm = [9.0, 0.0, -9.0]
+    changed.plant.body.foot_force_n = 1.0
+    frames, changed_frames = list(original.open()), list(changed.open())
+    assert frames[1] == changed_frames[1]
+    assert frames[0] != changed_frames[0]
+    assert frames[2] != changed_frames[2]
 
 
 def test_the_roster_names_mechanical_neighbours_only() -> None:
-    """And the last tick that each of them has completed (S5)."""
+    """Each entry also has the last tick that the neighbour completed (S5)."""
     lockstep = plant()
     before = opened(lockstep).values()
     assert [len(o.neighbours) for o in before] == [1, 2, 1]
@@ -287,7 +288,7 @@ def test_the_roster_names_mechanical_neighbours_only() -> None:
     assert {n for o in opened(lockstep).values() for n in o.neighbours} == {Neighbour(1, 0, 1)}
 
 
-def test_a_run_has_its_ticks() -> None:
+def test_a_run_completes_after_its_ticks() -> None:
     lockstep = plant(warm_up_ticks=2, ticks=3)
     records = []
     while not lockstep.plant.over:
@@ -298,8 +299,8 @@ def test_a_run_has_its_ticks() -> None:
     assert outcome.angles_rad == tuple(lockstep.plant.body.angles_rad)
 
 
-def test_a_fall_ends_the_run_and_says_so() -> None:
-    """S21, and it is the reason that is given even when the run was cut short."""
+def test_a_fall_ends_the_run_and_is_its_termination_reason() -> None:
+    """S21: a fall takes precedence over any other reason for an early end."""
     lockstep = plant()
     while not lockstep.plant.over:
         play(lockstep, 50.0, 50.0, 50.0)
@@ -310,7 +311,7 @@ def test_a_fall_ends_the_run_and_says_so() -> None:
 
 
 def test_a_push_acts_for_exactly_its_ticks() -> None:
-    """Ticks 3 to 5, and where two overlap they add up; recorded when it begins."""
+    """The first push covers ticks 3 to 5. Pushes add up and are recorded when they begin."""
     pushes: list[tuple[int, Command]] = [
         (3, Push(HIP, 40.0, 3)),
         (4, Push(HIP, -10.0, 1)),
@@ -325,35 +326,35 @@ def test_a_push_acts_for_exactly_its_ticks() -> None:
     assert forces[:3] == [(0.0, 0.0)] * 3
     assert forces[3:7] == [(0.0, 40.0), (0.0, 30.0), (5.0, 40.0), (5.0, 0.0)]
     assert forces[7:] == [(0.0, 0.0)] * 2
-    # At most one command in a tick: the second of tick 4 has its turn in tick 5.
+    # Only one command runs per tick, so the second one for tick 4 moves to tick 5.
     assert begun == [(3, [HIP, 40.0, 3]), (4, [HIP, -10.0, 1]), (5, [KNEE, 5.0, 2])]
 
 
 def test_a_push_moves_the_body_from_its_tick_on() -> None:
-    pushed, left = plant(events=[(3, Push(HIP, 40.0, 2))]), plant()
+    pushed, control = plant(events=[(3, Push(HIP, 40.0, 2))]), plant()
     for tick in range(6):
-        record, other = play(pushed), play(left)
+        record, other = play(pushed), play(control)
         assert (record.angles_rad == other.angles_rad) == (tick <= 3)
 
 
-def test_a_tilt_moves_the_support_and_the_ankle_s_angle_is_that_from_it() -> None:
-    """The encoder turns with the support, the IMU of the trunk does not (a limp ankle)."""
+def test_the_ankle_angle_is_relative_to_the_tilting_support() -> None:
+    """With a limp ankle, the tilt changes the encoder's reading but not that of the trunk's IMU."""
     stimulus = RaisedCosine(0.2, None)
-    tilted, left = plant(events=[(3, Tilt(0.01, stimulus))]), plant()
+    tilted, level = plant(events=[(3, Tilt(0.01, stimulus))]), plant()
     for tick in range(12):
-        told, others = opened(tilted), opened(left)
+        observations, reference = opened(tilted), opened(level)
         tilt_rad = 0.01 * stimulus.at((tick - 3) * 1e-3).value
         assert tilted.plant.body.support.tilt_rad == tilt_rad
-        from_support_rad = told[ANKLE].readings.joint_rad + tilt_rad
-        assert from_support_rad == pytest.approx(others[ANKLE].readings.joint_rad, abs=1e-9)
-        imu_rad = told[HIP].readings.imu_rad
-        assert imu_rad == pytest.approx(others[HIP].readings.imu_rad, abs=1e-9)
-        assert (told[ANKLE].readings == others[ANKLE].readings) == (tick <= 3)
+        from_support_rad = observations[ANKLE].readings.joint_rad + tilt_rad
+        assert from_support_rad == pytest.approx(reference[ANKLE].readings.joint_rad, abs=1e-9)
+        imu_rad = observations[HIP].readings.imu_rad
+        assert imu_rad == pytest.approx(reference[HIP].readings.imu_rad, abs=1e-9)
+        assert (observations[ANKLE].readings == reference[ANKLE].readings) == (tick <= 3)
         finish(tilted)
-        finish(left)
+        finish(level)
 
 
-def test_the_support_stays_level_in_warm_up_and_where_its_stimulus_has_led_it() -> None:
+def test_the_support_is_level_during_warm_up_and_keeps_its_final_position() -> None:
     lockstep = plant(warm_up_ticks=3, events=[(0, Translation(0.02, RaisedCosine(0.01, None)))])
     lockstep.plant.obey(Tilt(0.01, RaisedCosine(0.01, None)))
     for _ in range(3):
@@ -366,8 +367,8 @@ def test_the_support_stays_level_in_warm_up_and_where_its_stimulus_has_led_it() 
     assert (support.translation_m, support.translation_m_s) == (0.02, 0.0)
 
 
-def test_a_fall_says_when_and_which_joints_nobody_drove() -> None:
-    """S21: a joint without a board, and one whose board had not begun to drive."""
+def test_the_fall_message_names_the_undriven_joints() -> None:
+    """S21: one joint has no board, and the other's board has not started to drive."""
     lockstep = plant(unattended=PASSIVE)
     play(lockstep)
     lockstep.remove(KNEE, "died")
@@ -391,7 +392,7 @@ def test_a_fall_says_when_and_which_joints_nobody_drove() -> None:
     )
 
 
-def test_a_fall_of_a_whole_robot_says_when() -> None:
+def test_the_fall_message_of_a_complete_robot_has_only_the_time() -> None:
     lockstep = plant()
     while not lockstep.plant.over:
         play(lockstep, 50.0, 50.0, 50.0)
@@ -401,7 +402,7 @@ def test_a_fall_of_a_whole_robot_says_when() -> None:
 
 
 def test_sides_are_recorded_when_they_change() -> None:
-    """A middle board that goes at the boundary of a tick, and one that dies in the middle of it."""
+    """The middle board first leaves between two ticks, and later dies during a tick."""
     lockstep = plant()
     assert happened(play(lockstep), "sides") == []
     lockstep.remove(KNEE, "unplugged")

@@ -1,4 +1,4 @@
-"""Boards that die, go, come, and are given up: what each means for the tick that is open."""
+"""The effect on the open tick of boards that die, leave, join or are evicted."""
 
 from collections import Counter
 from itertools import permutations
@@ -35,7 +35,7 @@ from tests.plant_server.plant import (
 
 
 def test_s5_a_board_that_dies_after_it_has_answered_has_completed_the_tick() -> None:
-    """Its torque acts, it is on the roster to the end of the tick, and then it is gone."""
+    """Its torque is applied, and it stays on the roster until the tick ends."""
     lockstep = plant()
     opened(lockstep)
     assert reply(lockstep, HIP, 20.0)
@@ -45,17 +45,17 @@ def test_s5_a_board_that_dies_after_it_has_answered_has_completed_the_tick() -> 
     assert record.torques_nm == (0.0, 0.0, 20.0)
     assert record.answers[HIP] == answer(0, 20.0, board=HIP)
     assert happened(record, "gone") == []
-    told = opened(lockstep)
-    assert list(told) == [ANKLE, KNEE]
-    assert told[KNEE].neighbours == (Neighbour(1, 0, 1), Neighbour(0, 0, 1))
+    observations = opened(lockstep)
+    assert list(observations) == [ANKLE, KNEE]
+    assert observations[KNEE].neighbours == (Neighbour(1, 0, 1), Neighbour(0, 0, 1))
     record = finish(lockstep)
     assert record.torques_nm[HIP] == 0.0
     assert record.answers[HIP] == b""
     assert happened(record, "gone") == [[HIP, "died"]]
 
 
-def test_who_went_between_two_ticks_is_told_from_who_had_been_given_the_tick() -> None:
-    """A replay gives the second its observation, and lets it act in vain."""
+def test_departures_between_and_during_ticks_are_distinct_events() -> None:
+    """In a replay, a board that left midway still gets its observation, but its reply is unused."""
     lockstep = plant()
     play(lockstep)
     lockstep.remove(KNEE, "unplugged")
@@ -66,8 +66,8 @@ def test_who_went_between_two_ticks_is_told_from_who_had_been_given_the_tick() -
     assert happened(record, "gone_midway") == [[HIP, "died"]]
 
 
-def test_s5_nor_is_it_too_early_when_the_answer_was_the_last_one() -> None:
-    """Between the last answer and the end of the tick nothing is waited for any more."""
+def test_s5_a_board_removed_after_the_last_reply_has_completed_the_tick() -> None:
+    """The board is removed after the last reply but before the tick is closed."""
     lockstep = plant()
     opened(lockstep)
     for board in range(3):
@@ -79,16 +79,16 @@ def test_s5_nor_is_it_too_early_when_the_answer_was_the_last_one() -> None:
 
 
 def test_s5_a_board_that_dies_before_it_has_answered_has_not_completed_the_tick() -> None:
-    """Nobody waits for it, nothing acts, and its neighbours hear so in the next tick."""
+    """It is not waited for, applies no torque, and its neighbours learn this in the next tick."""
     lockstep = plant()
     play(lockstep, 0.0, 0.0, 20.0)
-    told = opened(lockstep)
-    assert told[KNEE].neighbours[1] == Neighbour(1, 0, 1)
+    observations = opened(lockstep)
+    assert observations[KNEE].neighbours[1] == Neighbour(1, 0, 1)
     reply(lockstep, ANKLE)
     reply(lockstep, KNEE)
     lockstep.remove(HIP, "died")
     assert not lockstep.waiting
-    assert not reply(lockstep, HIP, 30.0)  # What was on its way is void.
+    assert not reply(lockstep, HIP, 30.0)  # A reply in flight is rejected.
     assert not lockstep.answer(HIP, answer(1, 30.0, board=HIP))
     record = lockstep.close()
     assert record.torques_nm[HIP] == 0.0
@@ -100,9 +100,9 @@ def test_s5_a_board_that_dies_before_it_has_answered_has_not_completed_the_tick(
 
 @pytest.mark.parametrize("order", [(KNEE, HIP), (HIP, KNEE)])
 def test_deaths_in_one_tick_are_the_same_in_any_order(order: tuple[int, int]) -> None:
-    """Brakes act at the end of the tick, from the ground up: to the bit, whoever is heard first."""
+    """Brakes close at the end of the tick, from the ground up, so the result is bit-identical."""
 
-    def play_deaths(boards: tuple[int, int]) -> tuple[list[float], TickRecord]:
+    def run_deaths(boards: tuple[int, int]) -> tuple[list[float], TickRecord]:
         lockstep = plant(unattended=BRAKED)
         for _ in range(30):
             play(lockstep, 40.0, -30.0, 20.0)
@@ -112,7 +112,7 @@ def test_deaths_in_one_tick_are_the_same_in_any_order(order: tuple[int, int]) ->
         record = finish(lockstep, 1.0, 2.0, 3.0)
         return [*lockstep.plant.body.angles_rad, *lockstep.plant.body.rates_rad_s], record
 
-    (state, record), (other, expected) = play_deaths(order), play_deaths((KNEE, HIP))
+    (state, record), (other, expected) = run_deaths(order), run_deaths((KNEE, HIP))
     assert state == other
     assert sorted(record.events, key=str) == sorted(expected.events, key=str)
     assert record._replace(events=()) == expected._replace(events=())
@@ -122,8 +122,8 @@ ORDERS = list(permutations((ANKLE, KNEE, HIP)))
 
 
 @pytest.mark.parametrize("order", ORDERS)
-def test_who_left_after_answering_is_told_from_the_ground_up(order: tuple[int, ...]) -> None:
-    """A recording is the same to the byte, whichever death was heard of first."""
+def test_departures_after_replying_are_recorded_from_the_ground_up(order: tuple[int, ...]) -> None:
+    """The recording does not depend on the order in which the deaths were detected."""
     lockstep = plant(unattended=BRAKED)
     opened(lockstep)
     for board in (ANKLE, KNEE, HIP):
@@ -137,7 +137,7 @@ def test_who_left_after_answering_is_told_from_the_ground_up(order: tuple[int, .
 
 
 @pytest.mark.parametrize("order", ORDERS)
-def test_brakes_of_who_left_midway_close_from_the_ground_up(order: tuple[int, ...]) -> None:
+def test_brakes_after_midway_departures_close_from_the_ground_up(order: tuple[int, ...]) -> None:
     lockstep = plant(unattended=BRAKED)
     opened(lockstep)
     for board in order:
@@ -147,16 +147,16 @@ def test_brakes_of_who_left_midway_close_from_the_ground_up(order: tuple[int, ..
 
 
 def test_a_tick_is_recorded_as_it_was_sensed_even_if_a_brake_closes_in_it() -> None:
-    """S20: the state before the step is the one that the boards were told."""
+    """S20: the recorded state is the one in the boards' observations."""
     lockstep = plant(unattended=BRAKED)
     for _ in range(30):
         play(lockstep, 40.0, -30.0, 20.0)
-    told = opened(lockstep)
+    observations = opened(lockstep)
     lockstep.remove(HIP, "died")
     again = decode(Observation, lockstep.observation(KNEE))
-    assert again == told[KNEE]
+    assert again == observations[KNEE]
     record = finish(lockstep)
-    assert record.rates_rad_s[HIP] == told[HIP].readings.joint_rad_s != 0.0
+    assert record.rates_rad_s[HIP] == observations[HIP].readings.joint_rad_s != 0.0
     assert lockstep.plant.body.rates_rad_s[HIP] == 0.0
     ((board, lost_j),) = happened(record, "energy_lost_j")
     assert board == HIP
@@ -165,7 +165,7 @@ def test_a_tick_is_recorded_as_it_was_sensed_even_if_a_brake_closes_in_it() -> N
 
 
 def test_s17_a_braked_joint_is_constant_until_its_new_board_drives() -> None:
-    """A board that is syncing is not there yet: its torque is 0 N m and the brake holds."""
+    """While the new board is syncing, its torque is 0 N m and the brake holds."""
     lockstep = plant(unattended=BRAKED)
     for _ in range(30):
         play(lockstep, 20.0, -10.0, 5.0)
@@ -183,7 +183,7 @@ def test_s17_a_braked_joint_is_constant_until_its_new_board_drives() -> None:
     assert lockstep.plant.body.angles_rad[HIP] not in held
 
 
-def test_s17_a_board_that_comes_during_the_warm_up_is_no_exception() -> None:
+def test_s17_a_board_admitted_during_warm_up_is_braked_until_it_drives() -> None:
     lockstep = plant(warm_up_ticks=4, unattended=BRAKED)
     play(lockstep)
     lockstep.remove(HIP, "died")
@@ -200,20 +200,20 @@ def test_s17_a_board_that_comes_during_the_warm_up_is_no_exception() -> None:
 
 
 def test_s17_limp_and_passive_joints_move_without_a_motor() -> None:
-    """Limp: 0 N m. Passive: the sensor shows the spring and the damper."""
-    for how, shows in ((LIMP, False), (PASSIVE, True)):
-        lockstep = plant(unattended=how)
+    """A limp joint reads 0 N m; a passive joint reads the torque of its spring and damper."""
+    for mode, has_torque in ((LIMP, False), (PASSIVE, True)):
+        lockstep = plant(unattended=mode)
         lockstep.remove(KNEE, "unplugged")
         record = play(lockstep, 0.0, 0.0, 0.0)
         for _ in range(50):
             record = play(lockstep)
             assert record.torques_nm[KNEE] == 0.0
         assert record.angles_rad[KNEE] != POSTURE_RAD[KNEE]
-        assert (lockstep.plant.body.torques_nm[KNEE] != 0.0) == shows
+        assert (lockstep.plant.body.torques_nm[KNEE] != 0.0) == has_torque
 
 
 def test_a_new_incarnation_does_not_inherit_the_torque_of_the_old_one() -> None:
-    """What bridges a gap is the last valid torque of this board, of which there is none."""
+    """A gap is bridged with the new board's last valid torque, and it has none."""
     lockstep = plant()
     play(lockstep, 0.0, 0.0, 20.0)
     lockstep.remove(HIP, "died")
@@ -221,54 +221,54 @@ def test_a_new_incarnation_does_not_inherit_the_torque_of_the_old_one() -> None:
     assert play(lockstep, 0.0, 0.0, nan).torques_nm[HIP] == 0.0
 
 
-def test_s6_an_excused_board_goes_on_without_the_frame_and_only_in_this_tick() -> None:
-    """The rest of what it was told stays as it was, with the command that it may have lost."""
+def test_s6_a_frame_is_waived_only_for_the_open_tick() -> None:
+    """The rest of the observation is unchanged, including a command that may have been lost."""
     lockstep = plant(events=[(1, LinkChange(((HIP, KNEE),), {"loss": 0.5}))])
     play(lockstep)
-    told = opened(lockstep)
-    assert told[KNEE].command
+    observations = opened(lockstep)
+    assert observations[KNEE].command
     reply(lockstep, HIP)
-    excused = decode(Observation, lockstep.excuse(HIP, KNEE))
-    below, above = told[KNEE].neighbours
+    waived = decode(Observation, lockstep.excuse(HIP, KNEE))
+    below, above = observations[KNEE].neighbours
     not_waited_for = above._replace(completed_tick=-1, waits=0)
-    assert excused == told[KNEE]._replace(neighbours=(below, not_waited_for))
-    assert decode(Observation, lockstep.observation(KNEE)) == excused
-    assert decode(Observation, lockstep.excuse(HIP, KNEE)) == excused  # Once is enough.
+    assert waived == observations[KNEE]._replace(neighbours=(below, not_waited_for))
+    assert decode(Observation, lockstep.observation(KNEE)) == waived
+    assert decode(Observation, lockstep.excuse(HIP, KNEE)) == waived  # Idempotent.
     assert happened(finish(lockstep), "excused") == [[HIP, KNEE]]
     assert opened(lockstep)[KNEE].neighbours == (Neighbour(1, 1, 1), Neighbour(1, 1, 1))
 
 
-def test_s6_whoever_is_no_neighbour_cannot_be_waited_for() -> None:
-    """The plant hears of it from a board, which may say anything."""
+def test_s6_waiving_a_frame_from_a_non_neighbour_has_no_effect() -> None:
+    """The sender's index comes from a board and cannot be trusted."""
     lockstep = plant()
-    told = opened(lockstep)
+    observations = opened(lockstep)
     for sender in (HIP, ANKLE, 99, -1):
-        assert decode(Observation, lockstep.excuse(sender, ANKLE)) == told[ANKLE]
+        assert decode(Observation, lockstep.excuse(sender, ANKLE)) == observations[ANKLE]
     assert happened(finish(lockstep), "excused") == []
 
 
-def test_a_board_that_was_given_up_learns_so() -> None:
-    """The observation of the tick, for incarnation 0: nobody."""
+def test_an_evicted_board_is_notified() -> None:
+    """It gets the tick's observation with incarnation 0."""
     lockstep = plant()
-    told = opened(lockstep)
+    observations = opened(lockstep)
     lockstep.remove(HIP, "silent")
     lost = decode(Observation, lockstep.observation(HIP))
-    assert lost == told[HIP]._replace(incarnation=0)
+    assert lost == observations[HIP]._replace(incarnation=0)
 
 
-def test_s16_what_was_said_before_a_board_was_there_was_not_said_to_it() -> None:
-    """Its neighbours may say it once more when they find it; it is void, and not waited for."""
+def test_s16_a_new_board_uses_no_frames_from_before_its_admission() -> None:
+    """Neighbours may retransmit such frames on connecting; they are ignored and not awaited."""
     lockstep = plant()
     lockstep.remove(HIP, "unplugged")
     play(lockstep)
     lockstep.plant.admit(HIP, 2)
-    told = opened(lockstep)
-    assert told[HIP].neighbours == (Neighbour(1, NO_TICK, 1),)
-    assert told[KNEE].neighbours == (Neighbour(1, 0, 1), Neighbour(2, NO_TICK, 1))
+    observations = opened(lockstep)
+    assert observations[HIP].neighbours == (Neighbour(1, NO_TICK, 1),)
+    assert observations[KNEE].neighbours == (Neighbour(1, 0, 1), Neighbour(2, NO_TICK, 1))
     finish(lockstep)
-    told = opened(lockstep)
-    assert told[HIP].neighbours == (Neighbour(1, 1, 1),)
-    assert told[KNEE].neighbours[1] == Neighbour(2, 1, 1)
+    observations = opened(lockstep)
+    assert observations[HIP].neighbours == (Neighbour(1, 1, 1),)
+    assert observations[KNEE].neighbours[1] == Neighbour(2, 1, 1)
 
 
 @pytest.mark.parametrize("stale", [0, 1, 3])
@@ -282,7 +282,7 @@ def test_other_incarnations_are_fenced(stale: int) -> None:
     assert lockstep.answer(HIP, answer(0, 9.0, board=HIP, incarnation=2))
 
 
-def test_removing_twice_or_nobody_is_harmless() -> None:
+def test_removing_a_board_twice_or_an_absent_one_is_harmless() -> None:
     lockstep = plant(here=(ANKLE, KNEE))
     lockstep.remove(HIP, "died")
     opened(lockstep)

@@ -1,4 +1,4 @@
-"""Pace: ticks keep to a wall clock that the test brings."""
+"""Pacing against a simulated wall clock."""
 
 import math
 from random import Random
@@ -11,7 +11,7 @@ TICK_S = 0.001
 
 
 class Wall:
-    """A wall clock, and a host that oversleeps and is busy as the test says."""
+    """A simulated wall clock, with oversleeping and busy times set by the test."""
 
     def __init__(self) -> None:
         self.now_s = 1234.5
@@ -19,7 +19,7 @@ class Wall:
     def play(
         self, pace: Pace, tick: int, *, oversleeps_s: float = 0.0, busy_s: float = 0.0
     ) -> float:
-        """Wait for a tick and live through it; the time at which it was opened."""
+        """Wait for a tick and run it; return the time at which it was opened."""
         while (wait_s := pace.wait_s(tick, self.now_s)) > 0.0:
             self.now_s += wait_s + oversleeps_s
         opened_s = self.now_s
@@ -28,17 +28,17 @@ class Wall:
 
 
 @pytest.mark.parametrize("pace", [1.0, 0.25, 3.0])
-def test_lateness_never_adds_up(pace: float) -> None:
-    """However much every sleep overshoots, the last tick is opened at its own time."""
-    wall, random, kept = Wall(), Random(1), Pace(tick_s=TICK_S, pace=pace)
-    started_s = wall.play(kept, -10)
+def test_lateness_does_not_accumulate(pace: float) -> None:
+    """Even if every sleep overshoots, the last tick opens on schedule."""
+    wall, rng, schedule = Wall(), Random(1), Pace(tick_s=TICK_S, pace=pace)
+    started_s = wall.play(schedule, -10)
     for tick in range(-9, 100_000):
-        opened_s = wall.play(kept, tick, oversleeps_s=random.uniform(0.0, 2e-4), busy_s=1e-4)
+        opened_s = wall.play(schedule, tick, oversleeps_s=rng.uniform(0.0, 2e-4), busy_s=1e-4)
     assert 0.0 <= opened_s - started_s - (tick + 10) * TICK_S / pace < 2.1e-4
-    assert kept.slipped_s == 0.0
+    assert schedule.slipped_s == 0.0
 
 
-def test_who_is_a_little_late_catches_up() -> None:
+def test_a_slightly_late_run_catches_up() -> None:
     wall, pace = Wall(), Pace(tick_s=TICK_S)
     started_s = wall.play(pace, 0, busy_s=0.05)
     late = [wall.play(pace, tick) for tick in range(1, 51)]
@@ -48,15 +48,15 @@ def test_who_is_a_little_late_catches_up() -> None:
     assert pace.behind_s_max == pytest.approx(0.049)
 
 
-def test_who_is_far_too_late_gives_the_time_up_and_says_how_much() -> None:
+def test_a_very_late_run_slips_and_reports_the_lost_time() -> None:
     wall, pace = Wall(), Pace(tick_s=TICK_S)
     wall.play(pace, 0, busy_s=30.0)
     resumed_s = wall.play(pace, 1)
-    assert wall.play(pace, 2) == pytest.approx(resumed_s + TICK_S), "no rush"
+    assert wall.play(pace, 2) == pytest.approx(resumed_s + TICK_S), "no catching up"
     assert pace.slipped_s == pace.behind_s_max == pytest.approx(30.0 - TICK_S)
 
 
-def test_who_is_held_waits_until_it_is_let_go_and_then_does_not_rush() -> None:
+def test_a_paused_run_resumes_without_catching_up() -> None:
     wall, pace = Wall(), Pace(tick_s=TICK_S, held_at_tick=5)
     for tick in range(5):
         wall.play(pace, tick)
@@ -69,7 +69,7 @@ def test_who_is_held_waits_until_it_is_let_go_and_then_does_not_rush() -> None:
     assert pace.slipped_s == 0.0
 
 
-def test_a_pace_can_be_changed_and_there_may_be_none() -> None:
+def test_an_unpaced_run_can_be_given_a_pace() -> None:
     wall, pace = Wall(), Pace(tick_s=TICK_S, pace=None)
     assert [wall.play(pace, tick) for tick in range(9)] == [wall.now_s] * 9
     pace.change(0.1)
@@ -77,7 +77,7 @@ def test_a_pace_can_be_changed_and_there_may_be_none() -> None:
     assert wall.play(pace, 12) == pytest.approx(began_s + 30 * TICK_S)
 
 
-def test_a_host_at_half_the_speed_gives_up_half_of_the_time() -> None:
+def test_a_host_at_half_speed_slips_by_half_the_wall_time() -> None:
     wall, pace = Wall(), Pace(tick_s=TICK_S)
     for tick in range(10_000):
         wall.play(pace, tick, busy_s=2 * TICK_S)

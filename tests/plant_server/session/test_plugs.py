@@ -1,4 +1,4 @@
-"""Who is to be plugged in or unplugged: waited for within a bound, and given up with the reason."""
+"""Pending plugs and unplugs time out and report a reason."""
 
 from plant_server.session.plugs import LAUNCHER_WITHIN_S, PEOPLE_WITHIN_S, Plugs
 from tests.plant_server.plant import ANKLE, HIP, JOINTS, KNEE
@@ -8,7 +8,7 @@ def plugs(within_s: float | None = None) -> Plugs:
     return Plugs(list(JOINTS), "start {}".format, within_s)
 
 
-def test_a_board_is_waited_for_as_long_as_is_said_and_no_longer() -> None:
+def test_a_board_is_overdue_exactly_at_its_timeout() -> None:
     by_hand = plugs()
     by_hand.begin(KNEE, "plug", 100.0)
     by_hand.begin(HIP, "unplug", 110.0)
@@ -21,7 +21,7 @@ def test_a_board_is_waited_for_as_long_as_is_said_and_no_longer() -> None:
     assert launched.overdue(100.0 + LAUNCHER_WITHIN_S) == [KNEE]
 
 
-def test_who_has_come_or_gone_is_not_waited_for_any_more() -> None:
+def test_a_completed_plug_or_unplug_is_no_longer_pending() -> None:
     by_hand = plugs()
     by_hand.begin(KNEE, "plug", 0.0)
     by_hand.begin(HIP, "unplug", 0.0)
@@ -32,22 +32,22 @@ def test_who_has_come_or_gone_is_not_waited_for_any_more() -> None:
     assert by_hand.failure(KNEE, "plug") is by_hand.failure(HIP, "unplug") is None
 
 
-def test_each_way_of_not_coming_has_its_own_reason() -> None:
+def test_each_kind_of_timeout_has_its_own_reason() -> None:
     by_hand = plugs(5.0)
     by_hand.begin(KNEE, "plug", 0.0)
     assert by_hand.reason(KNEE, enrolled=False) == "it has not enrolled within 5 s"
     links = "it has enrolled, but its links have not come up within 5 s"
     assert by_hand.reason(KNEE, enrolled=True) == links
     by_hand.left.add(KNEE)
-    left = "its process has ended, and no other has enrolled within 5 s"
-    assert by_hand.reason(KNEE, enrolled=False) == left
+    exited = "its process has ended, and no other has enrolled within 5 s"
+    assert by_hand.reason(KNEE, enrolled=False) == exited
     by_hand.begin(KNEE, "plug", 1.0)
     assert by_hand.reason(KNEE, enrolled=False) == "it has not enrolled within 5 s"
     by_hand.begin(KNEE, "unplug", 2.0)
     assert by_hand.reason(KNEE, enrolled=True) == "its process has not ended within 5 s"
 
 
-def test_what_came_to_nothing_is_told_until_it_is_tried_again() -> None:
+def test_a_failure_is_reported_until_the_next_attempt() -> None:
     by_hand = plugs()
     by_hand.begin(HIP, "unplug", 0.0)
     assert by_hand.ending(HIP)
@@ -59,7 +59,7 @@ def test_what_came_to_nothing_is_told_until_it_is_tried_again() -> None:
     assert by_hand.failure(HIP, "unplug") is None
 
 
-def test_people_are_told_what_to_do_and_a_launcher_is_not() -> None:
+def test_instructions_are_given_only_without_a_launcher() -> None:
     by_hand, launched = plugs(), Plugs(list(JOINTS))
     for each in (by_hand, launched):
         each.begin(KNEE, "plug", 0.0)

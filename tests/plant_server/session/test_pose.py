@@ -1,4 +1,4 @@
-"""Where the plant says that the body is: as recordings have it, and as the mechanics reckon."""
+"""The pose in the status agrees with the pose computed from recordings."""
 
 import numpy as np
 import pytest
@@ -13,15 +13,15 @@ from plant_server.session.pose import com_m, segments_m
 
 
 @pytest.mark.parametrize("name", ["paper", "two-arms"])
-def test_links_are_where_a_recording_has_them(name: str) -> None:
+def test_segment_positions_and_com_match_the_recording(name: str) -> None:
     scenario = load(name, [])
     body = Plant(plant_config(scenario), run_id=1).body
     body.support = Support(tilt_rad=0.05, translation_m=0.3)
     orientations_rad = np.array([body.orientations_rad()])
     joints_m = joint_positions_m(scenario.boards, orientations_rad)[0] + [0.3, 0.0]
-    found = segments_m(body)
+    lines = segments_m(body)
     below = [parent + 1 for parent in scenario.structure.parents]
-    assert [start for start, _ in found] == pytest.approx(joints_m[below], abs=1e-12)
-    assert [end for _, end in found] == pytest.approx(joints_m[1:], abs=1e-12)
+    assert [start for start, _ in lines] == pytest.approx(joints_m[below], abs=1e-12)
+    assert [end for _, end in lines] == pytest.approx(joints_m[1:], abs=1e-12)
     expected_m = recorded_com_m(scenario.boards, orientations_rad)[0] + [0.3, 0.0]
     assert com_m(body) == pytest.approx(expected_m, abs=1e-12)

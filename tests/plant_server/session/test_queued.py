@@ -54,7 +54,12 @@ class Paused:
 
     def step(self, ticks, kind=Command):
         records = [self.twin.tick() for _ in range(ticks)]
-        return [(one.tick, e) for one in records for e in one.events if isinstance(e, kind)]
+        return [
+            (record.tick, event)
+            for record in records
+            for event in record.events
+            if isinstance(event, kind)
+        ]
 
 
 def timed(command, ticks):
@@ -140,7 +145,7 @@ def test_the_status_has_the_centre_of_mass_of_a_queued_module():
 
 
 @pytest.mark.parametrize("order", [PUSH, timed(Unplug(KNEE), 5), PaceOrder(1.0), StopOrder()])
-def test_a_run_that_has_ended_early_promises_nothing(order):
+def test_a_run_that_has_ended_early_rejects_all_orders(order):
     robot = Paused()
     robot.step(3)
     robot.control.ended = True

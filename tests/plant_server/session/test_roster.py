@@ -1,4 +1,4 @@
-"""The roster: what each board is told of the others, of its links and of its reference."""
+"""The roster sends each board the state of its neighbours, its links and its reference."""
 
 import pytest
 
@@ -27,145 +27,145 @@ CUT = LinkParameters(cut=1.0)
 
 
 def roster(
-    standing: dict[tuple[int, int], LinkParameters] | None = None, *, size: int = 3
+    link_faults: dict[tuple[int, int], LinkParameters] | None = None, *, size: int = 3
 ) -> Roster:
-    """Everybody is here, and has been for a tick."""
-    whole = Roster(in_line(size).near, standing or {}, [0.0] * size, [LINK] * size)
+    """Return a roster in which all boards have been present for a tick."""
+    members = Roster(in_line(size).near, link_faults or {}, [0.0] * size, [LINK] * size)
     for board in range(size):
-        whole.admit(board, 1)
-    whole.newcomers.clear()
-    return whole
+        members.admit(board, 1)
+    members.newcomers.clear()
+    return members
 
 
-def told(whole: Roster, board: int) -> list[BoardCommand]:
-    """What a board is to obey, tick after tick, until there is nothing more."""
+def told(members: Roster, board: int) -> list[BoardCommand]:
+    """Remove and return all commands that are queued for a board."""
     commands = []
-    while payload := whole.command_for(board):
+    while payload := members.command_for(board):
         command = decode_board_command(payload)
         assert command is not None
         commands.append(command)
     return commands
 
 
-def test_a_board_is_told_of_links_to_it_and_of_no_others() -> None:
-    whole = roster()
-    whole.change(LinkChange(((ANKLE, KNEE), (KNEE, ANKLE)), {"cut": 1.0}))
-    assert told(whole, ANKLE) == [LinkOrder(KNEE, CUT)]
-    assert told(whole, KNEE) == [LinkOrder(ANKLE, CUT)]
-    assert told(whole, HIP) == []
+def test_a_board_gets_orders_only_for_its_incoming_links() -> None:
+    members = roster()
+    members.change(LinkChange(((ANKLE, KNEE), (KNEE, ANKLE)), {"cut": 1.0}))
+    assert told(members, ANKLE) == [LinkOrder(KNEE, CUT)]
+    assert told(members, KNEE) == [LinkOrder(ANKLE, CUT)]
+    assert told(members, HIP) == []
 
 
-def test_s15_all_links_change_in_one_tick_for_everybody() -> None:
-    """The board in the middle has two of them, and an observation carries one command."""
-    whole = roster()
-    whole.change(LinkChange((), {"loss": 0.2}))
-    assert told(whole, ANKLE) == told(whole, HIP) == [LinkOrder(KNEE, LOSSY)]
-    assert told(whole, KNEE) == [LinkOrder(ANY, LOSSY)]
-    whole.change(LinkRepair(()))
-    assert [len(told(whole, board)) for board in range(3)] == [1, 1, 1]
+def test_s15_a_change_of_all_links_takes_one_tick() -> None:
+    """The middle board has two links, but an observation carries only one command."""
+    members = roster()
+    members.change(LinkChange((), {"loss": 0.2}))
+    assert told(members, ANKLE) == told(members, HIP) == [LinkOrder(KNEE, LOSSY)]
+    assert told(members, KNEE) == [LinkOrder(ANY, LOSSY)]
+    members.change(LinkRepair(()))
+    assert [len(told(members, board)) for board in range(3)] == [1, 1, 1]
 
 
 def test_s15_links_that_differ_take_a_tick_each() -> None:
-    """What is queued is in order, one an observation."""
-    whole = roster({(HIP, KNEE): LinkParameters(delay_ticks=3.0)})
-    whole.change(LinkChange((), {"loss": 0.2}))
-    assert told(whole, KNEE) == [
+    """Queued commands are sent in order, one per observation."""
+    members = roster({(HIP, KNEE): LinkParameters(delay_ticks=3.0)})
+    members.change(LinkChange((), {"loss": 0.2}))
+    assert told(members, KNEE) == [
         LinkOrder(ANKLE, LOSSY),
         LinkOrder(HIP, LOSSY._replace(delay_ticks=3.0)),
     ]
-    whole.change(LinkChange(((ANKLE, KNEE),), {"cut": 1.0}))
-    whole.refer(ReferenceChange(KNEE, 0.1))
-    whole.change(LinkChange(((ANKLE, KNEE),), {"cut": 0.0}))
-    assert told(whole, KNEE) == [
+    members.change(LinkChange(((ANKLE, KNEE),), {"cut": 1.0}))
+    members.refer(ReferenceChange(KNEE, 0.1))
+    members.change(LinkChange(((ANKLE, KNEE),), {"cut": 0.0}))
+    assert told(members, KNEE) == [
         LinkOrder(ANKLE, LOSSY._replace(cut=1.0)),
         ReferenceOrder(0.1),
         LinkOrder(ANKLE, LOSSY),
     ]
 
 
-def test_changes_add_up_and_healing_makes_perfect() -> None:
-    """Also of what the scenario has for good."""
-    whole = roster({(ANKLE, KNEE): LOSSY})
-    whole.change(LinkChange(((ANKLE, KNEE),), {"delay_ticks": 2}))
-    assert whole.links[ANKLE, KNEE] == LOSSY._replace(delay_ticks=2.0)
-    whole.change(LinkRepair(((ANKLE, KNEE),)))
-    assert whole.links[ANKLE, KNEE] == PERFECT
-    assert told(whole, KNEE)[-1] == LinkOrder(ANKLE, PERFECT)
+def test_changes_accumulate_and_healing_removes_them() -> None:
+    """Healing also removes the scenario's initial faults."""
+    members = roster({(ANKLE, KNEE): LOSSY})
+    members.change(LinkChange(((ANKLE, KNEE),), {"delay_ticks": 2}))
+    assert members.links[ANKLE, KNEE] == LOSSY._replace(delay_ticks=2.0)
+    members.change(LinkRepair(((ANKLE, KNEE),)))
+    assert members.links[ANKLE, KNEE] == PERFECT
+    assert told(members, KNEE)[-1] == LinkOrder(ANKLE, PERFECT)
 
 
-def test_a_new_board_is_told_what_has_changed_since_the_run_began() -> None:
-    """It knows the scenario; and nothing waits for it from before."""
-    whole = roster({(HIP, KNEE): LOSSY})
-    whole.change(LinkChange(((ANKLE, KNEE),), {"cut": 1.0}))
-    whole.remove(KNEE)
-    whole.change(LinkChange(((ANKLE, KNEE),), {"loss": 0.2}))
-    whole.refer(ReferenceChange(KNEE, 0.25))
-    assert told(whole, KNEE) == []
-    whole.admit(KNEE, 2)
-    assert told(whole, KNEE) == [
+def test_a_new_board_gets_the_changes_since_the_run_began() -> None:
+    """The board knows the scenario's values, and its predecessor's queue is discarded."""
+    members = roster({(HIP, KNEE): LOSSY})
+    members.change(LinkChange(((ANKLE, KNEE),), {"cut": 1.0}))
+    members.remove(KNEE)
+    members.change(LinkChange(((ANKLE, KNEE),), {"loss": 0.2}))
+    members.refer(ReferenceChange(KNEE, 0.25))
+    assert told(members, KNEE) == []
+    members.admit(KNEE, 2)
+    assert told(members, KNEE) == [
         LinkOrder(ANKLE, CUT._replace(loss=0.2)),
         ReferenceOrder(0.25),
     ]
 
 
-def test_a_new_board_is_not_told_what_it_knows() -> None:
-    whole = roster({(HIP, KNEE): LOSSY})
-    whole.change(LinkChange(((HIP, KNEE),), {"cut": 1.0}))
-    whole.change(LinkChange(((HIP, KNEE),), {"cut": 0.0}))
-    whole.remove(KNEE)
-    whole.admit(KNEE, 2)
-    assert told(whole, KNEE) == []
+def test_a_new_board_gets_no_orders_for_unchanged_values() -> None:
+    members = roster({(HIP, KNEE): LOSSY})
+    members.change(LinkChange(((HIP, KNEE),), {"cut": 1.0}))
+    members.change(LinkChange(((HIP, KNEE),), {"cut": 0.0}))
+    members.remove(KNEE)
+    members.admit(KNEE, 2)
+    assert told(members, KNEE) == []
 
 
-def test_the_neighbours_of_a_board() -> None:
-    """The ends of the chain have one; who is absent has incarnation 0; nobody sees further."""
-    whole = roster()
-    whole.completed_ticks = [7, 8, 9]
-    assert whole.neighbours_of(ANKLE) == [Neighbour(1, 8, 1)]
-    assert whole.neighbours_of(KNEE) == [Neighbour(1, 7, 1), Neighbour(1, 9, 1)]
-    whole.remove(HIP)
-    assert whole.neighbours_of(KNEE) == [Neighbour(1, 7, 1), Neighbour(0, 9, 1)]
-    whole.admit(HIP, 2)
-    assert whole.neighbours_of(KNEE) == [Neighbour(1, 7, 1), Neighbour(2, NO_TICK, 1)]
-    assert whole.neighbours_of(HIP) == [Neighbour(1, NO_TICK, 1)]
+def test_a_board_gets_the_state_of_its_neighbours_only() -> None:
+    """The ends of the chain have one neighbour, and an absent board has incarnation 0."""
+    members = roster()
+    members.completed_ticks = [7, 8, 9]
+    assert members.neighbours_of(ANKLE) == [Neighbour(1, 8, 1)]
+    assert members.neighbours_of(KNEE) == [Neighbour(1, 7, 1), Neighbour(1, 9, 1)]
+    members.remove(HIP)
+    assert members.neighbours_of(KNEE) == [Neighbour(1, 7, 1), Neighbour(0, 9, 1)]
+    members.admit(HIP, 2)
+    assert members.neighbours_of(KNEE) == [Neighbour(1, 7, 1), Neighbour(2, NO_TICK, 1)]
+    assert members.neighbours_of(HIP) == [Neighbour(1, NO_TICK, 1)]
 
 
 @pytest.mark.parametrize(
     ("cut", "sides"),
     [
         ((), [[0, 1, 2, 3]]),
-        (((1, 2),), [[0, 1, 2, 3]]),  # One way: they still hear of each other.
+        (((1, 2),), [[0, 1, 2, 3]]),  # A one-way cut does not partition the network.
         (((1, 2), (2, 1)), [[0, 1], [2, 3]]),
         (((0, 1), (1, 0), (2, 3), (3, 2)), [[0], [1, 2], [3]]),
     ],
 )
-def test_sides_are_who_can_reach_whom(cut: Pairs, sides: list[list[int]]) -> None:
-    whole = roster(size=4)
+def test_sides_are_the_connected_components(cut: Pairs, sides: list[list[int]]) -> None:
+    members = roster(size=4)
     if cut:
-        whole.change(LinkChange(cut, {"cut": 1.0}))
-    assert whole.sides() == sides
+        members.change(LinkChange(cut, {"cut": 1.0}))
+    assert members.sides() == sides
 
 
 @pytest.mark.parametrize(
     ("absent", "sides"),
     [([0], [[1, 2, 3]]), ([1], [[0], [2, 3]]), ([1, 2], [[0], [3]]), ([0, 1, 2, 3], [])],
 )
-def test_sides_without_some_boards(absent: list[int], sides: list[list[int]]) -> None:
-    whole = roster(size=4)
+def test_absent_boards_split_the_sides(absent: list[int], sides: list[list[int]]) -> None:
+    members = roster(size=4)
     for board in absent:
-        whole.remove(board)
-    assert whole.sides() == sides
+        members.remove(board)
+    assert members.sides() == sides
 
 
 def test_sides_of_a_network_that_branches() -> None:
-    """A trunk with two arms on a leg: a cut at a shoulder takes that arm away, and nothing else."""
+    """In a trunk with a leg and two arms, a cut at a shoulder separates only that arm."""
     leg, trunk, left, elbow, right = range(5)
-    near = (trunk,), (leg, left, right), (trunk, elbow), (left,), (trunk,)
-    whole = Roster(near, {}, [0.0] * 5, [LINK] * 5)
+    adjacency = (trunk,), (leg, left, right), (trunk, elbow), (left,), (trunk,)
+    members = Roster(adjacency, {}, [0.0] * 5, [LINK] * 5)
     for board in range(5):
-        whole.admit(board, 1)
-    assert whole.sides() == [[leg, trunk, left, elbow, right]]
-    whole.change(LinkChange(((trunk, left), (left, trunk)), {"cut": 1.0}))
-    assert whole.sides() == [[leg, trunk, right], [left, elbow]]
-    whole.remove(trunk)
-    assert whole.sides() == [[leg], [left, elbow], [right]]
+        members.admit(board, 1)
+    assert members.sides() == [[leg, trunk, left, elbow, right]]
+    members.change(LinkChange(((trunk, left), (left, trunk)), {"cut": 1.0}))
+    assert members.sides() == [[leg, trunk, right], [left, elbow]]
+    members.remove(trunk)
+    assert members.sides() == [[leg], [left, elbow], [right]]

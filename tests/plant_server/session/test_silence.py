@@ -1,9 +1,9 @@
-"""A board's silence is its own: nobody else can break it."""
+"""Each board has its own silence timer."""
 
 from plant_server.session.silence import Silence
 
 
-def test_a_board_is_silent_since_the_tick_was_opened_or_since_it_was_heard() -> None:
+def test_silence_counts_from_the_start_of_the_tick_or_the_last_reset() -> None:
     silence = Silence()
     silence.begin(10.0)
     assert silence.longer_than(0.2, [0, 1, 2], 10.1) == []
@@ -13,7 +13,7 @@ def test_a_board_is_silent_since_the_tick_was_opened_or_since_it_was_heard() -> 
     assert silence.longer_than(0.2, [], 99.0) == []
 
 
-def test_what_was_heard_in_a_tick_says_nothing_of_the_next() -> None:
+def test_a_reset_does_not_carry_over_to_the_next_tick() -> None:
     silence = Silence()
     silence.begin(0.0)
     silence.heard(0, 5.0)

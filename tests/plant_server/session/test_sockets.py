@@ -1,4 +1,4 @@
-"""Modules: attached to a free socket by an event or from Python."""
+"""Modules that are attached to a free socket by an event or from Python."""
 
 import json
 from math import radians
@@ -46,7 +46,7 @@ def test_an_empty_socket_changes_neither_motion_nor_elections():
         assert with_socket.angles_rad[:NECK] == pytest.approx(without.angles_rad, abs=1e-7)
 
 
-def test_a_module_brings_its_own_energy_and_no_impulse():
+def test_a_module_adds_its_own_energy_and_no_impulse():
     twin = Twin(load("add-module", ["event=[]"]))
     plant = twin.lockstep.plant
     while plant.tick < 200:
@@ -87,17 +87,17 @@ def test_the_ankle_learns_the_load_from_link_frames_alone(segment, cut, attached
 def test_modules_are_exchanged_timed_and_replayed(settings, tmp_path):
     if "run.engine" in settings:
         pytest.importorskip("mujoco")
-    one = robot(**settings)
-    one.step(50)
-    one.plug("neck", "head")
-    one.step(200)
-    one.unplug("neck")
-    one.step(45)
-    assert one.angles_rad[NECK] == pytest.approx(0.0, abs=1e-9)
-    one.plug("neck", MAST | {"reference_deg": 20.0, "sensors": {"encoder_bits": 14}})
-    one.step(305)
-    assert one.angles_rad[NECK] > radians(3.0)
-    one.result().save(tmp_path / "run")
+    subject = robot(**settings)
+    subject.step(50)
+    subject.plug("neck", "head")
+    subject.step(200)
+    subject.unplug("neck")
+    subject.step(45)
+    assert subject.angles_rad[NECK] == pytest.approx(0.0, abs=1e-9)
+    subject.plug("neck", MAST | {"reference_deg": 20.0, "sensors": {"encoder_bits": 14}})
+    subject.step(305)
+    assert subject.angles_rad[NECK] > radians(3.0)
+    subject.result().save(tmp_path / "run")
     summary = json.loads((tmp_path / "run" / "summary.json").read_text())
     assert summary["ending"] == "complete"
     # The mast is still filling its delay line when the epoch of tick 300 opens.
@@ -113,9 +113,9 @@ def test_an_ordinary_plug_is_timed():
         {"at_s": at_s, "do": do, "joint": "hip"} for at_s, do in [(0.1, "unplug"), (0.25, "plug")]
     ]
     settings = {"event": events, "run.duration_s": 0.4, "board.hip.clock.start_up_ms": 20}
-    one = decmesh.Robot("hotplug", set=settings)
-    one.step(400)
-    (plug,) = one.result().summary["plugs"]
+    subject = decmesh.Robot("hotplug", set=settings)
+    subject.step(400)
+    (plug,) = subject.result().summary["plugs"]
     assert list(plug.values()) == ["hip", None, 250, 0.03, 0.052, None, 0.052]
 
 
@@ -132,11 +132,11 @@ def test_an_ordinary_plug_is_timed():
     ],
 )
 def test_a_module_that_cannot_work_is_rejected_and_the_run_continues(settings, module, key):
-    one = robot(**settings)
+    subject = robot(**settings)
     with pytest.raises(EventError, match=key):
-        one.plug("neck", module)
-    assert one.step(20)
-    assert one.result().summary["plugs"] == []
+        subject.plug("neck", module)
+    assert subject.step(20)
+    assert subject.result().summary["plugs"] == []
 
 
 @pytest.mark.parametrize(
@@ -158,10 +158,10 @@ def test_a_scenario_is_rejected_by_key(setting, key):
 
 
 def test_a_scheduled_module_that_finds_its_socket_occupied_is_reported():
-    one = robot(event=[{"at_s": 0.05, "do": "plug", "joint": "neck", "module": "head"}])
-    one.plug("neck", MAST)
-    one.step(120)
-    mast, head = one.result().summary["plugs"]
+    subject = robot(event=[{"at_s": 0.05, "do": "plug", "joint": "neck", "module": "head"}])
+    subject.plug("neck", MAST)
+    subject.step(120)
+    mast, head = subject.result().summary["plugs"]
     assert (mast["module"], mast["rejected"], mast["first_torque_s"]) == ("mast", None, 0.01)
     assert head["module"] == "head"
     assert "holds mast" in head["rejected"]
@@ -170,7 +170,7 @@ def test_a_scheduled_module_that_finds_its_socket_occupied_is_reported():
 def test_a_board_must_bring_the_module_that_is_attached():
     plant = Twin(load("add-module", ["event=[]"]), build_board).lockstep.plant
     offers = ModuleOffers(plant)
-    head, mast = (read_module(one, 1.0).encode() for one in ("head", MAST))
+    head, mast = (read_module(module, 1.0).encode() for module in ("head", MAST))
     assert "--module" in offers.objection(NECK, b"")
     assert "invalid module" in offers.objection(NECK, b"\xff{")
     assert offers.objection(NECK, head) is None

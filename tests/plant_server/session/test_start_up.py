@@ -1,4 +1,4 @@
-"""A board that is plugged in takes a while: until then it is nobody."""
+"""A plugged board is absent until its start-up time has passed."""
 
 from plant_server.session.lockstep import Lockstep
 from protocol.robot.events import Command, Plug, Unplug
@@ -9,18 +9,18 @@ from tests.plant_server.plant import KNEE, happened, plant, play
 SLOW = ClockSpec(start_up_ticks=20, start_up_jitter_ticks=5)
 
 
-def pulled(sheet: ClockSpec, *more: tuple[int, Command], seed: int = 0) -> Lockstep:
-    """A plant whose knee has been pulled out, and is plugged in again at tick 10."""
-    events = [(10, Plug(KNEE)), *more]
+def pulled(spec: ClockSpec, *extra_events: tuple[int, Command], seed: int = 0) -> Lockstep:
+    """Return a plant whose knee has been removed and is plugged in again at tick 10."""
+    events = [(10, Plug(KNEE)), *extra_events]
     lockstep = plant(
-        events=events, sensor_sheets=(EXACT,) * 3, clock_sheets=(STEADY, sheet, STEADY), seed=seed
+        events=events, sensor_sheets=(EXACT,) * 3, clock_sheets=(STEADY, spec, STEADY), seed=seed
     )
     lockstep.remove(KNEE, "died")
     return lockstep
 
 
 def admitted(lockstep: Lockstep, ticks: int = 60) -> int | None:
-    """In which tick the driver is asked to put the knee in."""
+    """Return the tick in which the driver is asked to admit the knee, or None."""
     for _ in range(ticks):
         if lockstep.plant.begin() == Plug(KNEE):
             return lockstep.plant.tick
@@ -31,17 +31,17 @@ def admitted(lockstep: Lockstep, ticks: int = 60) -> int | None:
     return None
 
 
-def test_a_board_that_starts_at_once_is_there_at_once() -> None:
+def test_a_board_without_start_up_time_is_admitted_at_once() -> None:
     assert admitted(pulled(STEADY)) == 10
 
 
-def test_a_slow_one_is_there_later_by_its_time_and_some_jitter() -> None:
-    seen = {admitted(pulled(SLOW, seed=seed)) for seed in range(60)}
-    assert seen == set(range(30, 36))
+def test_admission_is_delayed_by_start_up_time_and_jitter() -> None:
+    ticks = {admitted(pulled(SLOW, seed=seed)) for seed in range(60)}
+    assert ticks == set(range(30, 36))
     assert admitted(pulled(SLOW, seed=7)) == admitted(pulled(SLOW, seed=7))
 
 
-def test_it_is_asked_for_once_however_often_it_is_plugged_in() -> None:
+def test_repeated_plugs_during_start_up_admit_the_board_once() -> None:
     lockstep = pulled(SLOW, (15, Plug(KNEE)), (20, Plug(KNEE)))
     first = admitted(lockstep)
     assert first is not None
@@ -53,11 +53,11 @@ def test_it_is_asked_for_once_however_often_it_is_plugged_in() -> None:
     assert admitted(lockstep) is None
 
 
-def test_pulled_out_again_while_it_starts_it_never_comes() -> None:
+def test_an_unplug_during_start_up_cancels_the_admission() -> None:
     assert admitted(pulled(SLOW, (15, Unplug(KNEE)))) is None
 
 
-def test_the_plant_goes_on_meanwhile_and_says_when_it_is_ready() -> None:
+def test_the_run_continues_during_start_up_and_records_ready() -> None:
     lockstep = pulled(SLOW)
     records = [play(lockstep) for _ in range(28)]
     assert [record.tick for record in records if happened(record, "plug")] == [10]
@@ -69,6 +69,6 @@ def test_the_plant_goes_on_meanwhile_and_says_when_it_is_ready() -> None:
     assert 30 <= ready <= 35
 
 
-def test_boards_with_which_a_run_begins_have_started_up() -> None:
+def test_the_initial_boards_have_no_start_up_time() -> None:
     lockstep = plant(sensor_sheets=(EXACT,) * 3, clock_sheets=(SLOW,) * 3)
     assert all(play(lockstep).answers)

@@ -1,4 +1,4 @@
-"""What boards tell of themselves: counters, and why they have failed."""
+"""The counters and fault reports that boards send to the plant."""
 
 from typing import Any
 
@@ -24,30 +24,30 @@ from tests.plant_server.plant import (
 PART = Fault(RUN, 1, 0, 2, 0, 1, "torque_nm answered nan, which is no finite number")
 
 
-def test_counters_are_kept_as_they_come_one_a_tick() -> None:
+def test_counters_are_updated_one_per_tick() -> None:
     lockstep = plant()
     for tick in range(2 * len(COUNTERS)):
         opened(lockstep)
-        place = tick % len(COUNTERS)
-        frame = torque_frame(tick, board=KNEE)._replace(counter=place, counted=100 * tick + place)
+        index = tick % len(COUNTERS)
+        frame = torque_frame(tick, board=KNEE)._replace(counter=index, counted=100 * tick + index)
         lockstep.answer(KNEE, encode(frame))
         finish(lockstep)
     expected = [100 * tick + tick % len(COUNTERS) for tick in range(2 * len(COUNTERS))]
     assert lockstep.plant.telemetry.counters(KNEE) == Counters(*expected[len(COUNTERS) :])
     assert lockstep.plant.telemetry.counters(HIP) == Counters()
     lockstep.remove(KNEE, "died")
-    assert lockstep.plant.telemetry.counters(KNEE) == Counters(), "another board counts anew"
+    assert lockstep.plant.telemetry.counters(KNEE) == Counters(), "a new board counts from 0"
 
 
-def test_a_failure_is_recorded_when_all_of_it_is_here() -> None:
-    """In the tick in which it is told; said again it is not told twice."""
+def test_a_failure_is_recorded_after_its_last_part() -> None:
+    """It is an event of the tick of its last part. Retransmitted parts are ignored."""
     lockstep = plant()
     opened(lockstep)
     for part in range(3):
         assert lockstep.plant.telemetry.failures[KNEE] is None
         payload = encode(PART._replace(part=part, parts=3, text=f"line {part}\n"))
-        whole = lockstep.report(KNEE, payload)
-        assert (whole is not None) == (part == 2)
+        reported = lockstep.report(KNEE, payload)
+        assert (reported is not None) == (part == 2)
         assert lockstep.report(KNEE, payload) is None
     record = finish(lockstep)
     assert happened(record, "fault") == [[KNEE, 2, "line 0\nline 1\nline 2\n"]]
@@ -76,7 +76,7 @@ def test_a_failure_is_recorded_when_all_of_it_is_here() -> None:
         ({"text": "\x1b[2J"}, Reason.RANGE),
     ],
 )
-def test_what_cannot_be_a_report_is_refused(changes: dict[str, Any], reason: Reason) -> None:
+def test_an_invalid_fault_report_is_rejected(changes: dict[str, Any], reason: Reason) -> None:
     lockstep = plant()
     opened(lockstep)
     assert lockstep.report(KNEE, encode(PART._replace(**changes))) is None
@@ -86,7 +86,7 @@ def test_what_cannot_be_a_report_is_refused(changes: dict[str, Any], reason: Rea
     assert happened(finish(lockstep), "fault") == []
 
 
-def test_parts_that_are_missing_make_no_report() -> None:
+def test_a_report_with_a_missing_part_is_not_recorded() -> None:
     lockstep = plant()
     opened(lockstep)
     lockstep.report(KNEE, encode(PART._replace(part=1, parts=2)))
@@ -95,15 +95,15 @@ def test_parts_that_are_missing_make_no_report() -> None:
     assert lockstep.plant.refused == {Reason.CORRUPT: 1}
 
 
-def test_nobody_reports_for_a_joint_without_a_board() -> None:
+def test_a_report_for_a_joint_without_a_board_is_rejected() -> None:
     lockstep = plant(here=(HIP,))
     opened(lockstep)
     lockstep.report(KNEE, encode(PART._replace(incarnation=0)))
     assert lockstep.plant.refused == {Reason.INCARNATION: 1}
 
 
-def test_a_joint_whose_new_board_fails_at_once_stays_as_it_was() -> None:
-    """S17: it is braked until somebody drives it; a board that has driven lets go instead."""
+def test_a_joint_stays_undriven_if_its_new_board_fails_at_once() -> None:
+    """S17: it stays braked until a board drives it. A later fault does not brake it again."""
     lockstep = plant(unattended=BRAKED)
     play(lockstep)
     lockstep.remove(KNEE, "unplugged")

@@ -1,4 +1,4 @@
-"""What every way to end means: the first row that fits, with the exit code that it names."""
+"""The exit code of each way in which a run can end, and the report of lost boards."""
 
 import pytest
 
@@ -48,15 +48,15 @@ def test_a_run_ends_with_the_code_of_its_row(ending: str, boards: Boards, code: 
     assert exit_code(ending, BOARDS[boards]) == code
 
 
-def test_no_row_is_in_the_shadow_of_one_above() -> None:
+def test_no_row_is_shadowed_by_an_earlier_one() -> None:
     for number, row in enumerate(RUN_ENDS):
-        fits = [other for other in RUN_ENDS[:number] if other.ending == row.ending]
-        assert all(other.boards not in ("any", row.boards) for other in fits)
+        earlier = [other for other in RUN_ENDS[:number] if other.ending == row.ending]
+        assert all(other.boards not in ("any", row.boards) for other in earlier)
     assert {row.code for row in RUN_ENDS} < set(ExitCode)
 
 
 def test_a_board_that_is_unplugged_has_not_died() -> None:
-    found = losses(
+    lost = losses(
         [
             (3, Unplug(0)),
             (3, Departure(0, "unplugged")),
@@ -66,11 +66,11 @@ def test_a_board_that_is_unplugged_has_not_died() -> None:
         ],
         JOINTS,
     )
-    assert found.deaths == [Death("knee", 5, "died"), Death("hip", 6, "silent")]
-    assert found.faults == [Failed("ankle", 7, 3, "no idea")]
+    assert lost.deaths == [Death("knee", 5, "died"), Death("hip", 6, "silent")]
+    assert lost.faults == [Failed("ankle", 7, 3, "no idea")]
 
 
-def test_each_loss_is_a_line_and_many_are_counted() -> None:
+def test_each_loss_gets_a_line_up_to_the_limit() -> None:
     assert [*BOARDS["died"].lines(0.001)] == [
         "knee died at 0.150 s, in tick 150",
         "hip failed at 0.007 s, in tick 7: fault 1, NameError: no",
@@ -84,7 +84,7 @@ def test_each_loss_is_a_line_and_many_are_counted() -> None:
     assert many[-1] == f"and {100 - LINES_MAX} more; see summary.json"
 
 
-def test_a_plant_knows_whom_it_has_lost_in_ticks_that_are_over() -> None:
+def test_the_plant_lists_the_losses_of_completed_ticks_only() -> None:
     lockstep = plant(ticks=3)
     opened(lockstep)
     lockstep.remove(KNEE, "died")

@@ -33,15 +33,15 @@ def timed(command, ticks):
 
 def losses(orders, ticks=9, starts=None):
     """Send each order one tick before its key; return the loss on UP and DOWN from tick 1 on."""
-    control, seen = controlled(), []
+    control, rates = controlled(), []
     for tick in range(ticks + 1):
         control.timed_faults.before_tick()
         opened(control.driver)
         if tick + 1 in orders:
             assert send(control, orders[tick + 1])["tick"] == (starts or {}).get(tick + 1, tick + 1)
         finish(control.driver)
-        seen.append([control.driver.plant.roster.links[pair].loss for pair in (UP, DOWN)])
-    return [list(column) for column in zip(*seen[1:], strict=True)]
+        rates.append([control.driver.plant.roster.links[pair].loss for pair in (UP, DOWN)])
+    return [list(column) for column in zip(*rates[1:], strict=True)]
 
 
 @pytest.mark.parametrize(
@@ -94,14 +94,14 @@ def test_each_link_returns_to_its_own_value():
 
 def test_a_timed_unplug_schedules_a_plug_that_an_earlier_plug_cancels():
     control = controlled()
-    body = control.driver.plant
+    server = control.driver.plant
     assert send(control, timed(Unplug(KNEE), 5)) == {"tick": 1, "until_tick": 6}
-    assert body.agenda.due(1) == Unplug(KNEE)
-    assert body.agenda.due(5) is None
-    assert body.agenda.holds(Plug(KNEE))
-    body.remove(KNEE, "unplugged", midway=False)
+    assert server.agenda.due(1) == Unplug(KNEE)
+    assert server.agenda.due(5) is None
+    assert server.agenda.holds(Plug(KNEE))
+    server.remove(KNEE, "unplugged", midway=False)
     assert send(control, Plug(KNEE)) == {"tick": 1}
-    assert [body.agenda.due(tick) for tick in (1, 6)] == [Plug(KNEE), None]
+    assert [server.agenda.due(tick) for tick in (1, 6)] == [Plug(KNEE), None]
 
 
 @pytest.mark.parametrize("order", [timed(Push(2, 1.0, 1), 5), timed(loss(1), 0), TimedOrder(1, [])])

@@ -1,4 +1,4 @@
-"""What the plant's process notices beside the run, and tells whoever asks how the robot is."""
+"""The unrecorded process state that the plant reports in its status."""
 
 import json
 from typing import Any
@@ -25,13 +25,13 @@ from tests.plant_server.plant import (
 
 
 def told(lockstep: Lockstep, watch: PlantWatch) -> dict[str, Any]:
-    """The status, as a terminal gets it."""
+    """Return the status as a control client receives it."""
     request = encode_terminal_request(STATUS, 0)
-    found: dict[str, Any] = json.loads(decompress(Control(lockstep, watch).answer(request)))
-    return found
+    status: dict[str, Any] = json.loads(decompress(Control(lockstep, watch).answer(request)))
+    return status
 
 
-def test_a_board_that_is_let_in_enrols_until_it_has_answered() -> None:
+def test_an_enrolled_board_is_shown_as_enrolling_until_it_replies() -> None:
     lockstep, watch = plant(here=(ANKLE,)), PlantWatch(list(JOINTS))
     watch.enrolled = {ANKLE, KNEE}
     states = [board["state"] for board in told(lockstep, watch)["boards"]]
@@ -41,12 +41,12 @@ def test_a_board_that_is_let_in_enrols_until_it_has_answered() -> None:
     assert states == ["running", "enrolling", "absent"]
 
 
-def test_counters_failures_and_boards_that_hang_are_told() -> None:
+def test_the_status_reports_counters_faults_and_stuck_boards() -> None:
     lockstep, watch = plant(), PlantWatch(list(JOINTS))
     opened(lockstep)
     lockstep.report(KNEE, encode(Fault(RUN, 1, 0, 4, 0, 1, "vote answered a NoneType\nwhere")))
-    place = COUNTERS.index("refused_tick")
-    counted = torque_frame(0, board=HIP)._replace(counter=place, counted=17)
+    index = COUNTERS.index("refused_tick")
+    counted = torque_frame(0, board=HIP)._replace(counter=index, counted=17)
     lockstep.answer(HIP, encode(counted))
     finish(lockstep)
     watch.stuck[ANKLE] += 2
@@ -59,7 +59,7 @@ def test_counters_failures_and_boards_that_hang_are_told() -> None:
     assert {name: count for name, count in hip["counters"].items() if count} == {"refused_tick": 17}
 
 
-def test_a_storm_may_be_of_what_the_plant_refuses_or_of_what_a_board_tells_it_refuses() -> None:
+def test_floods_are_detected_from_rejections_by_the_plant_and_by_boards() -> None:
     lockstep, watch = plant(), PlantWatch(list(JOINTS))
     assert watch.look(10.0, lockstep.plant) == []
     for _ in range(2000):
@@ -67,8 +67,8 @@ def test_a_storm_may_be_of_what_the_plant_refuses_or_of_what_a_board_tells_it_re
         watch.count(ENROLMENT_REQUESTS, Reason.SIZE)
         watch.count("reports of knee", Reason.MALFORMED)
     opened(lockstep)
-    place = COUNTERS.index("refused_range")
-    counted = torque_frame(0, board=KNEE)._replace(counter=place, counted=3000)
+    index = COUNTERS.index("refused_range")
+    counted = torque_frame(0, board=KNEE)._replace(counter=index, counted=3000)
     lockstep.answer(KNEE, encode(counted))
     finish(lockstep)
     expected = {
@@ -76,7 +76,9 @@ def test_a_storm_may_be_of_what_the_plant_refuses_or_of_what_a_board_tells_it_re
         ("frames to knee", 3000.0, Reason.RANGE),
         (ENROLMENT_REQUESTS, 2000.0, Reason.SIZE),
     }
-    assert set(watch.look(11.0, lockstep.plant)) == expected, "reports were not known before"
-    assert {tuple(storm.values()) for storm in told(lockstep, watch)["storms"]} == expected
+    assert set(watch.look(11.0, lockstep.plant)) == expected, (
+        "the reports origin has no earlier count"
+    )
+    assert {tuple(flood.values()) for flood in told(lockstep, watch)["storms"]} == expected
     assert watch.look(12.0, lockstep.plant) == []
     assert told(lockstep, watch)["storms"] == []

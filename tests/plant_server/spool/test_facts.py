@@ -1,4 +1,4 @@
-"""Facts of a run: plain JSON that says when, where and with what."""
+"""The metadata of a run is plain JSON with its start time, host and versions."""
 
 import json
 import os
@@ -14,29 +14,27 @@ from protocol.process.fingerprint import fingerprint
 from protocol.process.machine import clock_id
 
 
-def test_they_say_when_where_and_with_what() -> None:
+def test_facts_contain_start_time_versions_and_clock() -> None:
     before = datetime.now(UTC)
-    found = facts.facts("twin", load("paper"))
-    assert json.loads(json.dumps(found)) == found
-    assert found["mode"] == "twin"
-    started = datetime.fromisoformat(found["started"])
+    metadata = facts.facts("twin", load("paper"))
+    assert json.loads(json.dumps(metadata)) == metadata
+    assert metadata["mode"] == "twin"
+    started = datetime.fromisoformat(metadata["started"])
     assert abs(started - before) < timedelta(seconds=30)
     assert started.utcoffset() == timedelta(0)
-    assert found["versions"]["python"] == platform.python_version()
-    assert None not in found["versions"].values()
-    assert (found["clock"], found["fingerprint"]) == (clock_id(), fingerprint())
+    assert metadata["versions"]["python"] == platform.python_version()
+    assert None not in metadata["versions"].values()
+    assert (metadata["clock"], metadata["fingerprint"]) == (clock_id(), fingerprint())
 
 
-def test_they_say_what_kind_of_machine_it_is_but_not_whose() -> None:
+def test_host_facts_describe_the_machine_without_its_name() -> None:
     host = facts.host()
     assert host["cores"] == os.cpu_count()
     assert host["machine"] == platform.machine()
     assert platform.node() not in host.values()
 
 
-def test_what_a_system_does_not_tell_is_null(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_unavailable_facts_are_null(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(facts, "CPU_INFO", tmp_path / "none")
     assert facts.host()["cpu"] is None
     (tmp_path / "cpuinfo").write_text("processor\t: 0\nmodel name\t: Abacus 2\n")

@@ -1,4 +1,4 @@
-"""What a plant records of its boards' wall times: of this run and its boards, each tick once."""
+"""The recorder accepts timing reports only from this run's boards, and once per tick."""
 
 from collections import Counter
 from pathlib import Path
@@ -26,7 +26,7 @@ ANKLE, KNEE = range(2)
 
 
 class Recording:
-    """A recorder of two boards of incarnation 1, and what it has kept."""
+    """A recorder with two enrolled boards of incarnation 1."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -36,7 +36,7 @@ class Recording:
         self.recorder = Recorder(SpoolWriter(path, load("paper")), self.desk)
 
     def boot(self, joint: str, boot: int) -> None:
-        about: tuple[Any, ...] = (
+        fields: tuple[Any, ...] = (
             VERSION,
             "robot",
             joint,
@@ -50,11 +50,11 @@ class Recording:
             0.5,
             0.1,
         )
-        assert self.desk.decide(EnrolmentRequest(*about)).reason == ""
+        assert self.desk.decide(EnrolmentRequest(*fields)).reason == ""
 
     def keep(self, tick: int, *timings: tuple[int, Timing | bytes]) -> None:
-        nothing = (0.0, 0.0)
-        record = TickRecord(tick, nothing, nothing, nothing, (b"", b""), ())
+        zeros = (0.0, 0.0)
+        record = TickRecord(tick, zeros, zeros, zeros, (b"", b""), ())
         self.recorder.keep(record, TickWallTimes(1, (2, 3), 4))
         self.recorder.write(self._payloads(timings))
 
@@ -82,18 +82,18 @@ def refused(recording: Recording) -> dict[Reason, int]:
     return dict(recording.recorder.refused)
 
 
-def test_what_boards_tell_is_kept_with_whose_it_is(recording: Recording) -> None:
+def test_reports_are_recorded_with_their_board(recording: Recording) -> None:
     later = FRAME._replace(tick=3)
     recording.keep(2, (KNEE, FRAME), (ANKLE, FRAME))
     recording.keep(3)
     recording.keep(7, (KNEE, later))
-    on_its_way_out = FRAME._replace(tick=6)
-    spool = recording.end(8, (KNEE, on_its_way_out))
+    at_exit = FRAME._replace(tick=6)
+    spool = recording.end(8, (KNEE, at_exit))
     assert spool.timings == [
         (KNEE, FRAME),
         (ANKLE, FRAME),
         (KNEE, later),
-        (KNEE, on_its_way_out),
+        (KNEE, at_exit),
     ]
     assert [record.tick for record in spool.ticks] == [2, 3, 7]
     assert spool.walls == [TickWallTimes(1, (2, 3), 4)] * 3
@@ -101,10 +101,10 @@ def test_what_boards_tell_is_kept_with_whose_it_is(recording: Recording) -> None
     assert spool.complete
 
 
-def test_a_tick_that_was_not_written_yet_is_written_at_the_end(recording: Recording) -> None:
-    nothing = (0.0, 0.0)
+def test_buffered_ticks_are_written_on_close(recording: Recording) -> None:
+    zeros = (0.0, 0.0)
     for tick in (5, 6):
-        record = TickRecord(tick, nothing, nothing, nothing, (b"", b""), ())
+        record = TickRecord(tick, zeros, zeros, zeros, (b"", b""), ())
         recording.recorder.keep(record, TickWallTimes(tick, (2, 3), 4))
     spool = recording.end(7, (KNEE, FRAME._replace(tick=4)))
     assert [record.tick for record in spool.ticks] == [5, 6]
@@ -112,8 +112,8 @@ def test_a_tick_that_was_not_written_yet_is_written_at_the_end(recording: Record
     assert spool.timings == [(KNEE, FRAME._replace(tick=4))]
 
 
-def test_a_tick_is_told_once(recording: Recording) -> None:
-    """Neither again nor overlapping: what is kept is bounded by the run, whoever sends what."""
+def test_a_tick_can_be_reported_only_once(recording: Recording) -> None:
+    """Duplicates and overlaps are rejected, so no sender can exceed the length of the run."""
     recording.keep(9, (KNEE, FRAME), (KNEE, FRAME), (KNEE, FRAME._replace(tick=2)))
     recording.keep(10, (KNEE, FRAME._replace(tick=-5)), (ANKLE, FRAME))
     spool = recording.end(11)
@@ -121,21 +121,21 @@ def test_a_tick_is_told_once(recording: Recording) -> None:
     assert spool.facts["reports_refused"] == {"tick": 3}
 
 
-def test_nobody_tells_of_what_has_not_been(recording: Recording) -> None:
-    """The tick that is open is the last that a board may have played."""
+def test_a_report_of_future_ticks_is_rejected(recording: Recording) -> None:
+    """The open tick is the latest that a board can have run."""
     recording.keep(0, (KNEE, FRAME))
     assert refused(recording) == {Reason.TICK: 1}
     recording.keep(1, (KNEE, FRAME))
     assert refused(recording) == {Reason.TICK: 1}
 
 
-def test_before_a_tick_is_over_there_is_nothing_to_tell_of(recording: Recording) -> None:
-    at_once = recording._payloads(((KNEE, FRAME._replace(ticks=(ENTRY,))),))
-    recording.recorder.write(at_once)
+def test_a_report_before_the_first_completed_tick_is_rejected(recording: Recording) -> None:
+    premature = recording._payloads(((KNEE, FRAME._replace(ticks=(ENTRY,))),))
+    recording.recorder.write(premature)
     assert refused(recording) == {Reason.TICK: 1}
 
 
-def test_a_successor_tells_of_its_own_ticks_and_its_predecessor_no_more(
+def test_reports_of_a_replaced_incarnation_are_rejected(
     recording: Recording,
 ) -> None:
     recording.keep(2, (KNEE, FRAME))
@@ -168,7 +168,7 @@ def test_a_successor_tells_of_its_own_ticks_and_its_predecessor_no_more(
     ],
     ids=str,
 )
-def test_what_cannot_be_used_is_counted_and_nothing_else(
+def test_an_invalid_report_is_counted_and_not_recorded(
     recording: Recording, frame: Timing | bytes, reason: Reason
 ) -> None:
     recording.keep(9, (KNEE, frame), (ANKLE, FRAME))

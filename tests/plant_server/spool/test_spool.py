@@ -1,4 +1,4 @@
-"""The spool gives back what was appended, up to the chunk in which it was cut off."""
+"""The spool returns the appended records, up to the chunk in which it was cut off."""
 
 import errno
 import os
@@ -44,7 +44,7 @@ OUTCOME = Outcome(
 
 
 def records(count: int, *, seed: int = 1) -> list[TickRecord]:
-    """Ticks from -2 on: numbers of every size, answers of any bytes, all sorts of events."""
+    """Return ticks from -2 with numbers of every magnitude, random answers and various events."""
     rng = random.Random(seed)
 
     def numbers() -> tuple[float, ...]:
@@ -73,16 +73,16 @@ def write(path: Path, ticks: list[TickRecord], outcome: Outcome = OUTCOME) -> Sp
 
 
 def eventually(condition: Callable[[], object]) -> None:
-    """Wait for the thread that writes."""
+    """Wait until the writer thread makes a condition true."""
     deadline = time.monotonic() + 30.0
     while not condition():
-        assert time.monotonic() < deadline, "waited in vain"
+        assert time.monotonic() < deadline, "timed out"
         time.sleep(0.001)
 
 
 @contextmanager
 def a_small_disk(path: Path, more_bytes: int) -> Iterator[None]:
-    """No file of this process may grow beyond what this one has and some bytes more."""
+    """Limit every file of this process to the current size of `path` plus `more_bytes`."""
     before = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (path.stat().st_size + more_bytes, before[1]))
     try:
@@ -92,24 +92,24 @@ def a_small_disk(path: Path, more_bytes: int) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("chunk_bytes", [1, 400, 1 << 18])
-def test_what_is_read_is_what_was_written(
+def test_records_survive_a_round_trip(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, chunk_bytes: int
 ) -> None:
-    """To the bit and to the type, however it was cut into chunks."""
+    """Values and types are preserved exactly for any chunk size."""
     monkeypatch.setattr(spool, "CHUNK_BYTES", chunk_bytes)
     ticks = records(50)
     assert write(tmp_path / "run", ticks).trouble is None
-    back = read_spool(tmp_path / "run")
-    assert back.scenario == SCENARIO
-    assert back.ticks == ticks
-    assert back.outcome == OUTCOME
-    assert {type(field) for tick in back.ticks for field in tick[1:-1]} == {tuple}
-    assert back.outcome is not None
-    assert {type(joint) for joint in back.outcome.undriven} == {UndrivenJoint}
+    loaded = read_spool(tmp_path / "run")
+    assert loaded.scenario == SCENARIO
+    assert loaded.ticks == ticks
+    assert loaded.outcome == OUTCOME
+    assert {type(field) for tick in loaded.ticks for field in tick[1:-1]} == {tuple}
+    assert loaded.outcome is not None
+    assert {type(joint) for joint in loaded.outcome.undriven} == {UndrivenJoint}
 
 
-def test_leaving_by_an_error_writes_what_there_is(tmp_path: Path) -> None:
-    """No end is made up: it says that it is incomplete."""
+def test_an_exception_in_the_context_still_writes_the_records(tmp_path: Path) -> None:
+    """No outcome is written, so the spool is marked incomplete."""
 
     def fail() -> None:
         with SpoolWriter(tmp_path / "run", SCENARIO) as writer:
@@ -120,13 +120,13 @@ def test_leaving_by_an_error_writes_what_there_is(tmp_path: Path) -> None:
     ticks = records(3)
     with pytest.raises(KeyError):
         fail()
-    back = read_spool(tmp_path / "run")
-    assert back.ticks == ticks
-    assert not back.complete
+    loaded = read_spool(tmp_path / "run")
+    assert loaded.ticks == ticks
+    assert not loaded.complete
 
 
-def test_the_plants_own_account_is_no_boards(tmp_path: Path) -> None:
-    """Whatever number a board has, it is told from the plant."""
+def test_the_realtime_record_of_the_plant_is_distinct_from_those_of_boards(tmp_path: Path) -> None:
+    """`PLANT` differs from every valid board index."""
     assert PLANT not in range(BOARDS_MAX)
     with SpoolWriter(tmp_path / "run", SCENARIO) as writer:
         writer.keep_realtime(1, b"a trace")
@@ -134,15 +134,15 @@ def test_the_plants_own_account_is_no_boards(tmp_path: Path) -> None:
     assert read_spool(tmp_path / "run").realtime == ((1, b"a trace"), (PLANT, {"periods": 3.0}))
 
 
-def test_a_fall_with_numbers_that_are_none_can_be_read_back(tmp_path: Path) -> None:
-    """A body whose state overflowed is a run that has to be looked at."""
+def test_an_outcome_with_non_finite_values_can_be_read_back(tmp_path: Path) -> None:
+    """A run whose state overflowed must still be readable."""
     fell = Outcome(3, (float("nan"), float("inf"), 0.0), (0.0, 0.0, 0.0), FELL, 0.0)
     write(tmp_path / "run", [], fell)
     assert repr(read_spool(tmp_path / "run").outcome) == repr(fell)
 
 
 def chunk_ends(content: bytes) -> list[int]:
-    """Where chunks end: magic, length and CRC-32 take twelve bytes before each."""
+    """Return the end offset of each chunk. Magic, length and CRC-32 form a 12-byte header."""
     ends = [0]
     while ends[-1] < len(content):
         start = ends[-1]
@@ -156,9 +156,9 @@ def chunk_ends(content: bytes) -> list[int]:
 def test_a_cut_at_any_byte_loses_the_last_chunk_only(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Of a spool of some chunks all that are complete are read, and nothing else.
+    """Exactly the complete chunks are read.
 
-    It is cut at every byte near the ends of chunks, and at some of all others.
+    The file is cut at every byte near a chunk boundary, and at a sample of the other bytes.
     """
     monkeypatch.setattr(spool, "CHUNK_BYTES", 400)
     ticks = records(12)
@@ -173,25 +173,27 @@ def test_a_cut_at_any_byte_loses_the_last_chunk_only(
         complete_ticks.append(len(read_spool(cut).ticks))
     assert complete_ticks == sorted(complete_ticks)
     assert complete_ticks[-1] == len(ticks)
-    near = {end + apart for end in [0, *ends] for apart in range(-3, 20)}
-    for size in sorted(near.intersection(range(len(content))) | {*range(0, len(content), 13)}):
+    boundaries = {end + offset for end in [0, *ends] for offset in range(-3, 20)}
+    for size in sorted(
+        boundaries.intersection(range(len(content))) | {*range(0, len(content), 13)}
+    ):
         cut.write_bytes(content[:size])
         chunks = sum(end <= size for end in ends)
         if chunks == 0:
             with pytest.raises(ValueError, match="complete first chunk"):
                 read_spool(cut)
             continue
-        back = read_spool(cut)
-        assert back.scenario == SCENARIO
-        assert back.ticks == ticks[: complete_ticks[chunks - 1]]
-        assert back.outcome is None
+        loaded = read_spool(cut)
+        assert loaded.scenario == SCENARIO
+        assert loaded.ticks == ticks[: complete_ticks[chunks - 1]]
+        assert loaded.outcome is None
 
 
 @pytest.mark.slow
-def test_a_flipped_bit_loses_its_chunk_and_what_follows(
+def test_a_flipped_bit_loses_its_chunk_and_all_later_ones(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A length that cannot be trusted says nothing of where the next chunk begins."""
+    """A corrupt length makes the start of the next chunk unknown."""
     monkeypatch.setattr(spool, "CHUNK_BYTES", 400)
     ticks = records(8)
     path = tmp_path / "run"
@@ -202,13 +204,13 @@ def test_a_flipped_bit_loses_its_chunk_and_what_follows(
         flipped = bytearray(content)
         flipped[offset] ^= 1 << (offset % 8)
         path.write_bytes(flipped)
-        back = read_spool(path)
-        assert back.outcome is None
-        assert back.ticks == ticks[: len(back.ticks)]
-        assert len(back.ticks) < len(ticks) or offset >= ends[-2]
+        loaded = read_spool(path)
+        assert loaded.outcome is None
+        assert loaded.ticks == ticks[: len(loaded.ticks)]
+        assert len(loaded.ticks) < len(ticks) or offset >= ends[-2]
 
 
-def test_what_follows_the_last_chunk_is_not_taken_for_one(tmp_path: Path) -> None:
+def test_trailing_zeros_are_ignored(tmp_path: Path) -> None:
     """A file system may leave a tail of zeros after a crash."""
     ticks = records(5)
     path = tmp_path / "run"
@@ -220,7 +222,7 @@ def test_what_follows_the_last_chunk_is_not_taken_for_one(tmp_path: Path) -> Non
 def test_a_run_that_was_killed_leaves_its_complete_chunks(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """What fills a chunk can soon be read while the writer is still at it, so also after a kill."""
+    """Full chunks soon become readable while the writer is open, so they survive a kill."""
     monkeypatch.setattr(spool, "CHUNK_BYTES", 400)
     monkeypatch.setattr(chunks, "WRITE_EVERY_S", 1e6)
     path = tmp_path / "run"
@@ -229,7 +231,7 @@ def test_a_run_that_was_killed_leaves_its_complete_chunks(
 
     for tick in ticks:
         writer.append(tick, None)
-    # A tick is over 100 bytes, so no chunk here keeps more than four of them waiting.
+    # A tick is over 100 bytes, so at most four ticks wait for a chunk to fill.
     eventually(lambda: path.stat().st_size and len(read_spool(path).ticks) >= len(ticks) - 4)
     assert not read_spool(path).complete
     writer.close(OUTCOME)
@@ -237,26 +239,26 @@ def test_a_run_that_was_killed_leaves_its_complete_chunks(
     assert read_spool(path).complete
 
 
-def test_what_fills_no_chunk_is_written_all_the_same_before_long(
+def test_a_partial_chunk_is_written_after_the_interval(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Also while nothing happens, as when the plant waits for a frozen board."""
+    """This also happens without new records, as when the plant waits for a frozen board."""
     monkeypatch.setattr(chunks, "WRITE_EVERY_S", 0.01)
     path = tmp_path / "run"
     with SpoolWriter(path, SCENARIO) as writer:
         for tick in records(3):
             writer.append(tick, None)
         eventually(lambda: path.stat().st_size and read_spool(path).ticks == records(3))
-    assert read_spool(path).outcome is None, "left, but not closed: the run had no end"
+    assert read_spool(path).outcome is None, "the writer was closed without an outcome"
 
 
-def test_a_full_disk_is_told_once_and_never_raises(
+def test_a_full_disk_is_logged_once_and_never_raises(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Rule 3: the control loop goes on, and what had been written can be read."""
+    """The control loop continues, and the data written before the error can be read."""
     monkeypatch.setattr(spool, "CHUNK_BYTES", 400)
-    path, told, ticks = tmp_path / "run", list[str](), records(200)
-    writer = SpoolWriter(path, SCENARIO, tell=told.append)
+    path, logged, ticks = tmp_path / "run", list[str](), records(200)
+    writer = SpoolWriter(path, SCENARIO, tell=logged.append)
     for tick in ticks[:10]:
         writer.append(tick, None)
     eventually(lambda: path.stat().st_size)
@@ -268,30 +270,30 @@ def test_a_full_disk_is_told_once_and_never_raises(
     for tick in ticks[100:]:
         writer.append(tick, None)
     writer.close(OUTCOME)
-    assert told == ["recording stopped at tick 98: File too large; the run continues"]
+    assert logged == ["recording stopped at tick 98: File too large; the run continues"]
     assert writer.trouble is first
-    back = read_spool(path)
-    assert len(back.ticks) > 0
-    assert back.ticks == ticks[: len(back.ticks)]
-    assert not back.complete, "there is space again, but what follows a hole is not written"
+    loaded = read_spool(path)
+    assert len(loaded.ticks) > 0
+    assert loaded.ticks == ticks[: len(loaded.ticks)]
+    assert not loaded.complete, "nothing is written after an error, even with space"
 
 
-def test_a_run_shorter_than_a_chunk_meets_the_full_disk_when_it_closes(
+def test_a_full_disk_is_logged_on_close_if_no_chunk_was_written(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(chunks, "WRITE_EVERY_S", 1e6)
-    path, told = tmp_path / "run", list[str]()
-    writer = SpoolWriter(path, SCENARIO, tell=told.append)
+    path, logged = tmp_path / "run", list[str]()
+    writer = SpoolWriter(path, SCENARIO, tell=logged.append)
     for tick in records(3):
         writer.append(tick, None)
     assert writer.trouble is None
     with a_small_disk(path, 10):
         writer.close(OUTCOME)
-    assert told == ["recording is incomplete: File too large"]
+    assert logged == ["recording is incomplete: File too large"]
 
 
 class SlowDisk:
-    """Stands in for `os.fsync`, and takes its time."""
+    """A replacement for `os.fsync` that blocks until it is released."""
 
     def __init__(self) -> None:
         self.reached = threading.Event()
@@ -311,16 +313,14 @@ def slow_disk(monkeypatch: pytest.MonkeyPatch) -> Iterator[SlowDisk]:
     disk.done.set()
 
 
-def test_a_slow_disk_keeps_nobody_waiting_and_loses_nothing(
-    tmp_path: Path, slow_disk: SlowDisk
-) -> None:
+def test_a_slow_disk_neither_blocks_nor_loses_records(tmp_path: Path, slow_disk: SlowDisk) -> None:
     path, ticks = tmp_path / "run", records(300)
     writer = SpoolWriter(path, SCENARIO)
     for tick in ticks[:5]:
         writer.append(tick, None)
     assert slow_disk.reached.wait(30.0)
     for tick in ticks[5:]:
-        writer.append(tick, None)  # Would wait for ever if it waited for the disk.
+        writer.append(tick, None)  # This would hang if it waited for the disk.
     assert len(read_spool(path).ticks) <= 5
     slow_disk.done.set()
     writer.close(OUTCOME)
@@ -331,11 +331,11 @@ def test_a_slow_disk_keeps_nobody_waiting_and_loses_nothing(
 def test_a_disk_that_is_far_too_slow_ends_the_recording(
     tmp_path: Path, slow_disk: SlowDisk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """What waits for it is bounded, and so is the time that the end of a run waits."""
+    """The backlog and the wait at the end of the run are both bounded."""
     monkeypatch.setattr(chunks, "BACKLOG_BYTES_MAX", 5000)
     monkeypatch.setattr(chunks, "CLOSE_WITHIN_S", 0.01)
-    told: list[str] = []
-    writer = SpoolWriter(tmp_path / "run", SCENARIO, tell=told.append)
+    logged: list[str] = []
+    writer = SpoolWriter(tmp_path / "run", SCENARIO, tell=logged.append)
     writer.append(records(5)[0], None)
     for tick in records(300):
         writer.append(tick, None)
@@ -343,24 +343,24 @@ def test_a_disk_that_is_far_too_slow_ends_the_recording(
     slow_disk.done.set()
     assert writer.trouble is not None
     assert writer.trouble.errno == errno.EAGAIN
-    assert len(told) == 1
-    assert told[0].startswith("recording stopped at tick ")
-    assert told[0].endswith(": the disk is too slow; the run continues")
+    assert len(logged) == 1
+    assert logged[0].startswith("recording stopped at tick ")
+    assert logged[0].endswith(": the disk is too slow; the run continues")
 
 
-def test_a_disk_that_is_slow_at_the_end_is_not_waited_for_for_ever(
+def test_closing_times_out_on_a_slow_disk(
     tmp_path: Path, slow_disk: SlowDisk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(chunks, "CLOSE_WITHIN_S", 0.01)
-    told: list[str] = []
-    writer = SpoolWriter(tmp_path / "run", SCENARIO, tell=told.append)
+    logged: list[str] = []
+    writer = SpoolWriter(tmp_path / "run", SCENARIO, tell=logged.append)
     writer.close(OUTCOME)
-    assert told == ["recording is incomplete: the disk is too slow"]
+    assert logged == ["recording is incomplete: the disk is too slow"]
     assert slow_disk.reached.wait(30.0)
 
 
 def test_wall_times_timings_and_facts_are_read_back(tmp_path: Path) -> None:
-    """To each tick its wall times; boards' frames as they came; later facts over earlier ones."""
+    """Each tick has its wall times, reports are unchanged, and later facts replace earlier ones."""
     ticks = records(4)
     walls = [
         TickWallTimes(10, (20, 0, 30), 40),
@@ -377,15 +377,15 @@ def test_wall_times_timings_and_facts_are_read_back(tmp_path: Path) -> None:
             writer.keep_report(tick.tick % 3, encode(frame._replace(tick=tick.tick)))
         writer.note({"mode": "processes"})
         writer.close(OUTCOME)
-    back = read_spool(tmp_path / "run")
-    assert back.walls == walls
-    assert back.timings == [(tick.tick % 3, frame._replace(tick=tick.tick)) for tick in ticks]
-    assert back.facts.pop("cpu_s") > 0.0
-    assert back.facts.pop("memory_kb") > 1000
-    assert back.facts == {"mode": "processes", "host": {"cores": 2, "cpu": None}}
+    loaded = read_spool(tmp_path / "run")
+    assert loaded.walls == walls
+    assert loaded.timings == [(tick.tick % 3, frame._replace(tick=tick.tick)) for tick in ticks]
+    assert loaded.facts.pop("cpu_s") > 0.0
+    assert loaded.facts.pop("memory_kb") > 1000
+    assert loaded.facts == {"mode": "processes", "host": {"cores": 2, "cpu": None}}
 
 
-def test_a_recording_is_never_written_over(tmp_path: Path) -> None:
+def test_an_existing_recording_is_never_overwritten(tmp_path: Path) -> None:
     path = tmp_path / "run"
     write(path, records(3))
     before = path.read_bytes()
