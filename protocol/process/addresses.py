@@ -1,4 +1,4 @@
-"""Addresses of this machine: whether a process can listen there, and if not, why.
+"""Checks of network addresses, with error messages for those that cannot be used.
 
 A host is a name, an IPv4 address, or an IPv6 address with or without brackets.
 """
@@ -9,7 +9,7 @@ from enum import Enum, auto
 from ipaddress import ip_address
 
 Address = tuple[socket.AddressFamily, tuple[str, int] | tuple[str, int, int, int]]
-"""A family, and an address of that family with the port 0."""
+"""An address family and a socket address of that family with port 0."""
 
 
 CONNECT_WITHIN_S = 1.0
@@ -24,7 +24,7 @@ class Reach(Enum):
 
 
 def reach(host: str, port: int) -> Reach:
-    """Connect to a port and disconnect at once."""
+    """Probe a TCP port by connecting and disconnecting at once."""
     try:
         socket.create_connection((host.strip("[]"), port), CONNECT_WITHIN_S).close()
     except ConnectionRefusedError:
@@ -35,16 +35,16 @@ def reach(host: str, port: int) -> Reach:
 
 
 def addresses(host: str) -> list[Address]:
-    """Every address that a host stands for. Raises `OSError`, `socket.gaierror` among them."""
+    """Resolve a host to all its addresses. Raises `OSError`, including `socket.gaierror`."""
     try:
-        found = socket.getaddrinfo(host.strip("[]"), 0, type=socket.SOCK_STREAM)
-    except UnicodeError as error:  # A part of the name that is empty, or longer than 63 letters.
+        entries = socket.getaddrinfo(host.strip("[]"), 0, type=socket.SOCK_STREAM)
+    except UnicodeError as error:  # A label is empty or longer than 63 characters.
         raise socket.gaierror(socket.EAI_NONAME, "invalid host name") from error
-    return [(family, address) for family, _, _, _, address in found]  # type: ignore[misc]
+    return [(family, address) for family, _, _, _, address in entries]  # type: ignore[misc]
 
 
 def is_loopback(host: str) -> bool:
-    """Whether a host is this machine for certain, without asking anybody for its name."""
+    """Return whether a host is a loopback address or `localhost`, without a DNS lookup."""
     try:
         return ip_address(host.strip("[]")).is_loopback
     except ValueError:
@@ -52,7 +52,7 @@ def is_loopback(host: str) -> bool:
 
 
 def name_trouble(host: str) -> str | None:
-    """Put into one line why a host cannot be dialled; None if nothing speaks against it."""
+    """Return a one-line error if a host name cannot be resolved, otherwise None."""
     try:
         addresses(host)
     except OSError as error:
@@ -61,10 +61,10 @@ def name_trouble(host: str) -> str | None:
 
 
 def address_trouble(host: str) -> str | None:
-    """Put into one line why nobody can listen at a host on this machine; None if one can."""
-    trouble = name_trouble(host)
-    if trouble is not None:
-        return trouble
+    """Return a one-line error if this machine cannot listen at a host, otherwise None."""
+    problem = name_trouble(host)
+    if problem is not None:
+        return problem
     for address in addresses(host):
         try:
             _bind(address, 0)
@@ -76,7 +76,7 @@ def address_trouble(host: str) -> str | None:
 
 
 def is_free(address: Address, port: int) -> bool:
-    """Whether nobody listens at a port of an address of this machine."""
+    """Return whether a TCP port of a local address is unused."""
     try:
         _bind(address, port)
     except OSError as error:
@@ -87,7 +87,7 @@ def is_free(address: Address, port: int) -> bool:
 
 
 def udp_port_in_use(host: str, port: int) -> bool:
-    """Whether a socket is bound to a UDP port of an address of this machine."""
+    """Return whether a socket is bound to a UDP port of a local address."""
     try:
         family, (ip, _, *rest) = addresses(host)[0]
         with socket.socket(family, socket.SOCK_DGRAM) as probe:
@@ -98,9 +98,9 @@ def udp_port_in_use(host: str, port: int) -> bool:
 
 
 def network_trouble(host: str, port: int, detail: str) -> str:
-    """Put into one line why a process could not listen, and what to do about it.
+    """Return one line on why a process could not listen, with a remedy.
 
-    `detail`: what Zenoh says of it.
+    `detail` is Zenoh's error message.
     """
     if "in use" in detail:
         return (

@@ -1,7 +1,7 @@
-"""Certificates, as a process looks at them before it uses them, and when nobody answers.
+"""Diagnosis of TLS certificates, before use and when a peer does not respond.
 
-Zenoh retries a connection that is refused for ever and does not say why. So the same handshake is
-made once more by Python's `ssl`, which does.
+Zenoh retries a rejected connection forever without reporting the cause. This module repeats the
+handshake with Python's `ssl`, which does report it.
 """
 
 import socket
@@ -27,31 +27,33 @@ def certificate_name_conflicts(joints: Iterable[str]) -> list[str]:
 
 
 def pem_file(folder: str, name: str) -> Path:
-    """Where a certificate is, with its private key if it is a process's own."""
+    """Return the path of a certificate. A process's own file also holds its private key."""
     return Path(folder) / f"{name}.pem"
 
 
 def own_trouble(folder: str, role: str) -> str | None:
-    """Put into one line why a process would be refused by its certificate; None if it is fine."""
-    own = pem_file(folder, role)
-    for file in (pem_file(folder, CA), own):
+    """Return a one-line error if peers would reject a role's certificate, otherwise None."""
+    pem = pem_file(folder, role)
+    for file in (pem_file(folder, CA), pem):
         if not file.is_file():
             return f"{file}: no such file; copy it from the folder created by decmesh keys"
     try:
-        known_as = _shake_hands(_side(folder, role, server=True), _side(folder, role, server=False))
+        common_name = _shake_hands(
+            _side(folder, role, server=True), _side(folder, role, server=False)
+        )
     except ssl.SSLCertVerificationError as error:
-        return f"{own}: {error.verify_message} according to this machine's clock; {REMEDY}"
+        return f"{pem}: {error.verify_message} according to this machine's clock; {REMEDY}"
     except (ssl.SSLError, OSError) as error:
-        return f"{own}: invalid certificate or private key: {error.strerror or error}; {REMEDY}"
-    if known_as != role:
-        return f"{own}: the certificate is for {known_as}, not for {role}; copy the correct file"
+        return f"{pem}: invalid certificate or private key: {error.strerror or error}; {REMEDY}"
+    if common_name != role:
+        return f"{pem}: the certificate is for {common_name}, not for {role}; copy the correct file"
     return None
 
 
 def peer_trouble(host: str, port: int, folder: str, role: str) -> str | None:
-    """Put into one line why a process and the one at an address refuse each other.
+    """Return a one-line error if the TLS handshake with a peer fails.
 
-    None if they do not, or if nobody is there.
+    Return None if it succeeds or the peer is unreachable.
     """
     context = _side(folder, role, server=False)
     try:
@@ -59,28 +61,28 @@ def peer_trouble(host: str, port: int, folder: str, role: str) -> str | None:
             socket.create_connection((host.strip("[]"), port), REPLY_WITHIN_S) as connection,
             context.wrap_socket(connection) as secured,
         ):
-            secured.recv(1)  # What the other side makes of ours comes after the handshake.
+            secured.recv(1)  # The peer's rejection arrives only after the handshake.
     except ssl.SSLCertVerificationError as error:
-        why = (
+        reason = (
             f"the peer's certificate failed verification against {pem_file(folder, CA)}: "
             f"{error.verify_message}"
         )
     except ssl.SSLError as error:
         alert = (error.reason or str(error)).lower().replace("_", " ")
-        why = f"the peer rejected {pem_file(folder, role)}: {alert}"
+        reason = f"the peer rejected {pem_file(folder, role)}: {alert}"
     except OSError:
         return None
     else:
         return None
     return (
-        f"{host}:{port}: {why}; check both clocks, and that both certificates come from the same "
-        "run of decmesh keys"
+        f"{host}:{port}: {reason}; check both clocks, and that both certificates come from the "
+        "same run of decmesh keys"
     )
 
 
 def _side(folder: str, role: str, *, server: bool) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if server else ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname = False  # A certificate says who somebody is, not where.
+    context.check_hostname = False  # A certificate names a role, not a host.
     context.verify_mode = ssl.CERT_REQUIRED
     context.load_verify_locations(pem_file(folder, CA))
     context.load_cert_chain(pem_file(folder, role))
@@ -88,7 +90,7 @@ def _side(folder: str, role: str, *, server: bool) -> ssl.SSLContext:
 
 
 def _shake_hands(server: ssl.SSLContext, client: ssl.SSLContext) -> str:
-    """Have two sides meet in memory; the name that the client knows the server by."""
+    """Perform a TLS handshake in memory and return the common name of the server."""
     up, down = ssl.MemoryBIO(), ssl.MemoryBIO()
     dialler = client.wrap_bio(down, up)
     sides = [dialler, server.wrap_bio(up, down, server_side=True)]

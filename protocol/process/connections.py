@@ -1,16 +1,19 @@
 """TCP-level supervision of this process's Zenoh connections (Linux only).
 
 In lockstep the Zenoh lease is an hour, so that a stopped process keeps its place. Zenoh therefore
-cannot tell a stopped peer from one whose host lost power. TCP can: the kernel of a stopped process
-acknowledges a probe, a rebooted host resets the connection, and a dead host stays silent. Zenoh
-exposes no socket options, so its sockets are found by port among the process's file descriptors.
+cannot distinguish a stopped peer from one whose host lost power. TCP can: the kernel of a stopped
+process acknowledges a probe, a rebooted host resets the connection, and a dead host stays silent.
+Zenoh exposes no socket options, so its sockets are found by port among the process's file
+descriptors.
 
-Rule 1: every connection is probed once a second and survives an outage as long as the lease.
-Rule 2: a connection attempt is restarted before its SYN back-off grows.
-Rule 3: a connection that sends nothing stays in the kernel, because each failed TLS handshake
-        pauses Zenoh's listener for 100 ms. One that stalls later is reset.
-Rule 4: where the kernel cannot limit its retransmission back-off (before Linux 6.15), a connection
-        to a silent neighbour is redialled. That loses nothing: boards retransmit on reconnection.
+The supervision applies four rules:
+
+1. Every connection is probed once a second and survives an outage as long as the lease.
+2. A connection attempt is restarted before its SYN back-off grows.
+3. A connection that sends nothing stays in the kernel, because each failed TLS handshake pauses
+   Zenoh's listener for 100 ms. One that stalls later is reset.
+4. Where the kernel cannot limit its retransmission back-off (before Linux 6.15), a connection to a
+   silent neighbour is redialled. That loses nothing: boards retransmit on reconnection.
 """
 
 import os
@@ -42,8 +45,9 @@ MUTE_MAX = 16
 _SO_PEERNAME, _TCP_RTO_MAX_MS = 28, 44  # Linux; the socket module lacks them.
 _ESTABLISHED, _SYN_SENT, _LISTEN = 1, 2, 10
 _TCP_INFO = struct.Struct("=BxBB4xI40xII8xI48xQ")
-"""Of Linux's `tcp_info`: state, retransmits, probes, rto, last_data_recv, last_ack_recv, rtt and
-bytes_acked."""
+"""Fields of Linux's `tcp_info`: state, retransmits, probes, rto, last_data_recv, last_ack_recv, rtt
+and bytes_acked.
+"""
 
 
 class Connection(NamedTuple):
@@ -77,7 +81,7 @@ class Connections:
         self, own_port: int, plant_port: int | None = None, neighbour_ports: Collection[int] = ()
     ) -> None:
         self.round_trip_s = 0.0
-        """To the plant, as last measured."""
+        """The last measured round-trip time to the plant."""
         self._own_port = own_port
         self._plant_port = plant_port
         self._dialled = {plant_port, *neighbour_ports}
@@ -101,38 +105,45 @@ class Connections:
 
     def supervise(self, now_s: float) -> None:
         """Apply the rules once."""
-        found = self.scan()
-        self._first_seen_s = {one.inode: self._first_seen_s.get(one.inode, now_s) for one in found}
-        for one in found:
-            if not one.peer_host:
-                if now_s - self._first_seen_s[one.inode] >= CONNECT_WITHIN_S:
-                    abort(one)
+        connections = self.scan()
+        self._first_seen_s = {
+            connection.inode: self._first_seen_s.get(connection.inode, now_s)
+            for connection in connections
+        }
+        for connection in connections:
+            if not connection.peer_host:
+                if now_s - self._first_seen_s[connection.inode] >= CONNECT_WITHIN_S:
+                    abort(connection)
                 continue
-            if now_s - self._first_seen_s[one.inode] <= HANDSHAKE_TIMEOUT_MS * 1e-3:
-                _configure(one)  # Repeatedly: Zenoh sets its own options during the handshake.
-            if one.inbound:
+            if now_s - self._first_seen_s[connection.inode] <= HANDSHAKE_TIMEOUT_MS * 1e-3:
+                # Repeated, because Zenoh sets its own options during the handshake.
+                _configure(connection)
+            if connection.inbound:
                 continue
-            if one.peer_port == self._plant_port:
-                self.round_trip_s = one.round_trip_s
-            elif one.unreachable and one.retransmit_s > BACKED_OFF_S:
-                abort(one)
-        mute = sorted((one for one in found if one.mute), key=lambda one: one.silent_s)
-        for rank, one in enumerate(mute):
-            if rank >= MUTE_MAX or one.silent_s >= MUTE_S_MAX:
-                abort(one)
+            if connection.peer_port == self._plant_port:
+                self.round_trip_s = connection.round_trip_s
+            elif connection.unreachable and connection.retransmit_s > BACKED_OFF_S:
+                abort(connection)
+        mute = sorted(
+            (connection for connection in connections if connection.mute),
+            key=lambda connection: connection.silent_s,
+        )
+        for rank, connection in enumerate(mute):
+            if rank >= MUTE_MAX or connection.silent_s >= MUTE_S_MAX:
+                abort(connection)
 
     def scan(self) -> list[Connection]:
         """Return the connections that are established or being established.
 
         A listener that is found on the way is configured for rule 3.
         """
-        found = []
+        connections = []
         for descriptor, inode in _sockets():
             with suppress(OSError, struct.error), _borrowed(descriptor, inode) as borrowed:
-                one = self._describe(borrowed, descriptor, inode)
-                if one is not None:
-                    found.append(one)
-        return found
+                connection = self._describe(borrowed, descriptor, inode)
+                if connection is not None:
+                    connections.append(connection)
+        return connections
 
     def _describe(self, tcp: socket.socket, descriptor: int, inode: int) -> Connection | None:
         if tcp.proto != socket.IPPROTO_TCP:
@@ -190,9 +201,9 @@ def _sockets() -> Iterator[tuple[int, int]]:
     with suppress(OSError):
         for name in os.listdir("/proc/self/fd"):  # noqa: PTH208 - only the names are needed
             with suppress(OSError):
-                about = os.fstat(int(name))
-                if stat.S_ISSOCK(about.st_mode):
-                    yield int(name), about.st_ino
+                status = os.fstat(int(name))
+                if stat.S_ISSOCK(status.st_mode):
+                    yield int(name), status.st_ino
 
 
 @contextmanager

@@ -1,10 +1,10 @@
-"""Credentials: how a Zenoh session proves who it is, and has others prove it.
+"""Mutual authentication of Zenoh sessions.
 
-On one machine the processes of a run share a secret that only their user can read. Zenoh lets
-nobody in who does not know it (its `usrpwd`, when a connection is made; frames cost no more).
+On one machine, the processes of a run share a secret that only their user can read. Zenoh's
+`usrpwd` checks it when a connection opens, so it adds no cost per frame.
 
-Among machines each process has a certificate with its name. Every link is TLS with both sides
-proved, and each process takes from another what that one may say (`wire.access`).
+Across machines, each process has a certificate with its name. Every link uses mutual TLS, and a
+process accepts only the messages that the sender's role permits (`wire.access`).
 """
 
 from typing import Any
@@ -17,9 +17,9 @@ from protocol.wire.wiring import Rig
 
 
 def with_credentials(session: dict[str, Any], rig: Rig, access: Access) -> dict[str, Any]:
-    """Give the Zenoh configuration of a process what its run demands.
+    """Return a Zenoh configuration with the credentials that the rig requires.
 
-    Raises `OSError`, and `ScenarioError` if its certificate is none that others accept.
+    Raises `OSError`, or `ScenarioError` if peers would reject the process's certificate.
     """
     if rig.security is Security.OPEN:
         return session
@@ -31,12 +31,15 @@ def with_credentials(session: dict[str, Any], rig: Rig, access: Access) -> dict[
 def _with_secret(session: dict[str, Any], rig: Rig, secret: str) -> dict[str, Any]:
     user, _, password = secret.partition(":")
     dictionary = str(secret_file(rig.base_port))
-    known = {"user": user, "password": password, "dictionary_file": dictionary}
-    return {**session, "transport": {**session["transport"], "auth": {"usrpwd": known}}}
+    credentials = {"user": user, "password": password, "dictionary_file": dictionary}
+    return {**session, "transport": {**session["transport"], "auth": {"usrpwd": credentials}}}
 
 
 def with_terminal_credentials(session: dict[str, Any], rig: Rig, access: Access) -> dict[str, Any]:
-    """Do so for a terminal, which makes no secret: without one the robot is open, or not there."""
+    """Like `with_credentials`, for a control client, which never creates the secret.
+
+    If there is no secret, the robot is either open or not running.
+    """
     if rig.security is not Security.SECRET:
         return with_credentials(session, rig, access)
     try:
@@ -46,34 +49,37 @@ def with_terminal_credentials(session: dict[str, Any], rig: Rig, access: Access)
 
 
 def prepare_credentials(rig: Rig) -> None:
-    """Make what the processes of a run share before anybody can look for it. Raises `OSError`."""
+    """Create the shared secret before any process looks for it. Raises `OSError`."""
     if rig.security is Security.SECRET:
         shared_secret(rig.base_port)
 
 
 def forget_credentials(rig: Rig) -> None:
-    """Let the next run on these ports have a secret of its own. Raises `OSError`."""
+    """Delete the secret, so that the next run on these ports gets a new one.
+
+    Raises `OSError`.
+    """
     if rig.security is Security.SECRET:
         secret_file(rig.base_port).unlink(missing_ok=True)
 
 
 def certificate_trouble(rig: Rig, role: str) -> str | None:
-    """Put into one line why others would refuse a process of this machine; None if they would not.
+    """Return a one-line error if peers would reject a local certificate, otherwise None.
 
-    `role`: the joint, or `wire.access.PLANT`.
+    `role` is a joint name or `wire.access.PLANT`.
     """
     if rig.security is not Security.MTLS:
         return None
-    from protocol.process import certificates  # noqa: PLC0415 - `ssl`, needed only now
+    from protocol.process import certificates  # noqa: PLC0415 - imports `ssl`, needed only for mTLS
 
     return certificates.own_trouble(_keys(rig), role)
 
 
 def refusal(rig: Rig, role: str) -> str | None:
-    """Put into one line why the plant and a process refuse each other; None if nothing is known."""
+    """Return a one-line error if the TLS handshake with the plant fails, otherwise None."""
     if rig.security is not Security.MTLS:
         return None
-    from protocol.process import certificates  # noqa: PLC0415 - `ssl`, needed only now
+    from protocol.process import certificates  # noqa: PLC0415 - imports `ssl`, needed only for mTLS
 
     plant = rig.address(0)
     return certificates.peer_trouble(plant.host, plant.port, _keys(rig), role)
@@ -105,21 +111,21 @@ def silence_trouble(rig: Rig, role: str) -> str:
 
 
 def _with_certificate(session: dict[str, Any], rig: Rig, access: Access) -> dict[str, Any]:
-    from protocol.process import certificates  # noqa: PLC0415 - `ssl`, needed only now
+    from protocol.process import certificates  # noqa: PLC0415 - imports `ssl`, needed only for mTLS
 
-    trouble = certificate_trouble(rig, access.role)
-    if trouble is not None:
-        raise ScenarioError(trouble)
+    problem = certificate_trouble(rig, access.role)
+    if problem is not None:
+        raise ScenarioError(problem)
     folder = _keys(rig)
-    own = str(certificates.pem_file(folder, access.role))
+    certificate = str(certificates.pem_file(folder, access.role))
     tls = {
         "root_ca_certificate": str(certificates.pem_file(folder, certificates.CA)),
         "enable_mtls": True,
-        "listen_certificate": own,
-        "listen_private_key": own,
-        "connect_certificate": own,
-        "connect_private_key": own,
-        "verify_name_on_connect": False,  # A certificate says who somebody is, not where.
+        "listen_certificate": certificate,
+        "listen_private_key": certificate,
+        "connect_certificate": certificate,
+        "connect_private_key": certificate,
+        "verify_name_on_connect": False,  # A certificate names a role, not a host.
     }
     link = {**session["transport"]["link"], "protocols": ["tls"], "tls": tls}
     transport = {**session["transport"], "link": link}

@@ -1,4 +1,4 @@
-"""Times and paces as people write them on a command line: `200ms`, `1.5s`; `0.25`."""
+"""Parsers for command-line durations (`200ms`, `1.5s`) and paces (`0.25`)."""
 
 import argparse
 import re
@@ -9,7 +9,7 @@ _UNITS_S = {"ms": 1e-3, "s": 1.0, "min": 60.0}
 
 
 def duration_s(text: str) -> float:
-    """Read a time. Raises `argparse.ArgumentTypeError`, which is a ValueError's cousin."""
+    """Parse a positive duration into seconds. Raises `argparse.ArgumentTypeError`."""
     match = re.fullmatch(r"([0-9]*\.?[0-9]+)(ms|s|min)", text.strip())
     if match is None or float(match[1]) <= 0.0:
         raise argparse.ArgumentTypeError(f"invalid duration {text!r}; expected e.g. 200ms or 1.5s")
@@ -17,7 +17,7 @@ def duration_s(text: str) -> float:
 
 
 def pace(text: str) -> float:
-    """Read a pace: seconds of the body in a second of the wall. Raises as `duration_s` does."""
+    """Parse simulated seconds per wall-clock second. Raises `argparse.ArgumentTypeError`."""
     match = re.fullmatch(r"[0-9]*\.?[0-9]+", text.strip())
     if match is None or not PACE_MIN <= float(match[0]) <= PACE_MAX:
         raise argparse.ArgumentTypeError(

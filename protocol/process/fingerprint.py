@@ -26,7 +26,7 @@ TEXT_LENGTH_MAX = 512
 SAMPLES = 2000
 DIGITS = 16
 _STEP = 0x9E3779B97F4A7C15
-"""Odd, so the multiples of it run through all 64-bit numbers, in no visible order."""
+"""An odd constant, whose multiples cover all 64-bit numbers in a scrambled order."""
 
 FUNCTIONS: tuple[Callable[[float, float], float], ...] = (
     lambda a, _: math.sin(a),
@@ -58,12 +58,12 @@ def other_arithmetic(facts: Mapping[str, Any]) -> list[str]:
     """
     if facts.get("arithmetic") == "portable":
         return []
-    found = ["plant"] if _plant_differs(facts) else []
+    differing = ["plant"] if _plant_differs(facts) else []
     boards = facts.get("board_fingerprints")
     for text, joints in boards.items() if isinstance(boards, dict) else ():
         if _differs(text) and isinstance(joints, list):
-            found += map(str, joints)
-    return list(dict.fromkeys(found))
+            differing += map(str, joints)
+    return list(dict.fromkeys(differing))
 
 
 def _plant_differs(facts: Mapping[str, Any]) -> bool:
@@ -108,7 +108,7 @@ def _samples() -> list[float]:
 
 
 def fingerprint(functions: Sequence[Callable[[float, float], float]] = FUNCTIONS) -> str:
-    """Hash what the functions return, as hex digits."""
+    """Return a hash of the functions' results as hex digits."""
     digest = sha256()
     for a, b in _arguments():
         digest.update(struct.pack(f"<{len(functions)}d", *(f(a, b) for f in functions)))
@@ -116,7 +116,10 @@ def fingerprint(functions: Sequence[Callable[[float, float], float]] = FUNCTIONS
 
 
 def _arguments() -> Iterator[tuple[float, float]]:
-    """Pairs of numbers, from tiny ones to some turns, of either sign, none of them 0."""
+    """Yield pairs of non-zero arguments.
+
+    The first of each pair alternates in sign and ranges from tiny angles to several turns.
+    """
     for n in range(SAMPLES):
         bits = (n * _STEP) % 2**64
         fraction = 1.0 + (bits >> 12) * 2.0**-52

@@ -1,4 +1,4 @@
-"""The command that runs one of our modules in a child process."""
+"""The command line that runs a decmesh module in a child process."""
 
 import sys
 from pathlib import Path
@@ -18,14 +18,14 @@ def module_command(module: str, *arguments: str) -> list[str]:
 
 
 def _hides_a_package() -> bool:
-    """Whether the working directory has a module that Python would prefer to one of ours."""
+    """Return whether a module in the working directory would shadow a decmesh package."""
     try:
         folder = Path.cwd()
         if folder == ROOT:
             return False
         # A folder without `__init__.py` is preferred only to an editable installation.
         editable = all(Path(entry).resolve() != ROOT for entry in sys.path)
-        endings = (".py", "" if editable else "/__init__.py")
-        return any((folder / (name + end)).exists() for name in PACKAGES for end in endings)
+        suffixes = (".py", "" if editable else "/__init__.py")
+        return any((folder / (name + suffix)).exists() for name in PACKAGES for suffix in suffixes)
     except OSError:
         return False

@@ -1,4 +1,4 @@
-"""What a process can tell of the machine that it runs on, and of what it has taken from it."""
+"""Resource usage of this process and the identity of its monotonic clock."""
 
 import resource
 import sys
@@ -15,46 +15,47 @@ MEMORY_EVERY = 50
 
 
 class Effort(NamedTuple):
-    """What a process has used since it began."""
+    """The resources that a process has used since it started."""
 
     cpu_us: int
-    """Processor time of all its threads, the system's share included."""
+    """User and system CPU time of all threads."""
     memory_kb: int
-    """The most memory that it has had resident."""
+    """Peak resident memory."""
 
 
 class EffortMeter:
-    """Asks the system what this process has used; after its memory, which takes long, seldom."""
+    """Measures this process's resource usage. Memory is slow to read and is sampled rarely."""
 
     def __init__(self) -> None:
         self._readings = 0
         self._memory_kb = 0
 
     def read(self) -> Effort:
-        """What has been used so far, memory as of at most `MEMORY_EVERY` readings ago."""
-        used = resource.getrusage(resource.RUSAGE_SELF)
+        """Return the usage so far. The memory value is at most `MEMORY_EVERY` calls old."""
+        usage = resource.getrusage(resource.RUSAGE_SELF)
         if self._readings % MEMORY_EVERY == 0:
-            self._memory_kb = _memory_kb(used)
+            self._memory_kb = _memory_kb(usage)
         self._readings += 1
-        return Effort(round((used.ru_utime + used.ru_stime) * 1e6), self._memory_kb)
+        return Effort(round((usage.ru_utime + usage.ru_stime) * 1e6), self._memory_kb)
 
 
-def _memory_kb(used: resource.struct_rusage) -> int:
-    """The most resident memory of this program.
+def _memory_kb(usage: resource.struct_rusage) -> int:
+    """Return the peak resident memory of this program.
 
-    Linux counts in `ru_maxrss` what the process had before it became this program: that of the one
-    which started it. `VmHWM` begins with the program.
+    On Linux, `ru_maxrss` includes the memory that the process had before `exec`, which is that of
+    its parent. `VmHWM` is reset by `exec`.
     """
     with suppress(OSError, ValueError, StopIteration), STATUS.open(encoding="ascii") as lines:
         return int(next(line for line in lines if line.startswith("VmHWM:")).split()[1])
-    # The one number of this call whose unit depends on the system.
-    return used.ru_maxrss // KB_BYTES if sys.platform == "darwin" else used.ru_maxrss
+    # `ru_maxrss` is in bytes on macOS and in KiB elsewhere.
+    return usage.ru_maxrss // KB_BYTES if sys.platform == "darwin" else usage.ru_maxrss
 
 
 def clock_id() -> int:
-    """Name the monotonic clock of this process: the same number, the same clock. 0: unknown.
+    """Return a 32-bit identifier of this process's monotonic clock, or 0 if unknown.
 
-    A clock begins with a boot, and a container may have one of its own. 32 bits.
+    Processes with equal identifiers share a clock. The clock restarts on each boot, and a container
+    may have its own.
     """
     try:
         boot = BOOT_ID.read_text()

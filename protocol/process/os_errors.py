@@ -1,20 +1,19 @@
-"""The outer edge of every process: what it needs of the system, and one line where it is refused.
+"""The entry-point wrapper that turns operating system errors into exit codes.
 
-Rule: whatever the system refuses ends a process with one line that says what, and what to do about
-      it, and with a code of the table. Never with a traceback: the program is not what is wrong.
+An operating system error is not a bug in the program, so it never produces a traceback. The process
+prints one line with the problem and its remedy, and exits with an `ExitCode`. Unless a caller
+handles the error first, the results are:
 
-What is asked of the system, and what a refusal becomes where nobody nearer knows better:
-
-open, mkdir, rename, unlink   the file and the reason; no room, read-only: `NO_OUTPUT`; a name that
-                              leads nowhere: `BAD_INPUT`; else `UNFIT`
-write, fsync                  the reason; standard output: `NO_OUTPUT` (`streams`)
-descriptors, fork, threads    which limit it is, and how to raise it: `UNFIT`
-memory                        that it is short: `UNFIT`
-/proc                         nothing: what it tells is left out of facts and figures
-getcwd                        that the working folder is gone: `UNFIT`
-bind, getaddrinfo, connect    the address and the reason (`addresses`): `NO_NETWORK`
-signal                        Ctrl-C, SIGTERM, a terminal that closes: `STOPPED` (`stopping`)
-flock                         that the file system has no locks: `UNFIT`
+open, mkdir, rename, unlink   the file and the reason; `NO_OUTPUT` if full or read-only,
+                              `BAD_INPUT` if the path is too long or loops, otherwise `UNFIT`
+write, fsync                  the reason; `NO_OUTPUT` for standard output (`streams`)
+descriptors, fork, threads    the limit and how to raise it; `UNFIT`
+memory                        out of memory; `UNFIT`
+/proc                         no error; its values are omitted from facts and figures
+getcwd                        the working folder no longer exists; `UNFIT`
+bind, getaddrinfo, connect    the address and the reason (`addresses`); `NO_NETWORK`
+signal                        Ctrl-C, SIGTERM or a closed terminal; `STOPPED` (`stop_signals`)
+flock                         the file system has no locks; `UNFIT`
 """
 
 import errno
@@ -33,14 +32,14 @@ from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import OutputError, guard_streams
 
 DESCRIPTORS_MIN = 24
-"""What any process of ours opens: its libraries, one after the other, a session, a recording."""
+"""File descriptors that every process needs, for imports, a session and a recording."""
 _CODES = {
     **dict.fromkeys(
         (errno.ENOSPC, errno.EDQUOT, errno.EROFS, errno.EFBIG, errno.EIO), ExitCode.NO_OUTPUT
     ),
     **dict.fromkeys((errno.ENAMETOOLONG, errno.ELOOP), ExitCode.BAD_INPUT),
 }
-"""Of what a file or folder is refused for."""
+"""Exit codes for file errors, by errno."""
 _NO_NETWORK = {
     errno.EADDRINUSE,
     errno.EADDRNOTAVAIL,
@@ -51,7 +50,7 @@ _NO_NETWORK = {
     errno.ENETUNREACH,
 }
 _RUST_PANIC = "PanicException"
-"""What a library in Rust raises where the system refuses what it takes for granted."""
+"""The exception that a Rust library raises when a system call fails unexpectedly."""
 _LIMITS = {
     errno.EMFILE: "the limit on open files is too low; raise it with ulimit -n",
     errno.ENFILE: "the system-wide limit on open files was reached; close other programs",
@@ -68,33 +67,32 @@ _RUNTIME = {
     "start new thread": (ExitCode.UNFIT, _LIMITS[errno.EAGAIN]),
     "Symlink loop": (ExitCode.BAD_INPUT, "symbolic link loop; specify another file"),
 }
-"""What Python says of two refusals without telling that the system refused."""
+"""System errors that Python raises as `RuntimeError`, by a part of their message."""
 
 
 def run_at_edge(main: Callable[[], int], *, output_is_result: bool = False) -> NoReturn:
-    """Run a process, and end it with the code of its `main`, or of what the system refuses."""
+    """Run `main` and exit with its return value, or with the code of a system error."""
     guard_streams(output_is_result=output_is_result)
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
-        signal.signal(signal.SIGINT, signal.SIG_DFL)  # Until there is something to be closed.
+        signal.signal(signal.SIGINT, signal.SIG_DFL)  # Nothing needs cleaning up yet.
     code = _run(main)
-    gc.freeze()  # On its way out Python would search all that was loaded for cycles, twice.
+    gc.freeze()  # Otherwise Python scans all objects for cycles twice at exit.
     sys.exit(code)
 
 
 def run_among_controllers(main: Callable[[], int]) -> NoReturn:
-    """Do so with a process in which controllers from outside live, and end it at once.
+    """Like `run_at_edge`, but skip interpreter shutdown, for custom controllers.
 
-    On the way out of Python their threads would be waited for, and what they have registered would
-    be called.
+    A normal exit would wait for the controllers' threads and call their exit handlers.
     """
     guard_streams(output_is_result=False)
-    own = sys.stdout, sys.stderr
+    streams = sys.stdout, sys.stderr
     try:
         code = _run(main)
-    except BaseException:  # noqa: BLE001 - as Python would, but for what comes after
-        traceback.print_exc(file=own[1])
+    except BaseException:  # noqa: BLE001 - print it as Python would, then exit at once
+        traceback.print_exc(file=streams[1])
         code = ExitCode.FAILED
-    for stream in own:
+    for stream in streams:
         stream.flush()
     os._exit(int(code or ExitCode.OK))
 
@@ -107,10 +105,10 @@ def _run(main: Callable[[], int]) -> Any:
         if sys.stdout is not None:
             sys.stdout.flush()
     except BaseException as error:
-        trouble = system_trouble(error)
-        if trouble is None:
+        problem = system_trouble(error)
+        if problem is None:
             raise
-        code, line = trouble
+        code, line = problem
         print(line, file=sys.stderr)
     return code
 
@@ -118,12 +116,12 @@ def _run(main: Callable[[], int]) -> Any:
 def _code_of(main: Callable[[], int]) -> Any:
     try:
         return main()
-    except SystemExit as ended:
-        return ended.code
+    except SystemExit as system_exit:
+        return system_exit.code
 
 
 def system_trouble(error: BaseException) -> tuple[ExitCode, str] | None:
-    """Exit code and line for what the system refused; None if this is another error."""
+    """Return the exit code and message for a system error, or None for any other error."""
     match error:
         case OutputError():
             return ExitCode.NO_OUTPUT, f"cannot write to standard output: {error.strerror}"
@@ -132,7 +130,9 @@ def system_trouble(error: BaseException) -> tuple[ExitCode, str] | None:
         case MemoryError():
             return ExitCode.UNFIT, _LIMITS[errno.ENOMEM]
         case RuntimeError():
-            return next((ours for said, ours in _RUNTIME.items() if said in str(error)), None)
+            return next(
+                (result for fragment, result in _RUNTIME.items() if fragment in str(error)), None
+            )
         case _ if type(error).__name__ == _RUST_PANIC:
             return ExitCode.UNFIT, f"Zenoh failed: {error}"
     return None
@@ -149,7 +149,10 @@ def _refusal(error: OSError) -> tuple[ExitCode, str]:
 
 
 def allow_descriptors(count: int) -> None:
-    """Let this process and its children open so many files each. Raises `OSError`."""
+    """Raise the open-file limit of this process and its children to `count`.
+
+    Raises `OSError` if the hard limit is lower.
+    """
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft == resource.RLIM_INFINITY or count <= soft:
         return

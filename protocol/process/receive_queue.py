@@ -1,15 +1,17 @@
-"""Intake: the one queue from the threads of the network to the thread that thinks, and its bounds.
+"""The bounded queue from the network threads to the main thread.
 
-What comes in every tick is a sample, left by a function written in C (`put`). All else is an event,
-a kind and what came of it, left by `leave` under the name of whom it is from.
+Frames that arrive every tick are samples. They are enqueued by `put`, which is a C function.
+Everything else is an event: a tuple of kind and content, enqueued by `leave` with its origin.
 
-Rule 1: no origin has more than so many events here. What comes beyond is left out: whoever means it
-        says it again.
-Rule 2: samples are taken faster than they come, or else examined: what the receiver could not use
-        goes, and of the rest stay the newest `SAMPLES_MAX` of each key. So a flood displaces
-        nothing that is waited for. Whoever watches the thread sees to that while it hangs.
-Rule 3: a query waits while a tick is open: one is taken in each, and whenever nothing else comes.
-        However many there are, ticks go on.
+Three limits keep a flood from blocking the run:
+
+1. Each origin has a limited number of queued events. Further events are dropped; a legitimate
+   sender retransmits them.
+2. When samples back up, the unusable ones are dropped and the newest `SAMPLES_MAX` of each key are
+   kept. A flood therefore never displaces an awaited frame. While the main thread is blocked, a
+   background thread does this.
+3. While a tick is open, one query is served, and more only if the queue is otherwise idle. Ticks
+   therefore continue under any number of queries.
 """
 
 import time
@@ -21,35 +23,35 @@ from threading import Event, Lock, Thread
 from typing import Any
 
 BACKLOG_MAX = 512
-"""More than this in the queue, and samples are examined before they are taken."""
+"""Queue length above which samples are filtered before they are returned."""
 SAMPLES_MAX = 16
 EVENTS_MAX = 64
 LOOK_S, LOOK_S_MIN = 0.1, 0.01
-"""How often somebody looks whether samples are taken, and how often during a storm."""
+"""Polling interval of the background thread: normally, and during a flood."""
 IDLE_S = 0.002
-"""For so long nothing else has come when a query is taken out of its turn."""
+"""Idle time after which an extra query is served within a tick."""
 BRIEF_S = 0.1
-"""A shorter wait may be over before it has begun, if the thread is interrupted."""
+"""A shorter timeout can expire before the wait begins, if the thread is interrupted."""
 FOR_LONG_S = 3600.0
 
 CouldUse = Callable[[Any], Hashable | None]
-"""Whose a sample is, such as a board; None if it could not be used. By whichever thread."""
+"""Returns a sample's key, such as its board, or None if it is unusable. Runs on any thread."""
 
 
 class ReceiveQueue:
-    """One queue; `get` is for the thread that thinks alone."""
+    """A queue of samples and events. Only the main thread may call `get`."""
 
-    def __init__(self, could_use: CouldUse, *, backlog_max: int = BACKLOG_MAX) -> None:
-        self.could_use = could_use
+    def __init__(self, sample_key: CouldUse, *, backlog_max: int = BACKLOG_MAX) -> None:
+        self.could_use = sample_key
         self.backlog_max = backlog_max
         self.left_out: Counter[Hashable] = Counter()
-        """How many events, by their origin, and samples, under "samples", were left out."""
+        """Number of dropped events by origin, and of dropped samples under "samples"."""
         self.rounds = 0
-        """How often something was asked for."""
+        """Number of calls to `get`."""
         self._arrived: SimpleQueue[Any] = SimpleQueue()
         self.put = self._arrived.put
         self._kept: deque[Any] = deque()
-        """What has been examined, and comes before what has arrived since."""
+        """Items that have passed the filter. They precede all later arrivals."""
         self._queries: deque[Any] = deque()
         self._rationed, self._ration = False, 0
         self._pending: Counter[Hashable] = Counter()
@@ -63,7 +65,7 @@ class ReceiveQueue:
         query: bool = False,
         most: int = EVENTS_MAX,
     ) -> None:
-        """Leave an event, on whichever thread, unless its origin has left so many already."""
+        """Enqueue an event from any thread, or drop it if its origin has reached the limit."""
         with self._lock:
             if self._pending[origin] >= most:
                 self.left_out[origin] += 1
@@ -75,36 +77,36 @@ class ReceiveQueue:
         return len(self._kept) + len(self._queries) + self._arrived.qsize()
 
     def empty(self) -> bool:
-        """Whether nothing is here."""
+        """Return whether the queue is empty."""
         return not len(self)
 
     def open_tick(self) -> None:
-        """From here on one query is taken, and others when nothing else comes."""
+        """Limit queries to one, plus any served while the queue is idle, until `close_tick`."""
         self._rationed, self._ration = True, 1
 
     def close_tick(self) -> None:
-        """From here on everything is taken as it comes."""
+        """Lift the limit on queries."""
         self._rationed = False
 
     def get(self, timeout: float = FOR_LONG_S) -> Any:
-        """Take the next sample or event, or wait for one. Raises `Empty`."""
+        """Return the next sample or event, waiting if necessary. Raises `Empty` on timeout."""
         self.rounds += 1
         behind = self._kept or self._queries or self._arrived.qsize() > self.backlog_max
         if behind or timeout < BRIEF_S:
             return self._get(timeout)
-        item = self._arrived.get(True, timeout)  # By name it takes twice as long.
+        item = self._arrived.get(True, timeout)  # Keyword arguments would take twice as long.
         if type(item) is not tuple:
             return item
         return self._get(timeout, item)
 
     def _get(self, timeout: float, item: Any = None) -> Any:
-        """The same where there is more than a sample, or little time."""
-        until_s = time.monotonic() + timeout
+        """Handle the slow cases of `get`: events, a backlog or a short timeout."""
+        deadline_s = time.monotonic() + timeout
         if self._arrived.qsize() > self.backlog_max:
             self.examine()
         while True:
             if item is None:
-                item = self._next(max(0.0, until_s - time.monotonic()))
+                item = self._next(max(0.0, deadline_s - time.monotonic()))
             if type(item) is not tuple:
                 return item
             origin, query, event = item
@@ -133,10 +135,11 @@ class ReceiveQueue:
         return self._queries.popleft()
 
     def _wait(self, timeout: float) -> Any:
-        """Take what arrives within a time, however short.
+        """Wait for the next arrival, with a timeout that may be arbitrarily short.
 
-        In Python 3.11 a `SimpleQueue` that has just been emptied looks twice, and waits for ever
-        if its time has run out in between. Once it was found empty it does not.
+        In Python 3.11, a `SimpleQueue` that has just been emptied checks twice, and blocks forever
+        if the timeout expires in between. A preceding `get_nowait` that finds it empty prevents
+        this.
         """
         try:
             return self._arrived.get_nowait()
@@ -144,12 +147,12 @@ class ReceiveQueue:
             return self._arrived.get(True, timeout)
 
     def examine(self) -> None:
-        """Keep of what has arrived all events, and the newest samples that could be used.
+        """Filter the arrivals, keeping all events and the newest usable samples.
 
-        By the thread that thinks, or by another while that one hangs.
+        Called by the main thread, or by another thread while the main thread is blocked.
         """
         kept, counts, arrived = deque[Any](), Counter[Hashable](), list[Any]()
-        with suppress(Empty):  # Should the other thread take from it just now.
+        with suppress(Empty):  # The other thread may be taking items concurrently.
             for _ in range(self._arrived.qsize()):
                 arrived.append(self._arrived.get_nowait())
         for item in reversed(arrived):
@@ -163,28 +166,28 @@ class ReceiveQueue:
         self._kept += kept
 
     def relieve(self) -> bool:
-        """Examine what has arrived while the thread that thinks hangs, if it is much; say if so."""
-        much = self._arrived.qsize() > self.backlog_max
-        if much:
+        """Filter the backlog of a blocked main thread if it is too long. Return whether it was."""
+        overfull = self._arrived.qsize() > self.backlog_max
+        if overfull:
             self.examine()
-        return much
+        return overfull
 
     @contextmanager
     def watched(self) -> Iterator[None]:
-        """Have a thread look after this queue meanwhile, which acts when nobody takes from it."""
-        over = Event()
+        """Run a background thread that bounds the queue whenever `get` is not being called."""
+        stop = Event()
 
-        def look() -> None:
-            seen, look_s = -1, LOOK_S
-            while not over.wait(look_s):
-                now = self.rounds
-                look_s = LOOK_S_MIN if now == seen and self.relieve() else LOOK_S
-                seen = now
+        def poll() -> None:
+            previous_calls, interval_s = -1, LOOK_S
+            while not stop.wait(interval_s):
+                calls = self.rounds
+                interval_s = LOOK_S_MIN if calls == previous_calls and self.relieve() else LOOK_S
+                previous_calls = calls
 
-        thread = Thread(target=look, name="intake", daemon=True)
+        thread = Thread(target=poll, name="intake", daemon=True)
         thread.start()
         try:
             yield
         finally:
-            over.set()
+            stop.set()
             thread.join()

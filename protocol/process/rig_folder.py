@@ -1,11 +1,13 @@
-"""The folder of this user's rigs, and in it the secret that the processes of each run share.
+"""The per-user folder that holds the rig file and the shared secret of each run.
 
-Rule 1: folder and files are ours and nobody else can read or write them (0700, 0600). What is a
-        link or another user's is never used.
-Rule 2: a run's secret is made by whichever of its processes comes first, and goes with the plant.
-        Nobody has to be started by a launcher, nor in any order.
-Rule 3: a running robot has a rig file, locked by its launcher or else by its plant. An unlocked
-        file is stale.
+The folder and its files are accessible only to their owner (0700, 0600). Symbolic links and files
+of other users are never used.
+
+The first process of a run creates the secret, and it is deleted when the plant exits. Processes can
+therefore start in any order and without a launcher.
+
+A running robot has a rig file, locked by its launcher or else by its plant. An unlocked file is
+stale.
 """
 
 import errno
@@ -23,56 +25,60 @@ from typing import IO, Any
 from protocol.wire.wiring import Rig
 
 USER = "decmesh"
-"""Of all processes: who has the password is one of them."""
+"""The Zenoh user name of all processes. Only the password authenticates them."""
 SECRET_BYTES = 16
 
 _OPEN = os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 
 
 def rig_folder() -> Path:
-    """Make the folder if need be. Raises `OSError` if it is a link or somebody else's."""
+    """Return the folder, creating it if necessary.
+
+    Raises `OSError` if it is a symbolic link or belongs to another user.
+    """
     runtime = os.environ.get("XDG_RUNTIME_DIR")
-    found = Path(runtime) / "decmesh" if runtime else _fallback_folder()
+    folder = Path(runtime) / "decmesh" if runtime else _fallback_folder()
     with suppress(FileExistsError):
-        found.mkdir(mode=0o700, parents=True)
-    if found.is_symlink():
-        raise PermissionError(errno.EPERM, "it is a symbolic link", str(found))
-    descriptor = os.open(found, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+        folder.mkdir(mode=0o700, parents=True)
+    if folder.is_symlink():
+        raise PermissionError(errno.EPERM, "it is a symbolic link", str(folder))
+    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
     try:
-        about = os.fstat(descriptor)
-        if about.st_uid != os.geteuid():
-            line = f"it belongs to another user (uid {about.st_uid})"
-            raise PermissionError(errno.EPERM, line, str(found))
-        if about.st_mode & 0o077:
+        status = os.fstat(descriptor)
+        if status.st_uid != os.geteuid():
+            message = f"it belongs to another user (uid {status.st_uid})"
+            raise PermissionError(errno.EPERM, message, str(folder))
+        if status.st_mode & 0o077:
             os.fchmod(descriptor, 0o700)
     finally:
         os.close(descriptor)
-    return found
+    return folder
 
 
 def secret_file(base_port: int) -> Path:
-    """Where the secret of the run on these ports is, or will be: `USER:PASSWORD`, for Zenoh.
+    """Return the path of the secret of the run on these ports, which may not exist yet.
 
-    Raises `OSError`.
+    The file contains `USER:PASSWORD`, as Zenoh expects. Raises `OSError`.
     """
     return rig_folder() / f"{base_port}.secret"
 
 
 def shared_secret(base_port: int) -> str:
-    """Read the secret of the run on these ports; make it if none of its processes has yet.
+    """Return the secret of the run on these ports, creating it if necessary.
 
     Raises `OSError`.
     """
-    place = secret_file(base_port)
+    path = secret_file(base_port)
     while True:
         with suppress(FileNotFoundError):
-            return place.read_text()
-        descriptor, unfinished = tempfile.mkstemp(dir=place.parent)  # 0600, and whole when linked.
+            return path.read_text()
+        # The file has mode 0600 and is linked into place only when it is complete.
+        descriptor, unfinished = tempfile.mkstemp(dir=path.parent)
         try:
             with os.fdopen(descriptor, "w") as file:
                 file.write(f"{USER}:{secrets.token_hex(SECRET_BYTES)}")
             with suppress(FileExistsError):
-                os.link(unfinished, place)
+                os.link(unfinished, path)
         finally:
             Path(unfinished).unlink()
 
@@ -93,7 +99,7 @@ def describe_rig(rig: Rig, scenario: str, run_folder: Path | None) -> dict[str, 
 
 
 @contextmanager
-def registered(about: dict[str, Any]) -> Iterator[None]:
+def registered(description: dict[str, Any]) -> Iterator[None]:
     """Hold a rig file for a plant without a launcher, so that commands find it.
 
     Does nothing if another process holds the file of that port, or the rig folder is unusable; the
@@ -101,9 +107,9 @@ def registered(about: dict[str, Any]) -> Iterator[None]:
     """
     with ExitStack() as stack:
         with suppress(OSError), folder_locked():
-            path = rig_folder() / f"{about['base_port']}.json"
+            path = rig_folder() / f"{description['base_port']}.json"
             if not _is_held(path):
-                stack.enter_context(locked_rig_file(path, about))
+                stack.enter_context(locked_rig_file(path, description))
                 stack.callback(path.unlink, missing_ok=True)
         yield
 
@@ -125,14 +131,14 @@ def folder_locked() -> Iterator[None]:
         os.close(descriptor)
 
 
-def locked_rig_file(path: Path, about: dict[str, Any]) -> IO[str]:
+def locked_rig_file(path: Path, description: dict[str, Any]) -> IO[str]:
     """Write a rig file atomically, and return it open and locked. Raises `OSError`."""
     unfinished = path.with_name(f"{path.name}.{os.getpid()}")
     unfinished.unlink(missing_ok=True)
     file = os.fdopen(os.open(unfinished, _OPEN | os.O_CREAT | os.O_EXCL, 0o600), "r+")
     try:
         fcntl.flock(file, fcntl.LOCK_EX)
-        json.dump(about, file)
+        json.dump(description, file)
         file.flush()
         unfinished.replace(path)
     except BaseException:
@@ -145,8 +151,8 @@ def locked_rig_file(path: Path, about: dict[str, Any]) -> IO[str]:
 def open_rig_file(path: Path) -> IO[str]:
     """Open a rig file. Raises `OSError` for a link, a pipe or a file of another user."""
     file = os.fdopen(os.open(path, _OPEN), "r+")
-    about = os.fstat(file.fileno())
-    if not stat.S_ISREG(about.st_mode) or about.st_uid != os.geteuid():
+    status = os.fstat(file.fileno())
+    if not stat.S_ISREG(status.st_mode) or status.st_uid != os.geteuid():
         file.close()
         raise OSError(errno.EPERM, "not a regular file owned by this user", str(path))
     return file

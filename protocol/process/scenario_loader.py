@@ -1,6 +1,7 @@
-"""Resolving: from what a process was started with to its scenario.
+"""Loading of the scenario or module named on a process's command line.
 
-A board has no libraries to check a TOML file; it has `decmesh` do so, in a process of its own.
+A board does not import the libraries that validate TOML files. It runs `decmesh` in a subprocess
+for that.
 """
 
 import subprocess
@@ -16,15 +17,15 @@ from protocol.robot.scenario import Scenario, ScenarioError, decode
 
 
 def is_resolved(source: str) -> bool:
-    """Whether a path names a resolved scenario: it ends in `.json`, in upper or lower case."""
+    """Return whether a path names a resolved scenario, i.e. ends in `.json` in any case."""
     return source.lower().endswith(".json")
 
 
 def load(source: str, overrides: list[str]) -> Scenario:
-    """Read a resolved scenario (`.json`), or have `decmesh` check and resolve any other.
+    """Read a resolved scenario (`.json`), or run `decmesh` to validate and resolve any other.
 
-    A resolved one may have its folder of keys beside it. Raises `ScenarioError` with every
-    complaint about the file, one a line.
+    In a resolved scenario, `rig.keys` may be relative to the file's folder. Raises `ScenarioError`
+    with all errors in the file, one per line.
     """
     if is_resolved(source):
         try:
@@ -34,7 +35,7 @@ def load(source: str, overrides: list[str]) -> Scenario:
             raise ScenarioError(
                 f"{source}: not a valid resolved scenario for this version: {error}"
             ) from error
-    settings = [word for override in overrides for word in ("--set", override)]
+    settings = [argument for override in overrides for argument in ("--set", override)]
     command = module_command("decmesh", "check", source, "--resolved", *settings)
     check = subprocess.run(
         command, capture_output=True, encoding="utf-8", env=child_environment(), check=False

@@ -1,7 +1,8 @@
-"""How every process of a rig is stopped: a signal, or the end of the one that started it.
+"""Stopping a process on a signal or on the exit of its parent.
 
-A stop comes as an exception, at whatever the main thread is doing. What must be done whole or not
-at all, such as to close a tick and record it, is done `with undisturbed:`; the stop comes after it.
+A stop request raises `StoppedError` at an arbitrary point in the main thread. Code that must not be
+interrupted, such as closing and recording a tick, runs `with signals_deferred:`, which raises the
+exception at the end of the block.
 """
 
 import os
@@ -17,15 +18,15 @@ from types import FrameType, TracebackType
 from protocol.process.exit_codes import ExitCode
 
 STOP_PATIENCE_S = 1.5
-"""How long a process may take to close its session before it is ended from within."""
+"""Time allowed for closing the session before the process forces its own exit."""
 
 
 STOPS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
-"""Ctrl-C, whoever manages processes, and the end of the terminal."""
+"""Ctrl-C, a process manager's request, and a closed terminal."""
 AGAIN_S = 0.01
-"""After so long a stop that was lost comes again."""
+"""Delay before a swallowed stop request is repeated."""
 START_PATIENCE_S = 5.0
-"""How long opening a session and declaring everything may take: it needs a tenth of a second."""
+"""Timeout for opening a session and making all declarations, which takes about 0.1 s."""
 
 
 def _working_folder() -> Path:
@@ -35,18 +36,18 @@ def _working_folder() -> Path:
 
 
 _FOLDER = _working_folder()
-"""Where this process was started."""
+"""The working folder at start-up."""
 
 
 class StoppedError(BaseException):
-    """The user, or whoever started this process, wants it to end.
+    """The user or the parent process has asked this process to stop.
 
-    Not an `Exception`, so that nobody who handles those keeps it for himself.
+    It does not derive from `Exception`, so `except Exception` cannot swallow it.
     """
 
 
 class StopsHeld:
-    """Keeps a stop waiting; a context, for the main thread, not to be entered twice."""
+    """Context manager that defers stop requests. For the main thread only; not reentrant."""
 
     def __init__(self) -> None:
         self._entered = False
@@ -66,54 +67,53 @@ class StopsHeld:
             raise StoppedError
 
     def stop(self) -> None:
-        """Raise `StoppedError`, now or when it no longer disturbs."""
+        """Raise `StoppedError` now, or at the end of the block if one is active."""
         if not self._entered:
             raise StoppedError
         self._stopped = True
 
 
 signals_deferred = StopsHeld()
-"""The one of this process."""
+"""The process-wide instance."""
 
 
 def stop_on_signals() -> None:
-    """Turn the first of `STOPS` into a `StoppedError` in the main thread; later ones do nothing.
+    """Raise `StoppedError` in the main thread on the first of `STOPS`; ignore later ones.
 
-    A terminal that closes stops what runs in it, unless it was started to outlive it (`nohup`). A
-    stop that comes up in what Python calls by itself, where it would be printed and lost, comes
-    again.
+    SIGHUP stays ignored if the process was started with `nohup`. If the exception is raised in a
+    finaliser or callback, where Python would only print it, the signal is sent again.
     """
 
     def stop(_number: int, _frame: FrameType | None) -> None:
         ignore_signals()
         signals_deferred.stop()
 
-    print_lost = sys.unraisablehook
+    previous_hook = sys.unraisablehook
 
-    def again(lost: "sys.UnraisableHookArgs") -> None:
-        if not isinstance(lost.exc_value, StoppedError):
-            print_lost(lost)
+    def repeat_lost_stop(unraisable: "sys.UnraisableHookArgs") -> None:
+        if not isinstance(unraisable.exc_value, StoppedError):
+            previous_hook(unraisable)
             return
         _answer_stops(stop)
-        later = threading.Timer(AGAIN_S, os.kill, (os.getpid(), signal.SIGTERM))
-        later.daemon = True
-        later.start()
+        timer = threading.Timer(AGAIN_S, os.kill, (os.getpid(), signal.SIGTERM))
+        timer.daemon = True
+        timer.start()
 
-    sys.unraisablehook = again
+    sys.unraisablehook = repeat_lost_stop
     _answer_stops(stop)
 
 
-def end_at_signal(last_words: Callable[[], None]) -> None:
-    """Have the next of `STOPS` end this process at once, after `last_words`.
+def end_at_signal(on_exit: Callable[[], None]) -> None:
+    """On the next of `STOPS`, call `on_exit` and end this process immediately.
 
-    For work that loads libraries and computes for long: an exception would come up wherever that is
-    at the moment, in what Python calls by itself among others, and be printed there, and lost.
+    This is for long imports and computations. An exception could be raised anywhere in them,
+    including in a finaliser or callback, where Python would print and discard it.
     """
 
     def end(_number: int, _frame: FrameType | None) -> None:
         ignore_signals()
         try:
-            last_words()
+            on_exit()
             sys.stdout.flush()
             sys.stderr.flush()
         finally:
@@ -130,23 +130,23 @@ def _answer_stops(handler: Callable[[int, FrameType | None], None]) -> None:
 
 
 def ignore_signals() -> None:
-    """Close in peace: from here on the process is ending anyway."""
+    """Ignore all further stop signals, so that they cannot interrupt the shutdown."""
     for number in STOPS:
         signal.signal(number, signal.SIG_IGN)
 
 
-def stop_at_end_of_input(hear: Callable[[str], None] = lambda _line: None) -> None:
-    """End with whoever holds the other end of standard input, however that one ended.
+def stop_at_end_of_input(on_line: Callable[[str], None] = lambda _line: None) -> None:
+    """Stop this process when its standard input closes, e.g. because its parent died.
 
-    What that one says meanwhile, line by line, is for `hear`, on another thread.
+    Until then, each input line is passed to `on_line` on a background thread.
     """
 
     def watch() -> None:
-        part = b""
+        partial_line = b""
         while content := os.read(sys.stdin.fileno(), 1024):
-            *lines, part = (part + content).split(b"\n")
+            *lines, partial_line = (partial_line + content).split(b"\n")
             for line in lines:
-                hear(line.decode("utf-8", "replace"))
+                on_line(line.decode("utf-8", "replace"))
         os.kill(os.getpid(), signal.SIGTERM)
         time.sleep(STOP_PATIENCE_S)
         os._exit(signal.SIGTERM)
@@ -155,20 +155,20 @@ def stop_at_end_of_input(hear: Callable[[str], None] = lambda _line: None) -> No
 
 
 @contextmanager
-def restarted_when_stuck(patience_s: float = START_PATIENCE_S) -> Iterator[None]:
-    """Start this process anew if what is done within takes too long, as a watchdog resets a board.
+def restarted_when_stuck(timeout_s: float = START_PATIENCE_S) -> Iterator[None]:
+    """Restart this process if the block exceeds the timeout, as a watchdog resets a board.
 
-    Zenoh can lock itself up when a link comes up in the middle of a declaration (zenoh-c issue
-    1308): rare, but for ever, and no signal ends it.
+    Zenoh can deadlock when a link comes up during a declaration (zenoh-c issue 1308). This is rare,
+    but permanent, and no signal interrupts it.
     """
 
     def restart() -> None:
         with suppress(OSError):
-            os.chdir(_FOLDER)  # A controller may have gone to another.
+            os.chdir(_FOLDER)  # A controller may have changed the working folder.
         print("timed out while joining the network; restarting", file=sys.stderr, flush=True)
-        os.execv(sys.executable, sys.orig_argv)  # noqa: S606 - it is this very program
+        os.execv(sys.executable, sys.orig_argv)  # noqa: S606 - re-executes this program
 
-    watchdog = threading.Timer(patience_s, restart)
+    watchdog = threading.Timer(timeout_s, restart)
     watchdog.daemon = True
     watchdog.start()
     try:

@@ -1,14 +1,14 @@
-"""Standard streams that a process cannot trip over: never an encoding, never a reader that is gone.
+"""Standard streams that tolerate encoding errors, closed readers and untrusted text.
 
-Rule 1: a character that the encoding lacks is shown as `?` on standard output, and as its number on
-        standard error.
-Rule 2: whoever reads may leave: what is written from then on goes nowhere, and the process goes on.
-Rule 3: a controller in this process may close its streams or descriptors 1 and 2: what the process
-        says itself goes through others.
-Rule 4: standard output that cannot be written for another reason is an `OutputError`, once, where
-        it is the result of the process; standard error never is one, for it tells of the way there.
-Rule 5: a control character is shown as its number, whatever it came with: a name in a file, a frame
-        from the network. Only colours and bars of ours go round that (`Unescaped`).
+- A character that the encoding lacks is written as `?` on standard output and as an escape sequence
+  on standard error.
+- If the reader closes its pipe, further output is discarded and the process continues.
+- A controller may close the streams or descriptors 1 and 2. The process writes through duplicates,
+  so its own output is unaffected.
+- Any other write error on standard output raises `OutputError` once, if that output is the
+  process's result. Standard error carries only diagnostics and never raises.
+- Control characters are escaped, whether they come from a file or from the network. Only decmesh's
+  own colours and progress bars bypass this (`Unescaped`).
 """
 
 import io
@@ -23,60 +23,60 @@ STANDARD_DESCRIPTORS = range(3)
 _CONTROLS = re.compile(
     "[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]"
 )
-"""What moves a cursor, colours, hides, or turns the direction of text: all but tab and newline."""
+"""Characters that move the cursor, colour, hide or reverse text, except tab and newline."""
 _STRICT = ("strict", "surrogateescape")
-"""What Python does about characters that an encoding lacks unless `PYTHONIOENCODING` says more."""
+"""Python's default handlers for encoding errors, unless `PYTHONIOENCODING` sets another."""
 
 
 class OutputError(OSError):
-    """Standard output is a result, and cannot be written."""
+    """Standard output carries the process's result and cannot be written."""
 
 
 def printable(text: str) -> str:
-    """Show control characters as their numbers; lines and tabs stay."""
+    """Escape control characters, except newlines and tabs."""
     return _CONTROLS.sub(_number, text)
 
 
 def one_line(text: str) -> str:
-    """Show control characters as their numbers, newlines and tabs too."""
+    """Escape control characters, including newlines and tabs."""
     return printable(text).replace("\n", "\\n").replace("\t", "\\t")
 
 
 def printable_json(text: str) -> str:
-    """The same of JSON text, which stays the same JSON."""
-    return _CONTROLS.sub(lambda found: f"\\u{ord(found[0]):04x}", text)
+    """Escape control characters in JSON text without changing its value."""
+    return _CONTROLS.sub(lambda match: f"\\u{ord(match[0]):04x}", text)
 
 
-def _number(found: re.Match[str]) -> str:
-    return ascii(found[0])[1:-1]
+def _number(match: re.Match[str]) -> str:
+    return ascii(match[0])[1:-1]
 
 
 class EscapedText(io.TextIOWrapper):
-    """A stream on which control characters are shown as their numbers."""
+    """A text stream that escapes control characters."""
 
     def close(self) -> None:
-        """Write what is left, and stay open: a controller may close it."""
+        """Flush the stream but keep it open, because a controller may call this."""
         self.flush()
 
     def write(self, text: str) -> int:
-        """Write text that may have come from anywhere."""
+        """Write untrusted text with its control characters escaped."""
         super().write(printable(text))
         return len(text)
 
     @property
     def rich_proxied_file(self) -> "Unescaped":
-        """Where `rich` writes, which has control characters of its own (it looks for this name)."""
+        """The stream for `rich`, which looks up this name and writes control sequences."""
         return Unescaped(self)
 
 
 class Unescaped:
-    """The same stream, for whoever has escaped what came from elsewhere."""
+    """A view of an `EscapedText` for writers that escape untrusted text themselves."""
 
     def __init__(self, stream: EscapedText) -> None:
         self._stream = stream
 
     def write(self, text: str) -> int:
-        """Write text as it is."""
+        """Write text unchanged."""
         return io.TextIOWrapper.write(self._stream, text)
 
     def __getattr__(self, name: str) -> Any:
@@ -84,33 +84,33 @@ class Unescaped:
 
 
 class Outlet(io.RawIOBase):
-    """A descriptor that is written to until there is trouble, and then no more."""
+    """A raw stream that writes to a descriptor and discards all output after an error."""
 
     def __init__(self, descriptor: int, *, raises: bool) -> None:
         self.raises = raises
-        """Whether trouble is an `OutputError`; not that a reader has left."""
+        """Whether write errors other than a broken pipe raise `OutputError`."""
         self.trouble: OSError | None = None
-        """Why nothing is written any more."""
+        """The error that ended the output."""
         self._descriptor = descriptor
 
     def writable(self) -> bool:
-        """Say so to the layers above."""
+        """Return True."""
         return True
 
     def fileno(self) -> int:
-        """Where this leads."""
+        """Return the underlying descriptor."""
         return self._descriptor
 
     def isatty(self) -> bool:
-        """Whether this leads to a terminal."""
+        """Return whether the descriptor is a terminal."""
         return os.isatty(self._descriptor)
 
     def write(self, content: Any) -> int:
-        """Write some of it, and say how much. Raises `OutputError`."""
+        """Write bytes and return the number consumed. Raises `OutputError`."""
         while self.trouble is None:
             try:
                 return os.write(self._descriptor, content)
-            except BlockingIOError:  # Another program has made the terminal so.
+            except BlockingIOError:  # Another program made the terminal non-blocking.
                 select.select([], [self._descriptor], [])
             except OSError as error:
                 self.trouble = error
@@ -120,40 +120,40 @@ class Outlet(io.RawIOBase):
 
 
 def guard_streams(*, output_is_result: bool) -> None:
-    """Have this process write through outlets, and never to a descriptor that was closed."""
+    """Replace the standard streams by guarded ones, reopening closed descriptors first."""
     while (descriptor := os.open(os.devnull, os.O_RDWR)) in STANDARD_DESCRIPTORS:
-        pass  # It was closed: the next file or socket would have got its number.
+        pass  # It was closed, so the next file or socket would have taken its number.
     os.close(descriptor)
     sys.stdout = _guarded(sys.stdout, Outlet(os.dup(1), raises=output_is_result), "replace")
     sys.stderr = _guarded(sys.stderr, Outlet(os.dup(2), raises=False), "backslashreplace")
 
 
 def output_apart() -> TextIO:
-    """Standard output for what the process itself has to say; others print to standard error."""
-    own, sys.stdout = sys.stdout, sys.stderr
+    """Return standard output for the caller's use; redirect other writers to standard error."""
+    reserved, sys.stdout = sys.stdout, sys.stderr
     os.dup2(2, 1)
-    return own
+    return reserved
 
 
 def write_utf8() -> None:
-    """Let standard output be UTF-8 from here on: JSON is (RFC 8259), whatever the terminal is."""
+    """Switch standard output to UTF-8, which JSON requires (RFC 8259) on any terminal."""
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(encoding="utf-8")
 
 
-def child_environment(**more: str) -> Mapping[str, str]:
-    """Return the environment for a child that writes what this process reads: as UTF-8."""
-    return {**more, **os.environ, "PYTHONIOENCODING": "utf-8:backslashreplace"}
+def child_environment(**defaults: str) -> Mapping[str, str]:
+    """Return the environment for a child whose output this process reads as UTF-8."""
+    return {**defaults, **os.environ, "PYTHONIOENCODING": "utf-8:backslashreplace"}
 
 
 def _guarded(stream: TextIO | None, outlet: Outlet, errors: str) -> TextIO:
-    """Put an outlet in the place of a stream that Python made; None: it was closed."""
-    made = stream if isinstance(stream, io.TextIOWrapper) else None
-    keeps = made is not None and made.errors not in _STRICT
+    """Wrap an outlet with the settings of a standard stream, which is None if it was closed."""
+    original = stream if isinstance(stream, io.TextIOWrapper) else None
+    keeps_handler = original is not None and original.errors not in _STRICT
     return EscapedText(
         io.BufferedWriter(outlet),
-        encoding="utf-8" if made is None else made.encoding,
-        errors=made.errors if made is not None and keeps else errors,
-        line_buffering=made is not None and made.line_buffering,
-        write_through=made is not None and made.write_through,
+        encoding="utf-8" if original is None else original.encoding,
+        errors=original.errors if original is not None and keeps_handler else errors,
+        line_buffering=original is not None and original.line_buffering,
+        write_through=original is not None and original.write_through,
     )

@@ -61,7 +61,7 @@ def decode_text(content: bytes, *, legacy: bool = False) -> str:
 
 
 def _encoding(content: bytes) -> str:
-    """Without a mark, UTF-16 shows in the zero byte of an ASCII first character."""
+    """Detect the encoding. Without a BOM, a zero in the first two bytes indicates UTF-16."""
     for mark, encoding in _MARKS:
         if content.startswith(mark):
             return encoding

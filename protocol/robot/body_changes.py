@@ -1,15 +1,17 @@
-"""Body changes: a load is put on a link or taken off it, or a link is exchanged for another.
+"""Body changes: adding a load to a segment, removing one, or swapping a segment.
 
-Rule 1: a load becomes one with its link: masses, first and second moments of both add up. So a link
-        is one data sheet at any time, whatever has been put on it, and the equations of motion
-        know of no loads.
-Rule 2: what comes has the velocity of its place already, and what goes keeps it. So all joint
-        angles and rates stay as they are, and no joint feels a blow. Momentum and energy of the
-        body change by what comes and goes.
-Rule 3: nobody can take off what is not there: a command that asks for it is refused, and one that
-        nobody could refuse changes nothing.
-Rule 4: loads stand on the line from joint to joint. So what a link's first moment is across that
-        line never changes, and nobody has to say it; and a link that has one is not exchanged.
+A load is merged into its segment by adding masses and first and second moments. A segment therefore
+always has a single set of parameters, and the equations of motion need no notion of loads.
+
+Added mass already has the velocity of its attachment point, and removed mass keeps it. Joint angles
+and rates are unchanged and there is no impulse. The body's momentum and energy change by those of
+the added or removed mass.
+
+Mass that is not there cannot be removed. Such a command is rejected, or has no effect if it is too
+late to reject it.
+
+Loads lie on the axis from joint to joint. A segment's first moment across that axis is therefore
+constant and is not transmitted. A segment for which it is non-zero cannot be swapped.
 """
 
 from collections.abc import Sequence
@@ -23,17 +25,17 @@ from protocol.robot.hardware import BOARDS_MAX, Length, Mass, NotNegative, Segme
 
 LOAD_KG_MAX = 1e4
 ROUNDING = 1e-9
-"""An inertia that is less than nothing by no more than this share of what was there is 0."""
+"""A negative inertia within this fraction of the previous inertia is rounded to 0."""
 
 OfLink = Annotated[int, Meta(ge=0, lt=BOARDS_MAX, description="segment index; 0 is the lowest")]
 
 
 class LoadError(ValueError):
-    """What a link cannot become; says why."""
+    """A change would leave an invalid segment; the message gives the reason."""
 
 
 class Load(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag="load"):
-    """A load is put on a link, or taken off it."""
+    """Command that adds a load to a segment or removes one."""
 
     link: OfLink
     mass_kg: Annotated[
@@ -90,16 +92,16 @@ class _NewLink(Struct, frozen=True, array_like=True, forbid_unknown_fields=True)
 
     @property
     def sheet(self) -> Segment:
-        """The new link by itself."""
+        """The parameters of the new segment."""
         return Segment(self.mass_kg, self.length_m, self.com_m, self.inertia_kg_m2)
 
 
 class Swap(_NewLink, frozen=True, tag="swap"):
-    """A link is exchanged for another, and what it carried goes with it."""
+    """Command that replaces a segment. Its loads are removed with it."""
 
 
 class Refit(_NewLink, frozen=True, tag="refit"):
-    """A link is another than before, with all that it carries; its board is told so."""
+    """A segment has new parameters, including its loads. Its board is notified."""
 
     energy_j: Annotated[
         float, Meta(description="energy added to the body by the change", extra={"unit": "J"})
@@ -107,7 +109,7 @@ class Refit(_NewLink, frozen=True, tag="refit"):
 
 
 class SegmentOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag=3):
-    """A board is told the data sheet of its own link, with all that the link carries."""
+    """Board command with the parameters of the board's own segment, including its loads."""
 
     mass_kg: SheetMass
     length_m: SheetLength
@@ -116,69 +118,75 @@ class SegmentOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=T
 
     @property
     def sheet(self) -> Segment:
-        """The link by itself."""
+        """The parameters as a `Segment`."""
         return Segment(self.mass_kg, self.length_m, self.com_m, self.inertia_kg_m2)
 
 
 SheetSaid = tuple[float, float, float, float]
-"""Mass, length, place of the centre of mass along the link, inertia."""
+"""Mass, length, position of the centre of mass along the axis, and inertia."""
 
 
-def said_of(link: Segment) -> SheetSaid:
-    """What commands, orders and events say of a link."""
-    return link.mass_kg, link.length_m, link.com_m, link.inertia_kg_m2
+def said_of(segment: Segment) -> SheetSaid:
+    """Return the parameters of a segment that commands and events carry."""
+    return segment.mass_kg, segment.length_m, segment.com_m, segment.inertia_kg_m2
 
 
-def heard_of(said: Segment, at_first: Segment) -> Segment:
-    """A link of which that was said, for whoever knows what it was at first (rule 4)."""
-    if at_first.com_forward_m == 0.0:
-        return said
-    across_kg_m = at_first.mass_kg * at_first.com_forward_m
-    return replace(said, com_forward_m=across_kg_m / said.mass_kg)
+def heard_of(received: Segment, original: Segment) -> Segment:
+    """Restore a received segment's off-axis centre of mass from the original segment.
+
+    The first moment across the axis is constant, so it is not transmitted.
+    """
+    if original.com_forward_m == 0.0:
+        return received
+    across_kg_m = original.mass_kg * original.com_forward_m
+    return replace(received, com_forward_m=across_kg_m / received.mass_kg)
 
 
 BodyCommand = Load | Swap
-"""What makes another body of a body."""
+"""A command that changes the body's parameters."""
 
 
-def refitted(links: Sequence[Segment], command: BodyCommand) -> tuple[Segment, ...]:
-    """The links of a body after a command. Raises `LoadError`."""
-    place = command.link
+def refitted(segments: Sequence[Segment], command: BodyCommand) -> tuple[Segment, ...]:
+    """Return the body's segments after a command. Raises `LoadError`."""
+    index = command.link
     if isinstance(command, Load):
-        new = loaded(links[place], command)
-    elif links[place].com_forward_m == 0.0:
+        new = loaded(segments[index], command)
+    elif segments[index].com_forward_m == 0.0:
         new = command.sheet
     else:
         raise LoadError("cannot swap a segment whose centre of mass is off its axis")
-    return (*links[:place], new, *links[place + 1 :])
+    return (*segments[:index], new, *segments[index + 1 :])
 
 
-def loaded(link: Segment, load: Load) -> Segment:
-    """A link with a load on it, or without one that was on it. Raises `LoadError`."""
-    mass_kg = link.mass_kg + load.mass_kg
+def loaded(segment: Segment, load: Load) -> Segment:
+    """Return a segment with a load added or removed. Raises `LoadError`."""
+    mass_kg = segment.mass_kg + load.mass_kg
     if mass_kg <= 0.0:
-        raise LoadError(f"cannot remove {-load.mass_kg:g} kg from a segment of {link.mass_kg:g} kg")
-    com_m = (link.mass_kg * link.com_m + load.mass_kg * load.at_m) / mass_kg
-    apart_m = load.at_m - link.com_m
-    own_kg_m2 = load.inertia_kg_m2 if load.mass_kg >= 0.0 else -load.inertia_kg_m2
-    reduced_kg = link.mass_kg * load.mass_kg / mass_kg
-    steiner_kg_m2 = reduced_kg * apart_m * apart_m
-    if link.com_forward_m != 0.0:
-        steiner_kg_m2 += reduced_kg * link.com_forward_m * link.com_forward_m
-    inertia_kg_m2 = link.inertia_kg_m2 + own_kg_m2 + steiner_kg_m2
-    if -ROUNDING * link.inertia_kg_m2 <= inertia_kg_m2 < 0.0:
+        raise LoadError(
+            f"cannot remove {-load.mass_kg:g} kg from a segment of {segment.mass_kg:g} kg"
+        )
+    com_m = (segment.mass_kg * segment.com_m + load.mass_kg * load.at_m) / mass_kg
+    distance_m = load.at_m - segment.com_m
+    load_inertia_kg_m2 = load.inertia_kg_m2 if load.mass_kg >= 0.0 else -load.inertia_kg_m2
+    reduced_kg = segment.mass_kg * load.mass_kg / mass_kg
+    steiner_kg_m2 = reduced_kg * distance_m * distance_m
+    if segment.com_forward_m != 0.0:
+        steiner_kg_m2 += reduced_kg * segment.com_forward_m * segment.com_forward_m
+    inertia_kg_m2 = segment.inertia_kg_m2 + load_inertia_kg_m2 + steiner_kg_m2
+    if -ROUNDING * segment.inertia_kg_m2 <= inertia_kg_m2 < 0.0:
         inertia_kg_m2 = 0.0
     values = {
         "mass_kg": mass_kg,
-        "length_m": link.length_m,
+        "length_m": segment.length_m,
         "com_m": com_m,
         "inertia_kg_m2": inertia_kg_m2,
-        "com_forward_m": link.mass_kg * link.com_forward_m / mass_kg,
+        "com_forward_m": segment.mass_kg * segment.com_forward_m / mass_kg,
     }
     try:
         return msgspec.convert(values, Segment)
     except msgspec.ValidationError as error:
-        what = f"{load.mass_kg:+g} kg at {load.at_m:g} m"
+        description = f"{load.mass_kg:+g} kg at {load.at_m:g} m"
         raise LoadError(
-            f"{what} would leave a physically invalid segment; check the load's mass and position"
+            f"{description} would leave a physically invalid segment;"
+            " check the load's mass and position"
         ) from error

@@ -26,9 +26,9 @@ class BusSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
 
     kind: BusKind
     bit_rate: BitRate
-    """In bit/s; on CAN-FD, of the arbitration phase."""
+    """Bit rate in bit/s. On CAN-FD, it applies to the arbitration phase."""
     data_bit_rate: BitRate
-    """Of the data phase of CAN-FD; equal to `bit_rate` on other buses."""
+    """Bit rate of the CAN-FD data phase; equal to `bit_rate` on other buses."""
     arbitration: Arbitration = "priority"
     stuff_bits: StuffBits = "worst-case"
     extended_ids: bool = False
@@ -61,7 +61,7 @@ class BusSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
 
 
 class BusOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag=4):
-    """Tells a board which link frames the bus has delivered.
+    """Board command that lists the link frames that the bus has delivered.
 
     Without it, these are exactly the frames of the previous tick.
     """

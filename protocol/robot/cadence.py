@@ -1,9 +1,10 @@
-"""Cadence: how the plant's ticks and each board's own periods go together in realtime mode.
+"""The relation between the plant's ticks and each board's loop period in realtime mode.
 
-Rule 1: ticks on the wire are always the plant's. A board's period is a whole number of them, and
-        inside a board time counts in its own periods, so that nothing in it knows of the mode.
-Rule 2: elections are played in rounds of so many plant ticks, the same for every board: twice the
-        longest period, so that whatever a board says in one round is heard before the next.
+Ticks on the wire are always the plant's. A board's period is a whole number of ticks. Internally a
+board counts its own periods, so its firmware is independent of the mode.
+
+An election round lasts the same number of plant ticks for every board: twice the longest period, so
+that a frame sent in one round is consumed before the next.
 """
 
 from typing import NamedTuple
@@ -12,23 +13,23 @@ from protocol.robot.scenario import Scenario
 
 
 class Cadence(NamedTuple):
-    """What a resolved scenario says of realtime mode."""
+    """The realtime timing parameters of a resolved scenario."""
 
     ticks_per_period: tuple[int, ...]
-    """Of each board, from the ground up."""
+    """Loop period of each board, from the ground up."""
     ticks_per_round: int
     settle_ticks: int
-    """How much longer than a delay line the body is held before it is released."""
+    """Extra ticks for which the body stays locked after the delay lines are full."""
     ahead_ticks_max: int
-    """What was said more than this ahead of time is of another run: clocks differ by less."""
+    """A frame further ahead than this belongs to another run, because clocks differ by less."""
     age_ticks_max: int
-    """What is older is not acted on: a torque by the plant, an observation by a board."""
+    """Maximum age of a torque that the plant applies, or of an observation that a board uses."""
     catches_up: bool
-    """Whether a board makes up for periods that it has missed, or skips them."""
+    """Whether a board catches up on missed periods instead of skipping them."""
 
 
 def cadence_of(scenario: Scenario) -> Cadence | None:
-    """How a scenario has it; None in lockstep."""
+    """Return a scenario's realtime timing, or None in lockstep."""
     realtime = scenario.realtime
     if realtime is None:
         return None

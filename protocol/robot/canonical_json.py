@@ -1,7 +1,8 @@
-"""Canonical JSON: the one way to write tables down of which a digest is taken.
+"""Canonical JSON, the unique serialisation from which digests are computed.
 
-Keys sorted, no spaces, ASCII, the shortest floats that read back as the same; never NaN. By the
-standard library and not by msgspec, which writes 1e-5 where all digests have been of 1e-05.
+Keys are sorted, there are no spaces, the text is ASCII, and floats have their shortest round-trip
+form. NaN is not allowed. The standard library is used because msgspec writes 1e-5 where existing
+digests depend on 1e-05.
 """
 
 import json
@@ -9,6 +10,6 @@ from typing import Any
 
 
 def canonical_json(tables: dict[str, Any]) -> bytes:
-    """Write tables down. Raises ValueError for a float that is no number."""
+    """Serialise tables. Raises ValueError for a non-finite float."""
     text = json.dumps(tables, sort_keys=True, separators=(",", ":"), allow_nan=False)
     return text.encode()

@@ -1,17 +1,16 @@
-"""Clocks: how a board's own clock differs from the plant's, in logical time.
+"""A model of a board's imperfect clock, in simulated time.
 
-Rule: the tick stays the only clock. A clock that is off is a function of seed, board and tick, so
-the plant and the board agree about it without a word, and a run can be played again.
+The tick remains the only time base. A clock's error is a function of seed, board and tick, so plant
+and board compute it without communicating, and a run can be replayed.
 
-A board with a clock of its own reads its sensors a little before each tick of the plant, never in
-step with it. With skew s (in parts, positive: fast) and a phase p at the start,
+A board with its own clock reads its sensors slightly before each tick of the plant. With relative
+skew s (positive: fast) and initial phase p, the age of its readings in tick k is
 
     age(k) = frac(p + s k) + jitter(k)        ticks
 
-is how old its readings are in tick k. Where p + s k passes a whole number downwards, a slow clock
-has fallen a whole tick behind, and the board is *late*: its loop has not ended when the tick does.
-So it is in the ticks of an *overrun*. A fast clock plays a tick twice now and then, which says the
-same again and changes nothing.
+When p + s k falls below an integer, a slow clock has lost a whole tick and the board is *late*: its
+loop does not finish within the tick. A board is also late in the ticks of an *overrun*. A fast
+clock occasionally runs a tick twice, which repeats the same output and has no effect.
 """
 
 from math import floor
@@ -21,18 +20,18 @@ from protocol.robot.random_hash import JITTER, PHASE, START_UP, RandomStream
 
 
 class Clock:
-    """One board's clock, seen from the plant's ticks."""
+    """One board's clock, relative to the plant's ticks."""
 
-    def __init__(self, sheet: ClockSpec, *, seed: int, board: int, tick_s: float) -> None:
-        self._skew = sheet.skew_ppm * 1e-6
-        self._jitter_ticks = sheet.jitter_s / tick_s
-        self._start_up = sheet.start_up_ticks, sheet.start_up_jitter_ticks
-        self._overruns = frozenset(sheet.overrun_ticks)
+    def __init__(self, spec: ClockSpec, *, seed: int, board: int, tick_s: float) -> None:
+        self._skew = spec.skew_ppm * 1e-6
+        self._jitter_ticks = spec.jitter_s / tick_s
+        self._start_up = spec.start_up_ticks, spec.start_up_jitter_ticks
+        self._overruns = frozenset(spec.overrun_ticks)
         self._chance = RandomStream(seed=seed, board=board)
         self._phase = self._chance.uniform(0, PHASE) if self._skew else 0.0
 
     def age_ticks(self, tick: int) -> float:
-        """How much older than a tick the readings are that a board has in it, 0 to 2 ticks."""
+        """Return the age of the board's readings in a tick, from 0 to 2 ticks."""
         phase = self._phase + self._skew * tick
         age_ticks = phase - floor(phase)
         if self._jitter_ticks:
@@ -40,16 +39,16 @@ class Clock:
         return age_ticks
 
     def late(self, tick: int) -> bool:
-        """Whether the board's loop does not end within a tick; never in the warm-up."""
+        """Return whether the board's loop misses the end of a tick. False during warm-up."""
         if tick < 0:
             return False
         slow = self._skew < 0.0
         return tick in self._overruns or (slow and self._turns(tick) < self._turns(tick - 1))
 
     def start_up_ticks(self, tick: int) -> int:
-        """How long a board that is plugged in at a tick takes to be there."""
-        least, jitter = self._start_up
-        return least + (self._chance.draw(tick, START_UP) % (jitter + 1) if jitter else 0)
+        """Return the start-up time of a board that is plugged in at a tick."""
+        minimum, jitter = self._start_up
+        return minimum + (self._chance.draw(tick, START_UP) % (jitter + 1) if jitter else 0)
 
     def _turns(self, tick: int) -> int:
         return floor(self._phase + self._skew * tick)

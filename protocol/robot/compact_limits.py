@@ -28,6 +28,6 @@ def compact_conflicts(scenario: "Scenario") -> Iterator[str]:
         f"{boards} boards, whose samples can be {boards * hop_ticks} ticks old"
         f" (at most {AGE_NONE - 1})": boards * hop_ticks >= AGE_NONE,
     }
-    for what, applies in unsupported.items():
+    for setting, applies in unsupported.items():
         if applies:
-            yield f'run.link_frame: "compact" does not support {what}; use "full"'
+            yield f'run.link_frame: "compact" does not support {setting}; use "full"'

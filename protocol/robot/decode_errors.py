@@ -7,9 +7,9 @@ _PLACE = re.compile(r"^(?P<reason>.*?)(?: - at `\$(?P<path>.*)`)?$", re.DOTALL)
 
 def with_key_path(text: str) -> str:
     """Rewrite a msgspec error as `path: reason`."""
-    found = _PLACE.match(text)
-    assert found is not None, "everything matches"
-    path = re.sub(r"\[(\d+|\.\.\.)\]", r".\1", found["path"] or "").strip(".")
-    reason = found["reason"].replace("`", "")
+    match = _PLACE.match(text)
+    assert match is not None, "everything matches"
+    path = re.sub(r"\[(\d+|\.\.\.)\]", r".\1", match["path"] or "").strip(".")
+    reason = match["reason"].replace("`", "")
     reason = reason[:1].lower() + reason[1:]
     return f"{path}: {reason}" if path else reason

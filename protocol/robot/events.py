@@ -1,16 +1,18 @@
-"""Events: what may be done to a robot, and what happens to it. One vocabulary, for all who read it.
+"""Events: the commands that can be applied to a robot, and the things that happen to it.
 
-Rule 1: commands come from a scenario or from a terminal. The plant puts them in order, at most one
-        a tick, so every board obeys in the same tick, and a run can be played again (S15).
-Rule 2: everything that a run went through is an event of a tick: between two ticks, in the middle
-        of one, or as a consequence of others, by which union it is in. Consequences are computed
-        again by a replay, the others are carried out.
-Rule 3: what is read from outside is a member with all values within their bounds, or refused. Who
-        acts on events does so in a `match` that ends in `assert_never`, or by one of the unions,
-        so that mypy names every place that a new member has to touch.
+Commands come from a scenario or a control client. The plant queues them and applies at most one per
+tick, so all boards apply a command in the same tick and a run can be replayed (S15).
 
-An event is the same array everywhere, `[tag, field, ...]`: in a resolved scenario, on the wire from
-a terminal, in a spool. What concerns a board reaches it as a `BoardCommand` in its observation.
+Every event belongs to a tick. Its union determines when it occurs: `BetweenTicks`, `Midway` through
+a tick, or as a `Consequence` of other events. A replay recomputes consequences and applies the
+rest.
+
+External input is decoded into an event with all values in range, or rejected. Code that handles
+events uses one of the unions or a `match` that ends in `assert_never`, so mypy reports every place
+that a new event type affects.
+
+An event has the same form, `[tag, field, ...]`, in a resolved scenario, in a control request and in
+a spool. Commands for a board reach it as a `BoardCommand` in its observation.
 """
 
 import re
@@ -32,14 +34,14 @@ from protocol.robot.structure import Near
 
 ANY = -1
 DELAY_TICKS_MAX = 31
-"""Delay and jitter together stay below 63, so that what a tick heard fits into one number."""
+"""Delay plus jitter stays below 63, so the mask of consumed frames fits into one integer."""
 RAD_MAX = 3.2
-"""A reference of more than half a turn is a mistake."""
+"""A reference of more than half a turn is invalid."""
 FORCE_N_MAX = 1e4
 TILT_RAD_MAX = 0.7
 TRANSLATION_M_MAX = 10.0
 LAST_TICKS_MAX = 10**7
-"""How long a push or the fault of a sensor can last."""
+"""Maximum duration of a push or a sensor fault."""
 
 
 class EventError(ValueError):
@@ -56,7 +58,7 @@ TICKS = _unit("ticks")
 
 
 class LinkParameters(NamedTuple):
-    """How bad a directed link is; probabilities are per frame."""
+    """Fault parameters of a directed link. Probabilities are per frame."""
 
     loss: Annotated[Probability, Meta(description="probability that a frame is lost")] = 0.0
     burst_start: Annotated[
@@ -96,11 +98,11 @@ Radians = Annotated[float, Meta(ge=-RAD_MAX, le=RAD_MAX, extra=_unit("rad"))]
 
 
 class _Array(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Written as `[tag, field, ...]`."""
+    """Base of the structs that are encoded as `[tag, field, ...]`."""
 
 
 class LinkChange(_Array, frozen=True, tag="link"):
-    """Directed links get other parameters."""
+    """Command that changes the fault parameters of directed links."""
 
     pairs: Pairs
     changes: Annotated[
@@ -108,25 +110,25 @@ class LinkChange(_Array, frozen=True, tag="link"):
     ]
 
     def __post_init__(self) -> None:
-        """Refuse what no link can have. Raises `EventError`."""
+        """Raise `EventError` for an invalid link parameter."""
         check_changes(self.changes)
 
 
 class LinkRepair(_Array, frozen=True, tag="heal"):
-    """Directed links are perfect from here on."""
+    """Command that clears all faults of directed links."""
 
     pairs: Pairs
 
 
 class ReferenceChange(_Array, frozen=True, tag="reference"):
-    """A board gets another reference."""
+    """Command that sets a board's reference."""
 
     board: Board
     reference_rad: Annotated[Radians, Meta(description="new setpoint")]
 
 
 class Push(_Array, frozen=True, tag="push"):
-    """A link is pushed at its centre of mass."""
+    """Command that pushes a segment at its centre of mass."""
 
     link: OfLink
     force_n: Annotated[
@@ -146,7 +148,7 @@ Begun = Annotated[
 
 
 class Wrench(_Array, frozen=True, tag="wrench"):
-    """A force and a moment act on a point of a link, and change in time as a stimulus does."""
+    """Command that applies a force and a moment, scaled by a stimulus, to a point of a segment."""
 
     link: OfLink
     at_m: Annotated[
@@ -162,7 +164,7 @@ class Wrench(_Array, frozen=True, tag="wrench"):
 
 
 class Tilt(_Array, frozen=True, tag="tilt"):
-    """The support begins to tilt about the ankle, beside whatever moves it already."""
+    """Command that tilts the support about the ankle, in addition to any current motion."""
 
     size_rad: Annotated[
         float,
@@ -177,7 +179,7 @@ class Tilt(_Array, frozen=True, tag="tilt"):
 
 
 class Translation(_Array, frozen=True, tag="translation"):
-    """The support begins to move to and fro, beside whatever moves it already."""
+    """Command that moves the support horizontally, in addition to any current motion."""
 
     size_m: Annotated[
         float,
@@ -192,7 +194,7 @@ class Translation(_Array, frozen=True, tag="translation"):
 
 
 class SensorFault(_Array, frozen=True, tag="sensor"):
-    """A sensor of a board fails, or is whole again (`protocol.robot.sensors`)."""
+    """Command that starts or ends a sensor fault (`protocol.robot.sensors`)."""
 
     board: Board
     sensor: Annotated[sensors.Faultable, Meta(description="affected sensor")]
@@ -206,32 +208,32 @@ class SensorFault(_Array, frozen=True, tag="sensor"):
     ]
 
     def __post_init__(self) -> None:
-        """Refuse an amount that this fault cannot have. Raises `EventError`."""
-        trouble = sensors.amount_trouble(self.fault, self.amount)
-        if trouble is not None:
-            raise EventError(trouble)
+        """Raise `EventError` if the amount is invalid for this fault."""
+        problem = sensors.amount_trouble(self.fault, self.amount)
+        if problem is not None:
+            raise EventError(problem)
 
 
 class Unplug(_Array, frozen=True, tag="unplug"):
-    """A board is to be taken away."""
+    """Command that removes a board."""
 
     board: Board
 
 
 class Plug(_Array, frozen=True, tag="plug"):
-    """A board is to be put in."""
+    """Command that plugs in a board."""
 
     board: Board
 
 
 class Ready(_Array, frozen=True, tag="ready"):
-    """A board that was put in a while ago has started up: the plant's own entry on its agenda."""
+    """A plugged board's start-up time has elapsed. Only the plant schedules this event."""
 
     board: Board
 
 
 class Admission(_Array, frozen=True, tag="admitted"):
-    """A joint has a board from here on."""
+    """A board is admitted to a joint."""
 
     board: Board
     incarnation: Annotated[int, Meta(ge=1, lt=2**32, description="boot count of this joint")]
@@ -244,28 +246,28 @@ Why = Annotated[
 
 
 class Departure(_Array, frozen=True, tag="gone"):
-    """A board is gone, between two ticks."""
+    """A board has left between two ticks."""
 
     board: Board
     why: Why
 
 
 class MidwayDeparture(_Array, frozen=True, tag="gone_midway"):
-    """A board is gone that has been given its observation, and has not answered."""
+    """A board has left after its observation was sent and before it replied."""
 
     board: Board
     why: Why
 
 
 class FrameWaived(_Array, frozen=True, tag="excused"):
-    """A board goes on without a frame that it has waited for."""
+    """A board continues without a frame that it was waiting for."""
 
     sender: Annotated[Board, Meta(description="board that sent the frame")]
     receiver: Annotated[Board, Meta(description="board that continues without the frame")]
 
 
 class EnergyLoss(_Array, frozen=True, tag="energy_lost_j"):
-    """A joint without a board was braked, or one came to its stop in the tick before."""
+    """An undriven joint was braked, or a joint hit its end stop in the previous tick."""
 
     board: Board
     energy_j: Annotated[float, Meta(description="energy dissipated", extra=_unit("J"))]
@@ -280,34 +282,34 @@ class BoardFault(_Array, frozen=True, tag="fault"):
 
 
 class Sides(_Array, frozen=True, tag="sides"):
-    """Who can reach whom is otherwise than before."""
+    """The partition of the network into connected groups has changed."""
 
     sides: Annotated[tuple[tuple[Board, ...], ...], Meta(description="connected groups of boards")]
 
 
 class Tipping(_Array, frozen=True, tag="tipping"):
-    """The foot begins to tip over its edge, or is flat again."""
+    """The foot starts to tip over its edge, or is flat again."""
 
     begins: Annotated[bool, Meta(description="true: tipping starts; false: it ends")]
 
 
 class StaleTorque(_Array, frozen=True, tag="torque_stale"):
-    """In realtime: the torque of a board is too old, so 0 N m are applied."""
+    """In realtime, a board's torque is too old, so the plant applies 0 N m."""
 
     board: Board
 
 
 class FreshTorque(_Array, frozen=True, tag="torque_fresh"):
-    """In realtime: a board whose torque was too old has said a new one."""
+    """In realtime, a board whose torque was too old has sent a new one."""
 
     board: Board
 
 
 LinkCommand = LinkChange | LinkRepair
 Disturbance = Push | Wrench
-"""What acts on the body from outside, for a while."""
+"""A temporary external force on the body."""
 SupportCommand = Tilt | Translation
-"""What moves that on which the body stands."""
+"""A motion of the support surface."""
 Plugging = Unplug | Plug
 Command = (
     LinkCommand
@@ -319,9 +321,9 @@ Command = (
     | Plugging
     | Attach
 )
-"""What scenarios and terminals may ask for."""
+"""The events that scenarios and control clients may request."""
 Scheduled = Command | Ready
-"""What may be on the agenda."""
+"""The events that can wait in the plant's command queue."""
 BetweenTicks = Scheduled | Admission | Departure
 Midway = MidwayDeparture | FrameWaived
 Consequence = (
@@ -335,11 +337,11 @@ WHEN: dict[type[Event], str] = {
     **dict.fromkeys(get_args(Midway), "in the middle of a tick"),
     **dict.fromkeys(get_args(Consequence), "as a consequence"),
 }
-"""When each comes; all there are."""
+"""The point in a tick at which each event type occurs."""
 
 
 def tag_of(kind: "Event | type[Event]") -> str:
-    """The word that an event is written with."""
+    """Return the tag with which an event is encoded."""
     return str(kind.__struct_config__.tag)
 
 
@@ -354,24 +356,27 @@ _BOARDS = {
     ]
     for kind in get_args(Event)
 }
-"""Which fields of an event are boards, joints or links of the body."""
+"""Names of the fields that hold a board or segment index, by event type."""
 
 
 def meaning_of(hint: Any) -> str:
-    """What a field means, and its unit if it has one, from its annotated type."""
+    """Return the description and, if it has one, the unit of an annotated field type."""
     described = [meta for meta in hint.__metadata__ if meta.description]
     units = [meta.extra["unit"] for meta in hint.__metadata__ if meta.extra]
     return ", ".join([described[-1].description, *units])
 
 
 def values_of(event: Event) -> list[Any]:
-    """Write an event as `[tag, field, ...]`."""
+    """Convert an event to `[tag, field, ...]`."""
     values: list[Any] = msgspec.to_builtins(event)
     return values
 
 
 def event_of(values: Any, *, strict: bool = True) -> Event:
-    """Read `[tag, field, ...]`, of JSON if not strict: NaN is a word there. Raises `EventError`."""
+    """Convert `[tag, field, ...]` to an event. Raises `EventError`.
+
+    Pass `strict=False` for values from JSON, where NaN is a string.
+    """
     try:
         event: Event = msgspec.convert(values, Event, strict=strict)
     except msgspec.ValidationError as error:
@@ -380,7 +385,7 @@ def event_of(values: Any, *, strict: bool = True) -> Event:
 
 
 def command_of(values: Any) -> Command:
-    """Read `[tag, field, ...]` of a command. Raises `EventError`."""
+    """Convert `[tag, field, ...]` to a command. Raises `EventError`."""
     try:
         command: Command = msgspec.convert(values, Command)
     except msgspec.ValidationError as error:
@@ -388,20 +393,20 @@ def command_of(values: Any) -> Command:
     return command
 
 
-def check_event(event: Event, joints: list[str], near: Near) -> None:
-    """Raise `EventError` if it cannot happen to a robot with these joints and neighbours."""
-    event_of(values_of(event))  # One that was made here has not been through this yet.
+def check_event(event: Event, joints: list[str], adjacency: Near) -> None:
+    """Raise `EventError` if an event is invalid for a robot with these joints and links."""
+    event_of(values_of(event))  # Constructing a struct does not check its bounds.
     for board in boards_of(event):
         if board >= len(joints):
             raise EventError(f"unknown board {board}; the body has {', '.join(joints)}")
     if isinstance(event, LinkCommand):
         for sender, receiver in event.pairs:
-            if sender not in near[receiver]:
+            if sender not in adjacency[receiver]:
                 raise EventError(f"{joints[sender]} and {joints[receiver]} have no link")
 
 
 def check_changes(changes: dict[str, float]) -> None:
-    """Raise `EventError` if no link can have one of these parameters."""
+    """Raise `EventError` if a link parameter is unknown or out of range."""
     for name, value in changes.items():
         if name not in _PARAMETERS:
             raise EventError(
@@ -414,22 +419,22 @@ def check_changes(changes: dict[str, float]) -> None:
 
 
 def changed(parameters: LinkParameters, changes: dict[str, float]) -> LinkParameters:
-    """Return link parameters with some of them changed."""
+    """Return link parameters with `changes` applied."""
     return parameters._replace(**{name: float(value) for name, value in changes.items()})
 
 
 def concerns(command: LinkCommand, sender: int, receiver: int) -> bool:
-    """Whether a command is about this directed link."""
+    """Return whether a command applies to a directed link."""
     return not command.pairs or (sender, receiver) in command.pairs
 
 
-def parameters_after(command: LinkCommand, now: LinkParameters) -> LinkParameters:
-    """What a command makes of a link that it concerns."""
-    return changed(now, command.changes) if isinstance(command, LinkChange) else PERFECT
+def parameters_after(command: LinkCommand, current: LinkParameters) -> LinkParameters:
+    """Return a link's parameters after a command that applies to it."""
+    return changed(current, command.changes) if isinstance(command, LinkChange) else PERFECT
 
 
 class LinkOrder(_Array, frozen=True, tag=1):
-    """A board gets new parameters of a link, or of all of its links."""
+    """Board command that sets the fault parameters of one incoming link, or of all."""
 
     sender: Annotated[
         int, Meta(ge=ANY, lt=BOARDS_MAX, description="sending neighbour; -1: all neighbours")
@@ -438,32 +443,33 @@ class LinkOrder(_Array, frozen=True, tag=1):
 
 
 class ReferenceOrder(_Array, frozen=True, tag=2):
-    """A board gets another reference."""
+    """Board command that sets the reference."""
 
     reference_rad: Annotated[Radians, Meta(description="new setpoint")]
 
 
 BoardCommand = LinkOrder | ReferenceOrder | SegmentOrder | BusOrder
-"""A command as a board gets it: within its observation, without a CRC of its own."""
+"""A command to a board. It travels inside an observation and has no CRC of its own."""
 encode_board_command = msgspec.msgpack.Encoder().encode
 _board_command = msgspec.msgpack.Decoder(BoardCommand)
 
 
 def decode_board_command(payload: bytes) -> BoardCommand | None:
-    """Read it; None if it is not one, or none that a link or a board can obey."""
+    """Decode a board command. Return None if it is malformed or out of range."""
     try:
         command: BoardCommand = _board_command.decode(payload)
     except (msgspec.DecodeError, UnicodeDecodeError):
         return None
     if isinstance(command, LinkOrder):
         *_, parameters = msgspec.msgpack.decode(payload)
-        if len(parameters) != len(PERFECT):  # Those that are left out would be as in `PERFECT`.
+        # msgspec would fill in the missing ones from `PERFECT`.
+        if len(parameters) != len(PERFECT):
             return None
     return command
 
 
 def boards_of(event: Event) -> Iterator[int]:
-    """Boards, joints or links of the body that an event names."""
+    """Yield the board and segment indices that an event refers to."""
     yield from (getattr(event, name) for name in _BOARDS[type(event)])
     if isinstance(event, LinkCommand):
         yield from chain.from_iterable(event.pairs)
@@ -474,26 +480,26 @@ def boards_of(event: Event) -> Iterator[int]:
 _PLACE = re.compile(r"^(?P<reason>.*?)(?: - at `\$\[(?P<place>\d+)\].*`)?$", re.DOTALL)
 
 
-def _complaint(text: str, values: Any, known: dict[str, type[Event]]) -> str:
-    """What msgspec complains about, with the names of tag and field."""
-    found = _PLACE.match(text)
-    assert found is not None, "everything matches"
+def _complaint(text: str, values: Any, kinds: dict[str, type[Event]]) -> str:
+    """Rewrite a msgspec error with the event's tag and the field's name."""
+    match = _PLACE.match(text)
+    assert match is not None, "everything matches"
     tag = values[0] if isinstance(values, list | tuple) and values else None
     if not isinstance(tag, str):
         return f"invalid event {str(values)[:40]}; expected [kind, ...]"
-    if tag not in known:
-        return f"unknown kind {tag[:40]!r}; expected one of {', '.join(known)}"
-    if found["place"] is None:
+    if tag not in kinds:
+        return f"unknown kind {tag[:40]!r}; expected one of {', '.join(kinds)}"
+    if match["place"] is None:
         return f"{tag}: {_reason(text)}"
-    field = known[tag].__struct_fields__[int(found["place"]) - 1]
-    reason = _reason(found["reason"])
-    hint = get_type_hints(known[tag])[field]
+    field = kinds[tag].__struct_fields__[int(match["place"]) - 1]
+    reason = _reason(match["reason"])
+    hint = get_type_hints(kinds[tag])[field]
     if get_origin(hint) is Literal:
         reason = f"{reason[:60]}; expected one of {', '.join(get_args(hint))}"
     return f"{tag}: {field}: {reason}"
 
 
 def _reason(text: str) -> str:
-    """A line of msgspec as a part of one of ours."""
+    """Shorten a msgspec error for use inside another message."""
     text = text.replace("`", "")
     return text[:1].lower() + text[1:150]

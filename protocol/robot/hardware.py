@@ -1,9 +1,9 @@
-"""Hardware: what a joint board, its motor and its link are, by their data sheets.
+"""Specifications of a joint's hardware: segment, servo, clock, motor and foot.
 
-Rule 1: a sheet is one table of a board in the resolved scenario; its fields are the table's keys.
-Rule 2: whoever wants one of them is given that sheet, and not the scenario.
+Each struct is one table of a board in the resolved scenario, and its fields are the table's keys.
+Code that needs a specification takes that struct instead of the whole scenario.
 
-Sensors have a module of their own (`protocol.robot.sensors`).
+Sensors are in `protocol.robot.sensors`.
 """
 
 from typing import Annotated, Literal
@@ -13,26 +13,26 @@ from msgspec import Meta, Struct, structs
 NotNegative = Annotated[float, Meta(ge=0.0, le=1e12)]
 Positive = Annotated[float, Meta(gt=0.0, le=1e12)]
 Angle = Annotated[float, Meta(ge=-6.3, le=6.3)]
-"""In radians: a turn to either side, and a little more."""
+"""An angle in radians, up to slightly more than a full turn in either direction."""
 Ticks = Annotated[int, Meta(ge=0, lt=2**31)]
 BOARDS_MAX = 2000
-"""Of one body, which has as many joints and links."""
+"""Maximum number of boards in a body, and therefore of joints and segments."""
 GRAVITY_M_S2 = 9.81
 LUMPED_DELAY_TICKS_MAX = 100_000
-"""Of a delay line: 10 s in ticks of 0.1 ms."""
+"""Maximum length of a delay line: 10 s at a tick of 0.1 ms."""
 Mass = Annotated[float, Meta(ge=1e-6, le=1e6)]
-"""In kg: with lengths, no body that is integrated beyond what a float can hold."""
+"""A mass in kg. The bounds on mass and length keep the integration within float range."""
 Length = Annotated[float, Meta(ge=1e-4, le=1e3)]
-"""In m."""
+"""A length in m."""
 Beside = Annotated[float, Meta(ge=-1e3, le=1e3)]
-"""In m, to either side."""
+"""A signed offset in m."""
 
 
 class Spec(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
-    """A table whose defaults are not written down, so that new fields leave old digests alone."""
+    """A table that omits its defaults when encoded, so new fields keep old digests valid."""
 
     def __post_init__(self) -> None:
-        """Make what equals its default the default: of floats, msgspec leaves out only those."""
+        """Replace values equal to their default by that object; msgspec compares by identity."""
         defaults = self.__struct_defaults__
         for name, default in zip(self.__struct_fields__[-len(defaults) :], defaults, strict=True):
             if getattr(self, name) == default:
@@ -40,125 +40,127 @@ class Spec(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
 
 
 class Segment(Spec, frozen=True):
-    """Anthropometrics of the link above a board's joint."""
+    """Anthropometric parameters of the segment above a board's joint."""
 
     mass_kg: Mass
     length_m: Length
     com_m: Length
-    """From the joint to the link's centre of mass, along the line to the next joint."""
+    """Distance from the joint to the centre of mass, along the axis to the next joint."""
     inertia_kg_m2: NotNegative
-    """About the link's centre of mass."""
+    """Moment of inertia about the centre of mass."""
     com_forward_m: Beside = 0.0
-    """How far the centre of mass lies in front of that line, when the link is upright."""
+    """Distance of the centre of mass in front of the axis when the segment is upright."""
 
 
 class ServoGains(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
-    """One module's servo: the paper's table I, and what it leaves out or leaves open."""
+    """Servo parameters: the paper's table I, and the choices that the paper leaves open."""
 
     kp_nm_rad: NotNegative
     kd_nm_s_rad: NotNegative
     ki_nm_rad_s: NotNegative
     g_servo: NotNegative
-    """Weight of the servo's torque, without a unit."""
+    """Dimensionless weight of the servo torque."""
     gravity_weight: NotNegative
     """G_g as a fraction of the load's stiffness."""
     torque_limit_nm: Positive
     derives_error: bool = False
     """Whether K_d acts on the rate of the error, instead of that of the controlled variable."""
     starts_empty: bool = False
-    """Whether nothing is in the delay line at the release, instead of the posture held so far."""
+    """Whether the delay line is empty at release, instead of holding the initial posture."""
     load_stiffness_nm_rad: NotNegative | None = None
-    """m g h of all that the joint carries, for G_g; None: the same as K_p, or heard of."""
+    """m g h of the supported mass, for G_g. If None, K_p or the received value is used."""
     heard: Literal["nothing", "load", "gains"] = "nothing"
-    """What follows from m g h as the board hears of it: nothing; G_g; or all gains, and then K_p,
-    K_d and K_i are multiples of it."""
+    """Gains that follow the m g h received from the neighbours: none, only G_g ("load"), or all
+    ("gains"). With "gains", K_p, K_d and K_i are multiples of m g h.
+    """
 
 
 class EstimatorSpec(Spec, frozen=True):
-    """The disturbance estimators of one DEC module. A gain of 0: that one is off."""
+    """The disturbance estimators of one DEC module. A gain of 0 disables an estimator."""
 
     servo_gain: NotNegative = 1.0
-    """Of the error itself."""
+    """Weight of the control error."""
     gravity_gain: NotNegative = 0.0
-    """Of the sway of what the joint carries."""
+    """Weight of the sway of the supported mass."""
     gravity_threshold_rad: NotNegative = 0.0
     tilt_gain: NotNegative = 0.0
-    """Of the orientation in space of what the joint stands on."""
+    """Weight of the orientation in space of the joint's support."""
     tilt_threshold_rad_s: NotNegative = 0.0
     smoothness: NotNegative = 0.0
-    """Of all thresholds; 0: they have corners."""
+    """Rounding of all dead bands; 0 gives sharp corners."""
     translation_gain: NotNegative = 0.0
-    """Of the acceleration of what the joint stands on."""
+    """Weight of the acceleration of the joint's support."""
     translation_threshold_m_s2: NotNegative = 0.0
     contact_gain: Annotated[float, Meta(ge=0.0, lt=1.0)] = 0.0
-    """Of the torque that pushes from outside. Below 1, for what is wrong with the estimate is in it
-    too, and would be held against itself for ever."""
+    """Weight of the external torque. It must be below 1, because the estimate includes its own
+    error, which would otherwise feed back without decaying.
+    """
     contact_threshold_nm: NotNegative = 0.0
     force_filter_s: NotNegative = 0.05
-    """Time constant of the low-pass behind accelerations and torques from outside."""
+    """Time constant of the low-pass filter on accelerations and external torques."""
     feedback_rad_nm: NotNegative = 0.0
-    """Of torque that lasts."""
+    """Gain of the feedback on sustained torque."""
     feedback_s: Positive = 20.0
-    """For how long it has to."""
+    """Time constant of that feedback."""
     lag_s: NotNegative = 0.0
-    """Time constant of each of two lags that all goes through; 0: none."""
+    """Time constant of each of two first-order lags on all estimates; 0 disables them."""
     further_delay_ticks: Annotated[int, Meta(ge=0, le=LUMPED_DELAY_TICKS_MAX)] = 0
-    """By which estimates are older than the servo's own samples."""
+    """Delay of the estimates relative to the servo's own samples."""
 
     def in_periods(self, ticks_per_period: int) -> "EstimatorSpec":
-        """The same for a loop that counts in periods of so many ticks: to the nearest one."""
+        """Return a copy with the delay converted to the nearest number of loop periods."""
         periods = (self.further_delay_ticks + ticks_per_period // 2) // ticks_per_period
         return structs.replace(self, further_delay_ticks=periods)
 
 
 class ClockSpec(Struct, frozen=True, forbid_unknown_fields=True):
-    """What is wrong with a board's clock and loop."""
+    """Imperfections of a board's clock and control loop."""
 
     skew_ppm: Annotated[float, Meta(ge=-10_000.0, le=10_000.0)] = 0.0
-    """Positive: fast."""
+    """Positive for a fast clock."""
     jitter_s: NotNegative = 0.0
-    """The loop starts up to so much off, all equally likely; shorter than a tick."""
+    """Maximum offset of the loop's start, uniformly distributed. Less than one tick."""
     start_up_ticks: Ticks = 0
     start_up_jitter_ticks: Ticks = 0
-    """From plugged in to admitted, and up to so many more, all equally likely."""
+    """Maximum uniformly distributed addition to the time from plugging in to admission."""
     overrun_ticks: tuple[Ticks, ...] = ()
-    """Ticks that the board's loop does not finish in time."""
+    """Ticks in which the board's loop misses its deadline."""
 
     @property
     def even(self) -> bool:
-        """Whether its readings are taken exactly a tick apart."""
+        """Whether the readings are taken exactly one tick apart."""
         return self.skew_ppm == self.jitter_s == 0.0
 
 
 class MotorSpec(Struct, frozen=True, forbid_unknown_fields=True):
-    """What a motor cannot do, besides its torque limit. None and zeros: nothing."""
+    """Imperfections of a motor besides its torque limit. The defaults give an ideal motor."""
 
     torque_rate_nm_s: Positive | None = None
-    """How fast its torque can change; None: at once."""
+    """Slew rate limit of the torque; None for no limit."""
     torque_step_nm: NotNegative = 0.0
-    """Its command is a whole number of such steps."""
+    """Resolution to which the torque command is quantised."""
     lag_s: NotNegative = 0.0
     """Time constant of the first-order lag from command to torque."""
     hold_ticks: Ticks = 10
-    """How long the last valid command stands in for one that is no number."""
+    """Number of ticks for which the last valid command replaces a non-finite one."""
 
     @property
     def ideal(self) -> bool:
-        """Whether it gives at once what it is asked for."""
+        """Whether the motor delivers the commanded torque exactly and immediately."""
         return self.torque_rate_nm_s is None and self.torque_step_nm == self.lag_s == 0.0
 
 
 class UnattendedJoint(Struct, frozen=True, forbid_unknown_fields=True):
-    """What a joint without a board does (S17)."""
+    """The behaviour of a joint without a board (S17)."""
 
     how: Literal["limp", "braked", "passive"]
-    """Turns freely, is locked, or has a spring and a damper."""
+    """The joint turns freely, is locked, or has a spring and a damper."""
     stiffness_nm_rad: NotNegative
     damping_nm_s_rad: NotNegative
 
 
 class PassiveElement(Struct, frozen=True, forbid_unknown_fields=True):
-    """The joint's own spring and damper, beside the motor (the paper's table I: 0)."""
+    """The joint's spring and damper, parallel to the motor. Zero in the paper's table I."""
 
     rest_rad: Angle
     stiffness_nm_rad: NotNegative
@@ -166,14 +168,14 @@ class PassiveElement(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class StopSpec(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
-    """How far the joint turns; None: there is no stop on that side."""
+    """The joint's end stops. None means that there is no stop on that side."""
 
     low_rad: Angle | None = None
     high_rad: Angle | None = None
 
 
 class FootSpec(Struct, frozen=True, forbid_unknown_fields=True):
-    """The sole, from the ankle."""
+    """The extent of the sole, measured from the ankle."""
 
     ahead_m: Positive
     behind_m: Positive

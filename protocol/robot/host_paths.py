@@ -19,10 +19,10 @@ def without_host_paths(scenario: Scenario) -> Scenario:
         keys=rig.keys and _shortened(rig.keys),
         sources={module: _shortened(path) for module, path in rig.sources.items()},
         firmware={joint: _shortened(path) for joint, path in rig.firmware.items()},
-        commands={joint: tuple(map(_shortened, words)) for joint, words in rig.commands.items()},
+        commands={joint: tuple(map(_shortened, argv)) for joint, argv in rig.commands.items()},
     )
     return scenario if shared == rig else replace(scenario, rig=shared)
 
 
-def _shortened(word: str) -> str:
-    return PurePath(word).name if word.startswith("/") else _FOLDER.sub(r"\1", word)
+def _shortened(argument: str) -> str:
+    return PurePath(argument).name if argument.startswith("/") else _FOLDER.sub(r"\1", argument)

@@ -1,4 +1,4 @@
-"""When a link counts as silent in realtime. Boards and the summary use the same rule."""
+"""The threshold for reporting a silent link in realtime, shared by boards and summary."""
 
 from collections.abc import Sequence
 

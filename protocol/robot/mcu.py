@@ -16,7 +16,7 @@ class McuSpec(Struct, frozen=True, forbid_unknown_fields=True):
     clock_mhz: Annotated[float, Meta(ge=CLOCK_MHZ_MIN, le=CLOCK_MHZ_MAX)]
     cycles_per_instruction: Annotated[float, Meta(ge=CYCLES_MIN, le=CYCLES_MAX)]
     elf_sha256: Annotated[str, Meta(pattern=r"^[0-9a-f]{64}\Z")] | None = None
-    """Of a custom ELF file; None selects the built-in firmware."""
+    """Hash of a custom ELF file; None selects the built-in firmware."""
 
     def budget(self, tick_s: float) -> float:
         """Return the number of instructions that fit into a tick. A tick with more is late."""

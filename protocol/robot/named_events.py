@@ -1,6 +1,7 @@
-"""Events as objects, with joints and links by their names: for whoever reads them without us.
+"""Conversion of events to and from JSON objects with joint and segment names.
 
-Rule: back and forth gives the same event. What a name stands for follows from the scenario.
+This form lets other programs read recorded events without decmesh. The conversion is lossless, and
+the scenario defines the names.
 """
 
 from typing import Any, get_args
@@ -10,19 +11,19 @@ from protocol.robot.scenario import Scenario
 from protocol.robot.stimuli import Stimulus
 
 OF_A_BOARD = frozenset({"board", "sender", "receiver"})
-"""Fields of events that are boards, each named by its joint."""
+"""Event fields that hold a board index, which is replaced by the joint name."""
 OF_A_LINK = "link"
 PAIRS, SIDES, SIDE = "pairs", "sides", "joints"
-"""Directed links; boards grouped by who reaches whom, and what such a group is."""
+"""Keys for directed links, for the connected groups of boards, and for one group's joints."""
 STIMULUS, KIND = "stimulus", "kind"
-"""How something moves in time, and which kind of stimulus that is."""
+"""Keys for a stimulus and for its kind."""
 STIMULI: dict[str, type[Stimulus]] = {
     str(kind.__struct_config__.tag): kind for kind in get_args(Stimulus)
 }
 
 
 def named(event: Event, scenario: Scenario) -> dict[str, Any]:
-    """Fields of an event by name."""
+    """Return an event's fields as a dictionary, with names instead of indices."""
     joints = scenario.joints
     _, *values = values_of(event)
 
@@ -32,7 +33,10 @@ def named(event: Event, scenario: Scenario) -> dict[str, Any]:
         if name == OF_A_LINK:
             return scenario.link_names[value]
         if name == PAIRS:
-            return [{"sender": joints[one], "receiver": joints[other]} for one, other in value]
+            return [
+                {"sender": joints[sender], "receiver": joints[receiver]}
+                for sender, receiver in value
+            ]
         if name == SIDES:
             return [{SIDE: [joints[board] for board in side]} for side in value]
         if name == STIMULUS:
@@ -44,14 +48,14 @@ def named(event: Event, scenario: Scenario) -> dict[str, Any]:
     return {name: with_names(name, value) for name, value in zip(fields, values, strict=True)}
 
 
-def event_from(what: str, fields: dict[str, Any], scenario: Scenario) -> Event:
-    """Read what `named` has written, as JSON: NaN is a word there.
+def event_from(tag: str, fields: dict[str, Any], scenario: Scenario) -> Event:
+    """Convert the result of `named` back to an event. As in JSON, NaN may be a string.
 
-    Raises `EventError`, or KeyError for a field that is missing.
+    Raises `EventError`, or KeyError for a missing field.
     """
     joints = scenario.joints
 
-    def meant(name: str, value: Any) -> Any:
+    def with_indices(name: str, value: Any) -> Any:
         if name in OF_A_BOARD:
             return _place(value, joints)
         if name == OF_A_LINK:
@@ -66,12 +70,12 @@ def event_from(what: str, fields: dict[str, Any], scenario: Scenario) -> Event:
             return [kind, *(value[part] for part in parts)]
         return value
 
-    names = EVENTS[what].__struct_fields__ if what in EVENTS else ()
-    return event_of([what, *(meant(name, fields[name]) for name in names)], strict=False)
+    names = EVENTS[tag].__struct_fields__ if tag in EVENTS else ()
+    return event_of([tag, *(with_indices(name, fields[name]) for name in names)], strict=False)
 
 
-def _place(name: Any, known: Any) -> int:
-    if name not in known:
-        raise EventError(f"unknown name {name!r:.40}; the body has {', '.join(known)}")
-    place: int = list(known).index(name)
-    return place
+def _place(name: Any, names: Any) -> int:
+    if name not in names:
+        raise EventError(f"unknown name {name!r:.40}; the body has {', '.join(names)}")
+    index: int = list(names).index(name)
+    return index

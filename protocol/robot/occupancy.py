@@ -1,4 +1,4 @@
-"""A scenario as it is with given modules in its sockets."""
+"""Scenarios with given modules attached to their sockets."""
 
 from collections.abc import Iterator, Mapping
 
@@ -40,7 +40,9 @@ def fixed_robot(scenario: Scenario, modules: Mapping[int, Module] | None = None)
         boards.append(replace(with_module(board, module), socket=False) if module else board)
         names.append(scenario.link_names[i])
     joints = {board.joint for board in boards}
-    addresses = {joint: one for joint, one in scenario.rig.addresses.items() if joint in joints}
+    addresses = {
+        joint: address for joint, address in scenario.rig.addresses.items() if joint in joints
+    }
     election = scenario.election
     if election.has_quorum and len(boards) > VOTERS_MAX:
         election = replace(election, protocol="max-consensus")

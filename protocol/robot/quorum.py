@@ -29,8 +29,8 @@ def rounds_min(crossing_rounds: int) -> int:
 
 def default_rounds(crossing_rounds: int, fitting_rounds: int) -> int:
     """Return the default number of rounds, if at most `fitting_rounds` fit into an epoch."""
-    least = rounds_min(crossing_rounds)
-    return max(least, min(ATTEMPTS * least, fitting_rounds))
+    minimum = rounds_min(crossing_rounds)
+    return max(minimum, min(ATTEMPTS * minimum, fitting_rounds))
 
 
 def quorum_conflicts(

@@ -1,16 +1,15 @@
-"""The resolved scenario: what every process of a run starts from, and its digest.
+"""The resolved scenario, from which every process of a run starts, and its digest.
 
-A scenario is written as TOML, and checked and completed by `deploy`, which has the libraries for
-it. What comes out, JSON with every value filled in, in SI units and whole ticks, is a `Scenario`.
-Plant, boards and whoever reads a recording decode it once and take from it by name what concerns
-them (S23).
+Users write scenarios in TOML, and `decmesh` validates and resolves them. The result is a
+`Scenario`: JSON with every value filled in, in SI units and whole ticks. The plant, the boards and
+the readers of a recording decode it once and then use its attributes (S23).
 
-Rule 1: nothing but this module and `protocol.robot.hardware` knows the keys of the JSON.
-Rule 2: values by themselves are bounded by their types, values beside each other by `conflicts`.
-        What breaks a bound is refused, with its path.
-Rule 3: the digest is of what a scenario means, as `canonical` writes it. It is part of enrolment,
-        so processes started from different files refuse each other.
-Rule 4: mark a new key `ADDED`, so that existing digests stay valid (`protocol.robot.added_keys`).
+- Only this module and `protocol.robot.hardware` know the keys of the JSON.
+- Types bound individual values, and `conflicts` checks their combinations. An invalid value is
+  rejected with its key path.
+- The digest is the hash of the canonical form without the `rig` table. Enrolment compares digests,
+  so processes with different scenarios cannot join one run.
+- Mark a new key `ADDED`, so that existing digests stay valid (`protocol.robot.added_keys`).
 """
 
 import hashlib
@@ -65,7 +64,7 @@ TEXT_LENGTH_MAX = PATH_LENGTH_MAX = 4096
 SCENARIO_BYTES_MAX = 64 << 20
 """Limit of the canonical form, the largest record of a recording. Readers derive their limits."""
 Name = Annotated[str, Meta(pattern=r"^[a-z][a-z0-9_]{0,15}\Z")]
-"""Of a joint, a link or a rig, wherever it comes from: it stands in keys, on screens, in files."""
+"""A joint, segment or rig name. The pattern makes it safe in keys, terminals and files."""
 Text = Annotated[str, Meta(max_length=TEXT_LENGTH_MAX)]
 ProtocolName = Literal["max-consensus", "event-triggered", "quorum"]
 PARAMS_MAX, PARAM_LENGTH_MAX = 64, 64
@@ -90,47 +89,48 @@ class Controls(StrEnum):
     """The controlled variable alpha of a module (paper, section III-B)."""
 
     BODY_SWAY = "body-sway"
-    """Sway of the centre of mass of all above the joint (the ankle's BS)."""
+    """Sway of the centre of mass of everything above the joint (the ankle's BS)."""
     JOINT_ANGLE = "joint-angle"
     """Angle of the joint itself (KNEE)."""
     LINK_ORIENTATION = "link-orientation"
-    """Orientation in space of the link above the joint (the hip's TS)."""
+    """Orientation in space of the segment above the joint (the hip's TS)."""
 
 
 class CustomClass(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A controller or an election rule from outside: which class, and with which bytes."""
+    """A custom controller or election rule, identified by its class and its file's hash."""
 
     reference: Annotated[
         str,
         Meta(pattern=r"^([A-Za-z_]\w*\.){0,16}[A-Za-z_]\w*:[A-Za-z_]\w*\Z", max_length=256),
     ] = field(name="class")
-    """Such as `my_module:MyServo`."""
+    """Module and class, e.g. `my_module:MyServo`."""
     sha256: Annotated[str, Meta(pattern="^[0-9a-f]{64}$")]
-    """Of the bytes of its file, in hex."""
+    """SHA-256 of the module's file, in hex."""
 
     @property
     def module(self) -> str:
-        """Name of the module that the class is in."""
+        """Name of the module that defines the class."""
         return self.reference.partition(":")[0]
 
 
 class RunSettings(
     Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True
 ):
-    """How long, in which steps, and what counts as a fall."""
+    """The run's length, step size, numerical options and fall criterion."""
 
     seed: Annotated[int, Meta(ge=0, le=2**63 - 1)]
-    """Of all chance: link faults, noise, clocks."""
+    """Seed of all randomness: link faults, noise and clocks."""
     ticks: TicksSome
     tick_s: Annotated[float, Meta(gt=0.0, le=1.0)]
     substeps: Annotated[int, Meta(ge=1, le=SUBSTEPS_MAX)]
-    """Steps of the integration in a tick."""
+    """Integration steps per tick."""
     fallen_below: Annotated[float, Meta(lt=1.0)]
     """The body has fallen when its centre of mass is below this fraction of its upright height.
 
-    Below -1 for a body that hangs, and never falls."""
+    Use a value below -1 for a hanging body, which never falls.
+    """
     pace: Positive | None = None
-    """Seconds of the body in a second of the wall, in lockstep; None: as fast as it goes."""
+    """Simulated seconds per wall-clock second in lockstep; None runs as fast as possible."""
     arithmetic: Annotated[ArithmeticName, ADDED] = "libm"
     engine: Annotated[EngineName, ADDED] = "built-in"
     ground_friction: Annotated[float, Meta(ge=FRICTION_MIN, le=FRICTION_MAX), ADDED] = 1.0
@@ -154,87 +154,87 @@ Port = Annotated[int, Meta(ge=1024, le=65_535)]
 
 
 class BoardAddress(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
-    """Where a board lives, as far as that is not where the rig has it."""
+    """A board's network address, where it differs from the rig's default."""
 
     host: Host | None = None
-    """What its neighbours dial; None: the rig's."""
+    """The host that its neighbours connect to; None: the rig's host."""
     port: Port | None = None
-    """None: 1 + i above the rig's, for board i."""
+    """None: the rig's base port + 1 + i, for board i."""
     listen: Host | None = None
-    """What it listens on, where others reach it by another address; None: its host."""
+    """The address to bind, if it differs from the one that peers use; None: its host."""
 
 
 class Security(StrEnum):
-    """Who may take part in a run, and command it."""
+    """The authentication required to join or control a run."""
 
-    SECRET = "secret"  # noqa: S105 - what it rests on, not the secret itself
-    """Processes of one user on one machine: they share a secret, made for the run."""
+    SECRET = "secret"  # noqa: S105 - names the method, not a secret
+    """Processes of one user on one machine, which share a secret generated for the run."""
     MTLS = "mtls"
-    """Who has a certificate of this robot, each on the keys of its own role."""
+    """Holders of this robot's certificates, each limited to the keys of its role."""
     OPEN = "open"
-    """Whoever reaches its addresses."""
+    """No authentication: any process that can reach the addresses."""
 
 
 class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Where the robot lives, which is no part of what it is."""
+    """The robot's deployment: addresses, security and local files. Not part of the digest."""
 
     name: Name
     host: Host
-    """What everybody dials the plant at."""
+    """The host at which boards and clients connect to the plant."""
     base_port: Port
-    """The plant's."""
+    """The plant's port."""
     listen: Host | None = None
-    """What the plant listens on, where others reach it by another address; None: its host."""
+    """The address that the plant binds, if it differs from `host`."""
     addresses: dict[Name, BoardAddress] = {}
-    """Of boards that do not live beside the plant, by joint."""
+    """Addresses of the boards that do not use the default, by joint."""
     security: Security = Security.SECRET
-    """Who may take part."""
     keys: Annotated[str, Meta(max_length=PATH_LENGTH_MAX)] | None = None
     """Folder with the certificates that this machine needs, for `Security.MTLS`."""
     sources: dict[str, Annotated[str, Meta(max_length=PATH_LENGTH_MAX)]] = {}
-    """File of each module from outside, on this machine."""
+    """Path of each custom Python module on this machine."""
     commands: dict[Name, Annotated[tuple[Text, ...], Meta(min_length=1, max_length=256)]] = {}
-    """Of boards that are other people's programs: what to start, by joint."""
+    """Command lines of the boards that are external programs, by joint."""
     transport: Annotated[Literal["stream", "datagram"], ADDED] = "stream"
-    """How periodic frames travel in realtime (`protocol.wire.datagrams`)."""
+    """The transport for periodic frames in realtime (`protocol.wire.datagrams`)."""
     firmware: Annotated[dict[Name, Text], ADDED] = {}
     """Path of each custom ELF file on this machine, by joint."""
 
 
 class AirSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The air that carries elections: all in range speak at once, and only sums arrive."""
+    """The wireless election channel. Boards transmit simultaneously and receive only sums."""
 
     reach: Annotated[int, Meta(ge=1, le=BOARDS_MAX)]
-    """How many joints away a board is heard."""
+    """Transmission range, in joints."""
     weakest: Annotated[int, Meta(ge=1, le=1024)]
-    """The least coefficient of a channel, of 1024."""
+    """The smallest fading coefficient, out of 1024."""
     noise: Annotated[int, Meta(ge=0, le=511)]
-    """Added to each sum, or taken away, at most; less than half the weakest coefficient."""
+    """Maximum magnitude of the noise on a sum; less than half the weakest coefficient."""
 
 
 class ElectionSettings(
     Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True
 ):
-    """Who may move: elected in every epoch, or everybody always (the original DEC)."""
+    """Election settings. Without elections every board is enabled, as in the original DEC."""
 
     enabled: bool
     period_ticks: TicksSome
-    """T_e."""
+    """The epoch length T_e."""
     rounds: TicksSome
-    """Of agreement, from the start of an epoch to its latch."""
+    """Number of consensus rounds from the start of an epoch to its latch."""
     disabled_holds: Literal["controlled-variable", "link-orientation"]
-    """What a disabled board holds: the controlled variable (the paper's equation for epsilon), or
-    its link's orientation in space (the paper's figure 4)."""
+    """The quantity that a disabled board holds: its controlled variable (the paper's equation for
+    epsilon) or its segment's orientation in space (the paper's figure 4).
+    """
     incomplete: Literal["each-side", "keep-last"]
-    """What a board does at the latch when it has not heard from everybody."""
+    """The policy at the latch if a neighbour's frame was missing (S12)."""
     rule: CustomClass | None
-    """An election from outside; None: ours."""
+    """A custom election rule; None selects the built-in protocol."""
     air: AirSettings | None = None
-    """None: the cables carry it."""
+    """The wireless channel; None for elections over the cables."""
     protocol: Annotated[ProtocolName, ADDED] = "max-consensus"
     """The built-in protocol; unused with a `rule`."""
     params: Annotated[Params, ADDED] = {}
-    """For the protocol or the rule."""
+    """Parameters of the protocol or the rule."""
 
     @property
     def in_python_only(self) -> bool:
@@ -248,35 +248,35 @@ class ElectionSettings(
 
 
 class RealtimeSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """How boards behave when nobody is waited for."""
+    """Timing of realtime mode, in which no process waits for another."""
 
     ticks_per_round: PeriodTicks
-    """Of the plant, in one round of an election."""
+    """Plant ticks per election round."""
     settle_ticks: Annotated[int, Meta(ge=0, le=LUMPED_DELAY_TICKS_MAX)]
-    """How much longer than a delay line the body is held before it is released."""
+    """Extra ticks for which the body stays locked after the delay lines are full."""
     ahead_ticks_max: Ticks
-    """What was said more than this ahead of time is of another run: clocks differ by less."""
+    """A frame further ahead than this belongs to another run, because clocks differ by less."""
     age_ticks_max: Ticks
-    """What is older is not acted on: a torque by the plant, an observation by a board."""
+    """Maximum age of a torque that the plant applies, or of an observation that a board uses."""
     missed: Literal["skip", "catch-up"]
-    """What a board does about periods that it has missed."""
+    """A board's policy for missed periods."""
 
 
 class LinkFaults(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """How bad a directed network link is from the start: `[sender, receiver, changes]`."""
+    """The initial faults of a directed network link: `[sender, receiver, changes]`."""
 
     sender: Annotated[int, Meta(ge=0)]
     receiver: Annotated[int, Meta(ge=0)]
     changes: dict[str, float]
-    """What of `protocol.robot.events.LinkParameters` is not perfect."""
+    """The `protocol.robot.events.LinkParameters` that differ from those of a perfect link."""
 
     def __post_init__(self) -> None:
-        """Refuse what no link can have. Raises ValueError."""
+        """Raise ValueError for an invalid link parameter."""
         check_changes(self.changes)
 
 
 class ScenarioEvent(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """What is done to the robot, and in which tick: `[tick, command]`."""
+    """A scheduled command and its tick: `[tick, command]`."""
 
     tick: Ticks
     command: Command
@@ -285,22 +285,22 @@ class ScenarioEvent(Struct, frozen=True, array_like=True, forbid_unknown_fields=
 class BoardSettings(
     Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True
 ):
-    """One joint board, the joint that it drives, and the link above it."""
+    """One board, the joint that it drives, and the segment above that joint."""
 
     joint: Name
     controls: Controls
     reference_rad: Angle
-    """Of the controlled variable, until a command gives another."""
+    """Initial setpoint of the controlled variable."""
     initial_rad: Angle
-    """Orientation in space of the link, at first."""
+    """Initial orientation in space of the segment."""
     lumped_delay_ticks: Annotated[int, Meta(ge=0, le=LUMPED_DELAY_TICKS_MAX)]
-    """From a sample to the torque that follows from it."""
+    """Delay from a sample to the torque computed from it."""
     imu: bool
-    """Whether the link carries one."""
+    """Whether the segment carries an IMU."""
     force_plate: bool
-    """Whether the board reads one under the foot."""
+    """Whether the board reads a force plate under the foot."""
     controller: CustomClass | None
-    """A servo from outside; None: ours."""
+    """A custom controller; None selects the built-in servo."""
     servo: ServoGains
     unattended: UnattendedJoint
     link: Segment
@@ -309,28 +309,29 @@ class BoardSettings(
     actuator: MotorSpec
     passive: PassiveElement
     foot: FootSpec | None
-    """Of the lowest board; None: the ground takes any torque."""
+    """The sole, on the lowest board only; None: the ground supports any torque."""
     ticks_per_period: PeriodTicks | None = None
-    """Of the plant, in one period of the board's own loop; None: in lockstep it has none."""
+    """Plant ticks per period of the board's loop; None in lockstep."""
     estimators: EstimatorSpec | None = None
-    """None: the paper's printed equation, which has none."""
+    """None selects the paper's printed equation, which has no estimators."""
     stops: StopSpec | None = None
-    """Of the joint; None: it turns as far as it likes."""
+    """The joint's end stops; None: its range is unlimited."""
     parent: Annotated[int, Meta(ge=0, lt=BOARDS_MAX)] | None = None
-    """The board on whose link the joint stands, which comes before; None: the board before, and of
-    the first one the ground."""
+    """Index of the earlier board whose segment carries this joint. None means the previous board,
+    or the ground for the first board.
+    """
     socket: Annotated[bool, ADDED] = False
     """True for a free socket, whose entry is a placeholder (`protocol.robot.modules`)."""
     mcu: Annotated[McuSpec | None, ADDED] = None
     """The emulated microcontroller that runs the firmware; None: it runs on the host."""
     params: Annotated[Params, ADDED] = {}
-    """For the custom controller."""
+    """Parameters of the custom controller."""
     friction_nm: Annotated[float, Meta(ge=0.0, le=1e12), ADDED] = 0.0
     """Dry friction of the joint. Unlike `passive`, it is unknown to the board."""
 
     @property
     def sensor_names(self) -> tuple[SensorName, ...]:
-        """Which sensors it has."""
+        """Names of the board's sensors."""
         return sensors_of(self.sensors, imu=self.imu, force_plate=self.force_plate)
 
 
@@ -343,7 +344,7 @@ class Scenario(
     dict=True,
     rename={"boards": "board", "events": "event", "link_faults": "link"},
 ):
-    """A whole scenario, with every value filled in."""
+    """A resolved scenario, with every value filled in."""
 
     name: Text
     description: Text
@@ -351,20 +352,20 @@ class Scenario(
     rig: RigSettings
     election: ElectionSettings
     link_faults: tuple[LinkFaults, ...]
-    """Of the network's links that are not perfect from the start."""
+    """The network links that have faults from the start."""
     events: tuple[ScenarioEvent, ...]
-    """In the order of their ticks."""
+    """Scheduled commands, ordered by tick."""
     boards: Annotated[tuple[BoardSettings, ...], Meta(min_length=1, max_length=BOARDS_MAX)]
-    """From the ground up."""
+    """The boards, from the ground up."""
     link_names: tuple[Name, ...]
-    """Names of the body's links, from the ground up."""
+    """Names of the body's segments, from the ground up."""
     realtime: RealtimeSettings | None = None
-    """None: lockstep."""
+    """None in lockstep."""
     bus: Annotated[BusSettings | None, ADDED] = None
     """None: links have unlimited bandwidth."""
 
     def __post_init__(self) -> None:
-        """Refuse what does not go together. Raises ValueError."""
+        """Raise ValueError for the first conflict between values."""
         for conflict in conflicts(self):
             raise ConflictError(conflict)
 
@@ -395,35 +396,35 @@ class Scenario(
 
     @cached_property
     def structure(self) -> Structure:
-        """Which board stands on which, and who is whose neighbour."""
+        """The tree of joints and segments."""
         return structure_of(self.boards)
 
     @cached_property
     def near(self) -> Near:
-        """Of each board, whom it hears, and who hears it: by cable, or over the air as well."""
+        """Neighbour indices of each board, including those within wireless range."""
         air = self.election.air
         return self.structure.near if air is None else self.structure.within(air.reach)
 
     @cached_property
     def standing_links(self) -> dict[tuple[int, int], LinkParameters]:
-        """Parameters, other than perfect ones, of directed links (sender, receiver)."""
+        """Initial parameters of the faulty directed links, by (sender, receiver)."""
         return {
             (link.sender, link.receiver): changed(PERFECT, link.changes)
             for link in self.link_faults
         }
 
     def standing_link(self, sender: int, receiver: int) -> LinkParameters:
-        """Parameters that a directed link has until a command says otherwise."""
+        """Return the parameters that a directed link has until a command changes them."""
         return self.standing_links.get((sender, receiver), PERFECT)
 
     @cached_property
     def digest(self) -> bytes:
-        """SHA-256 of what the scenario means. `rig` says where the robot lives, not what it is."""
+        """SHA-256 of the scenario without `rig`, which only describes the deployment."""
         return hashlib.sha256(meaning(self)).digest()
 
 
 def structure_of(boards: Sequence[BoardSettings]) -> Structure:
-    """Which board stands on which."""
+    """Return the tree formed by the boards' joints and segments."""
     return Structure(
         tuple(i - 1 if board.parent is None else board.parent for i, board in enumerate(boards)),
         frozenset(i for i, board in enumerate(boards) if board.socket),
@@ -431,36 +432,36 @@ def structure_of(boards: Sequence[BoardSettings]) -> Structure:
 
 
 def canonical(scenario: Scenario) -> bytes:
-    """The one way to write a resolved scenario down."""
+    """Serialise a resolved scenario as canonical JSON."""
     return canonical_json(to_tables(scenario))
 
 
 def meaning(scenario: Scenario) -> bytes:
-    """What a scenario says of the robot and the run, without where it is; of this is the digest."""
+    """Return the input of the digest: the canonical JSON without the `rig` table."""
     tables = to_tables(scenario)
     del tables["rig"]
     return canonical_json(tables)
 
 
 def check(scenario: Scenario) -> None:
-    """See that a scenario is one that `decode` would read. Raises `ScenarioError`, as it does."""
+    """Raise `ScenarioError` unless a scenario can be serialised and decoded again."""
     try:
-        written = canonical(scenario)
+        encoded = canonical(scenario)
     except ValueError as error:
         raise ScenarioError(f"a value is not a finite number: {error}") from error
-    if len(written) > SCENARIO_BYTES_MAX:
+    if len(encoded) > SCENARIO_BYTES_MAX:
         raise ScenarioError(
-            f"the resolved scenario has {len(written):,} bytes, above the limit of"
+            f"the resolved scenario has {len(encoded):,} bytes, above the limit of"
             f" {SCENARIO_BYTES_MAX >> 20} MiB; use fewer stimulus rows, events or params"
         )
-    decode(written)
+    decode(encoded)
 
 
 _decoder = msgspec.json.Decoder(Scenario)
 
 
 def decode(payload: bytes) -> Scenario:
-    """Read what `canonical` writes. Raises `ScenarioError`: the path of what is wrong, and why."""
+    """Parse the output of `canonical`. Raises `ScenarioError` with the key path and reason."""
     try:
         return _decoder.decode(payload)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
@@ -470,10 +471,10 @@ def decode(payload: bytes) -> Scenario:
 
 
 def run_id(digest: bytes) -> int:
-    """Name of a run: 32 bits with the highest set, so that it always takes five bytes."""
+    """Return a run's ID: 32 bits with the highest set, so it always encodes as five bytes."""
     return int.from_bytes(digest[:4], "little") | 0x8000_0000
 
 
 def next_run_id(former: int) -> int:
-    """Name of the run that follows when a plant is started again before its boards have gone."""
+    """Return the run ID for a restarted plant whose boards remain from the run `former`."""
     return (former + 1) & 0xFFFF_FFFF | 0x8000_0000

@@ -29,7 +29,7 @@ def conflicts(scenario: "Scenario") -> Iterator[str]:
     if misplaced:
         yield from misplaced
         return
-    near = scenario.near
+    adjacency = scenario.near
     yield from _election_conflicts(scenario)
     if len(scenario.link_names) != len(boards):
         yield f"link_names: {len(scenario.link_names)} names for {len(boards)} boards"
@@ -41,9 +41,9 @@ def conflicts(scenario: "Scenario") -> Iterator[str]:
             yield f"board.{i}.ticks_per_period: required in realtime and not allowed in lockstep"
     for i, link in enumerate(scenario.link_faults):
         pairs = ((link.sender, link.receiver),)
-        yield from _command_conflicts(f"link.{i}", LinkRepair(pairs), joints, near)
+        yield from _command_conflicts(f"link.{i}", LinkRepair(pairs), joints, adjacency)
     for i, event in enumerate(scenario.events):
-        yield from _command_conflicts(f"event.{i}", event.command, joints, near)
+        yield from _command_conflicts(f"event.{i}", event.command, joints, adjacency)
     if scenario.run.free_foot and boards[0].foot is None:
         yield 'board.0.foot: required with run.engine = "mujoco"'
     yield from _rig_conflicts(scenario, joints)
@@ -82,9 +82,9 @@ def _parent_conflicts(scenario: "Scenario") -> Iterator[str]:
         if board.parent is not None and board.parent >= i:
             yield f"board.{i}.parent: board {board.parent} must be listed before its child"
             return
-    for i, others in enumerate(scenario.structure.near):
-        if len(others) > NEIGHBOURS_MAX:
-            yield f"board.{i}: {len(others)} neighbours exceed the limit of {NEIGHBOURS_MAX}"
+    for i, neighbours in enumerate(scenario.structure.near):
+        if len(neighbours) > NEIGHBOURS_MAX:
+            yield f"board.{i}: {len(neighbours)} neighbours exceed the limit of {NEIGHBOURS_MAX}"
 
 
 def _socket_conflicts(scenario: "Scenario") -> Iterator[str]:
@@ -97,14 +97,14 @@ def _socket_conflicts(scenario: "Scenario") -> Iterator[str]:
 
 
 def _rig_conflicts(scenario: "Scenario", joints: list[str]) -> Iterator[str]:
-    for what in ("commands", "addresses", "firmware"):
-        for joint in getattr(scenario.rig, what):
+    for table in ("commands", "addresses", "firmware"):
+        for joint in getattr(scenario.rig, table):
             if joint not in joints:
-                yield f"rig.{what}: the body has no joint {joint!r}"
-    outside = [scenario.election.rule, *(board.controller for board in scenario.boards)]
-    for named in outside:
-        if named is not None and named.module not in scenario.rig.sources:
-            yield f"rig.sources: no file is listed for module {named.module}"
+                yield f"rig.{table}: the body has no joint {joint!r}"
+    custom_classes = [scenario.election.rule, *(board.controller for board in scenario.boards)]
+    for custom in custom_classes:
+        if custom is not None and custom.module not in scenario.rig.sources:
+            yield f"rig.sources: no file is listed for module {custom.module}"
 
 
 def _mcu_conflicts(scenario: "Scenario") -> Iterator[str]:
@@ -124,9 +124,9 @@ def _mcu_conflicts(scenario: "Scenario") -> Iterator[str]:
             f"with board.{i}.command; remove one of them": board.joint in scenario.rig.commands,
             "for a socket": board.socket,
         }
-        for why, applies in unsupported.items():
+        for condition, applies in unsupported.items():
             if applies:
-                yield f"board.{i}.mcu: emulation is not supported {why}"
+                yield f"board.{i}.mcu: emulation is not supported {condition}"
 
 
 def _bus_conflicts(scenario: "Scenario") -> Iterator[str]:
@@ -144,15 +144,17 @@ def _to_lockstep(scenario: "Scenario") -> str:
 
 
 def _to_wired(scenario: "Scenario") -> str:
-    """Cables reach only the neighbours, so they can need more rounds."""
+    """Return the overrides for a wired election, which may need more rounds."""
     election = scenario.election
     hops = Structure(scenario.structure.parents[: len(scenario.built_in)]).diameter
     rounds = rounds_min(hops) if election.has_quorum else hops
     return "election.medium=wired" + f" and election.rounds={rounds}" * (rounds > election.rounds)
 
 
-def _command_conflicts(path: str, command: Command, joints: list[str], near: Near) -> Iterator[str]:
+def _command_conflicts(
+    path: str, command: Command, joints: list[str], adjacency: Near
+) -> Iterator[str]:
     try:
-        check_event(command, joints, near)
+        check_event(command, joints, adjacency)
     except EventError as error:
         yield f"{path}: {error}"

@@ -1,12 +1,13 @@
-"""Sensors of a board: the one table of what they say, their data sheet, and what can go wrong.
+"""A board's sensors: their readings, specification and faults.
 
-Rule 1: what a board's sensors say in a tick is `Readings`, a part of its observation. All that is
-        known of a reading stands beside it: meaning, unit, sensor, full scale, noise.
-Rule 2: plant and board read the same data sheet. The plant makes its readings by it; the board
-        knows from it what its sensors cannot say: steps it has to expect, and noise it must not
-        take for motion.
-Rule 3: names of sensors and of faults are closed lists. Who acts on one does so in a `match` that
-        ends in `assert_never`.
+`Readings` is the part of an observation that holds one tick's sensor values. Each field is
+annotated with its meaning, unit, sensor, full scale and noise.
+
+Plant and board use the same `SensorSpec`. The plant generates readings from it. The board uses it
+to allow for quantisation steps and to avoid mistaking noise for motion.
+
+Sensor and fault names are closed sets. Code that handles them uses a `match` that ends in
+`assert_never`.
 """
 
 from typing import Annotated, Final, Literal, NamedTuple, TypeVar, assert_never, get_args
@@ -18,10 +19,11 @@ from protocol.robot.hardware import NotNegative, Spec
 SensorName = Literal["encoder", "gyroscope", "torque", "imu", "foot"]
 ALL: Final = "all"
 Faultable = Literal[SensorName, "all"]
-"""What a fault may be given to: a sensor, or all that the board has."""
+"""The target of a fault: one sensor, or all sensors of a board."""
 FaultKind = Literal["ok", "off", "stuck", "garbage", "slow", "delayed", "intermittent"]
-"""What a sensor shows: the truth; no number; its last value for ever; any value at all; a new value
-only every n ticks; values of n ticks ago; no number with a probability in each tick."""
+"""Failure modes. In order, a sensor reads: correctly; NaN; its last value forever; random values; a
+new value every n ticks; the value of n ticks ago; NaN with a probability per tick.
+"""
 
 OK: Final = "ok"
 
@@ -34,24 +36,24 @@ class Noise(NamedTuple):
     """White noise of a reading."""
 
     density: str
-    """The field of `SensorSpec` that says how much: deviation per square root of a hertz."""
+    """The `SensorSpec` field that holds the noise density, in the reading's unit per √Hz."""
     purpose: int
-    """What it is drawn for (`protocol.robot.random_hash`); 12 to 15 are free."""
+    """The purpose number of its draws (`protocol.robot.random_hash`); 12 to 15 are unused."""
 
 
 class Reading(NamedTuple):
-    """Which sensor makes a reading, and how."""
+    """The sensor that produces a reading, and the reading's range and noise."""
 
     sensor: SensorName
     full_scale: float
-    """The largest that it can be when it is garbage, in its unit."""
+    """The largest magnitude of a garbage value, in the reading's unit."""
     noise: Noise | None = None
 
 
 class Readings(NamedTuple):
-    """What the sensors of a board say at the start of a tick; 0 where it has no such sensor.
+    """A board's sensor values at the start of a tick; 0 for sensors that it lacks.
 
-    A new one goes last: garbage is drawn by its place.
+    Append new fields at the end, because garbage values are drawn by field index.
     """
 
     joint_rad: Annotated[
@@ -129,46 +131,47 @@ class Readings(NamedTuple):
 
 
 _BESIDE = {name: hint.__metadata__ for name, hint in Readings.__annotations__.items()}
-MEANINGS: dict[str, str] = {name: beside[0].description for name, beside in _BESIDE.items()}
-UNITS: dict[str, str] = {name: beside[0].extra["unit"] for name, beside in _BESIDE.items()}
-READINGS: dict[str, Reading] = {name: beside[1] for name, beside in _BESIDE.items()}
-"""The table, by the name of the reading."""
+MEANINGS: dict[str, str] = {name: metadata[0].description for name, metadata in _BESIDE.items()}
+UNITS: dict[str, str] = {name: metadata[0].extra["unit"] for name, metadata in _BESIDE.items()}
+READINGS: dict[str, Reading] = {name: metadata[1] for name, metadata in _BESIDE.items()}
+"""Properties of each reading, by name."""
 PLACES: dict[SensorName, tuple[int, ...]] = {
-    sensor: tuple(i for i, one in enumerate(READINGS.values()) if one.sensor == sensor)
+    sensor: tuple(i for i, reading in enumerate(READINGS.values()) if reading.sensor == sensor)
     for sensor in SENSORS
 }
-"""Which of a board's readings a sensor makes, `joint_rad` being 0."""
-FULL_SCALES = tuple(one.full_scale for one in READINGS.values())
-"""Of each reading: half a turn, what an IMU has for its full scale (2000 degrees a second, 16 times
-the weight), and torque, force and pressure of some large foot."""
+"""Indices of the readings that each sensor produces; `joint_rad` is 0."""
+FULL_SCALES = tuple(reading.full_scale for reading in READINGS.values())
+"""Full scale of each reading: half a turn for angles, a typical IMU's range (2000 °/s, 16 g), and
+the torque, force and centre of pressure of a large foot.
+"""
 
 T = TypeVar("T")
 
 
 def _always(kind: type[T]) -> T:
-    """0, and written down all the same: a digest is for good, and these always were part of it."""
+    """Return a zero default that is never omitted, because existing digests include it."""
     return field(default_factory=kind)
 
 
 class SensorSpec(Spec, frozen=True):
-    """How good a board's sensors are, and where. All zero: exact, and at the joint."""
+    """Accuracy and placement of a board's sensors. All zeros: exact and at the joint."""
 
     encoder_step_rad: NotNegative = _always(float)
     encoder_offset_rad: float = _always(float)
     differentiates: bool = _always(bool)
-    """The joint rate is the encoder's difference over a tick; else a gyroscope measures it."""
+    """Whether the joint rate is the encoder's difference per tick instead of a gyroscope's."""
     joint_rate_filter_s: NotNegative = _always(float)
-    """Time constant of the low-pass behind the difference."""
+    """Time constant of the low-pass filter on that difference."""
     joint_rate_noise_rad_s_per_sqrt_hz: NotNegative = _always(float)
     imu_noise_rad_per_sqrt_hz: NotNegative = _always(float)
     imu_rate_noise_rad_s_per_sqrt_hz: NotNegative = _always(float)
     imu_bias_rad: float = _always(float)
     imu_rate_bias_rad_s: float = _always(float)
     imu_height_m: float = 0.0
-    """Where the IMU sits on its link, from the joint."""
+    """Distance from the joint to the IMU, along the segment."""
     imu_force_noise_m_s2_per_sqrt_hz: NotNegative = 0.0
     imu_force_bias_m_s2: float = 0.0
-    """Of the specific force across the link."""
+    """Bias of the specific force perpendicular to the segment."""
     torque_noise_nm_per_sqrt_hz: NotNegative = 0.0
     foot_force_noise_n_per_sqrt_hz: NotNegative = 0.0
     foot_cop_noise_m_per_sqrt_hz: NotNegative = 0.0
@@ -177,25 +180,25 @@ class SensorSpec(Spec, frozen=True):
 EXACT = SensorSpec()
 
 
-def noises(sheet: SensorSpec) -> list[tuple[str, float, int]]:
-    """Readings with noise: name, density in the reading's unit per root hertz, purpose."""
-    found = []
+def noises(spec: SensorSpec) -> list[tuple[str, float, int]]:
+    """Return the name, noise density (unit per √Hz) and purpose of each noisy reading."""
+    noisy = []
     for name, reading in READINGS.items():
-        density = 0.0 if reading.noise is None else getattr(sheet, reading.noise.density)
+        density = 0.0 if reading.noise is None else getattr(spec, reading.noise.density)
         if reading.noise is not None and density:
-            found.append((name, density, reading.noise.purpose))
-    return found
+            noisy.append((name, density, reading.noise.purpose))
+    return noisy
 
 
-def sensors_of(sheet: SensorSpec, *, imu: bool, force_plate: bool) -> tuple[SensorName, ...]:
-    """Names of the sensors of a board with this equipment."""
+def sensors_of(spec: SensorSpec, *, imu: bool, force_plate: bool) -> tuple[SensorName, ...]:
+    """Return the names of the sensors of a board with this equipment."""
 
     def has(sensor: SensorName) -> bool:
         match sensor:
             case "encoder" | "torque":
                 return True
             case "gyroscope":
-                return not sheet.differentiates
+                return not spec.differentiates
             case "imu":
                 return imu
             case "foot":
@@ -210,7 +213,7 @@ AMOUNT_TICKS_MAX = 10_000
 
 
 def amount_trouble(fault: FaultKind, amount: float) -> str | None:
-    """Why a fault cannot be of this size; None if it can. NaN cannot."""
+    """Return an error if `amount` is invalid for a fault, otherwise None. NaN is invalid."""
     match fault:
         case "slow" | "delayed":
             if not 1 <= amount <= AMOUNT_TICKS_MAX or amount != int(amount):

@@ -113,7 +113,7 @@ class FaultCode(IntEnum):
 
     @property
     def title(self) -> str:
-        """Its name in words."""
+        """The name in lower case, with spaces."""
         return self.name.lower().replace("_", " ")
 
 

@@ -1,19 +1,19 @@
-"""Stimuli: how what a robot stands on, or what pushes it, moves in time.
+"""Stimuli: waveforms for support motion and external forces.
 
-    moment = stimulus.at(time_s)        its value, its rate and its acceleration
+    moment = stimulus.at(time_s)        its value, rate and acceleration
 
-Rule 1: a stimulus is a pure function of the time since it began. It has no unit: whoever uses it
-        multiplies all three by a size, in rad, m or N.
-Rule 2: it begins at 0 and at rest, and ends at rest, for good. Value and rate are continuous, so
-        whatever follows it needs no more than a finite force. That is why there are rise times: a
-        velocity that is to step takes so long for it, at constant acceleration.
-Rule 3: it goes from one extreme to another by 1, so a size is a peak-to-peak amplitude. Of sines
-        that is said of each by itself, and rise times round the corners of a PRTS off: COMTEST's
-        extremes are 0.2 % of a size nearer to each other with a rise time of 10 ms.
+1. A stimulus is a pure, dimensionless function of the time since its start. The caller multiplies
+   all three values by a size in rad, m or N.
+2. It starts at 0 and at rest, and stays at rest after its end. Value and rate are continuous, so
+   following it takes only a finite force. For this reason each velocity step is spread over a rise
+   time, at constant acceleration.
+3. Its extremes are 1 apart, so a size is a peak-to-peak amplitude. In a sum of sines this holds for
+   each sine. Rise times round the corners of a PRTS: at 10 ms, the extremes of COMTEST's sequence
+   are 0.2 % closer together.
 
 `AbsolutePoints` is exempt from rules 2 and 3: it gives a force as written, and a force may step.
 
-A stimulus is the same array everywhere, `[tag, field, ...]`, as an event is.
+Like an event, a stimulus is always encoded as `[tag, field, ...]`.
 """
 
 from collections.abc import Callable, Iterator
@@ -28,15 +28,15 @@ from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.random_hash import PHASE, draw
 
 VALUES_MAX = 200_000
-"""Of a stimulus that is given point by point: 200 s of them, a millisecond apart."""
+"""Maximum number of points in a stimulus: 200 s at intervals of 1 ms."""
 VALUE_MAX = 1e6
 SINES_MAX = 64
 RISE_S = 0.01
-"""A velocity that is to step takes so long, unless the scenario says otherwise."""
+"""Default rise time of a velocity step."""
 
 
-def _seconds(about: str, *, least: float = 1e-3) -> Any:
-    return Meta(ge=least, le=1e5, description=about, extra={"unit": "s"})
+def _seconds(description: str, *, minimum: float = 1e-3) -> Any:
+    return Meta(ge=minimum, le=1e5, description=description, extra={"unit": "s"})
 
 
 RiseTime = Annotated[float, _seconds("rise time of a velocity step")]
@@ -51,7 +51,7 @@ Seed = Annotated[int, Meta(ge=0, lt=2**31)]
 
 
 class Moment(NamedTuple):
-    """A stimulus at one time, to be multiplied by its size."""
+    """The value and derivatives of a stimulus at one time, before scaling by its size."""
 
     value: float
     rate_per_s: float
@@ -62,10 +62,10 @@ REST = Moment(0.0, 0.0, 0.0)
 
 
 class PrtsRegister(NamedTuple):
-    """A shift register over the digits 0, 1, 2 that runs through all of its states but zero."""
+    """A ternary shift register that cycles through all its non-zero states."""
 
     feedback: tuple[int, ...]
-    """By which each digit counts in the next one, modulo 3."""
+    """Coefficient of each digit in the next one, modulo 3."""
     first: tuple[int, ...]
 
 
@@ -73,14 +73,14 @@ REGISTERS = {
     80: PrtsRegister(feedback=(0, 0, -1, 1), first=(0, 0, 0, 1)),
     242: PrtsRegister(feedback=(0, 0, 1, -1, -1), first=(2, 0, 2, 0, 2)),
 }
-"""By length: COMTEST's four stages (Lippi et al. 2020), and the five of Peterka (2002)."""
+"""Registers by sequence length: four stages (COMTEST, Lippi et al. 2020) or five (Peterka 2002)."""
 
 
 @lru_cache
 def prts_states(length: int, seed: int = 0) -> tuple[int, ...]:
-    """A pseudo-random ternary sequence, one period: velocities of -1, 0 and 1.
+    """Return one period of a pseudorandom ternary sequence, as velocities -1, 0 and 1.
 
-    The seed says after how many states of the published sequence it begins.
+    The seed is the offset into the published sequence, in states.
     """
     states = tuple(_digits(REGISTERS[length], length))
     begin = seed % length
@@ -88,7 +88,7 @@ def prts_states(length: int, seed: int = 0) -> tuple[int, ...]:
 
 
 def _digits(register: PrtsRegister, count: int) -> Iterator[int]:
-    """What is fed back, one digit after the other; 2 stands for -1."""
+    """Yield the register's feedback digits, mapping 2 to -1."""
     feedback, digits = register
     for _ in range(count):
         new = sum(a * b for a, b in zip(feedback, digits, strict=True)) % 3
@@ -98,79 +98,79 @@ def _digits(register: PrtsRegister, count: int) -> Iterator[int]:
 
 @lru_cache
 def prts_places(length: int, seed: int = 0) -> tuple[int, ...]:
-    """Where such a velocity has led to before each state, in states, and after the last."""
+    """Return the cumulative sum of the sequence before each state and after the last."""
     return tuple(accumulate(prts_states(length, seed), initial=0))
 
 
 @lru_cache
 def prts_extent(length: int) -> int:
-    """From one extreme of its places to the other; it is the same for every seed."""
+    """Return the peak-to-peak range of the positions, which does not depend on the seed."""
     places = prts_places(length)
     return max(places) - min(places)
 
 
 class _Shape(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Written as `[tag, field, ...]`."""
+    """Base of the stimuli, which are encoded as `[tag, field, ...]`."""
 
 
 class Prts(_Shape, frozen=True, tag="prts"):
-    """A pseudo-random ternary sequence as velocity, over and over."""
+    """A motion whose velocity is a repeated pseudorandom ternary sequence."""
 
     states: Annotated[Literal[80, 242], Meta(description="number of states per period")]
-    state_s: Annotated[float, _seconds("duration of one state", least=0.01)]
+    state_s: Annotated[float, _seconds("duration of one state", minimum=0.01)]
     cycles: Annotated[int, Meta(ge=1, le=10_000, description="number of periods")]
     rise_s: RiseTime
     seed: Annotated[Seed, Meta(description="offset into the published sequence, in states")]
 
     @property
     def period_s(self) -> float:
-        """How long one period takes."""
+        """Duration of one period."""
         return self.states * self.state_s
 
     @property
     def duration_s(self) -> float:
-        """Until it is at rest; the last step of its velocity comes after the last period."""
+        """Time until rest, including the final velocity step after the last period."""
         return self.cycles * self.period_s + self.rise_s
 
     @property
     def speed_per_s(self) -> float:
-        """How fast it moves in a state that is not 0, for a size of 1."""
+        """Speed in a non-zero state, for a size of 1."""
         return 1.0 / (prts_extent(self.states) * self.state_s)
 
     def at(self, time_s: float, arithmetic: Arithmetic = LIBM) -> Moment:  # noqa: ARG002 - shared signature
-        """At a time since it began. In a state it lags half a rise time behind the sequence."""
-        number = int(time_s // self.state_s)
+        """Evaluate at a time since the start. The result lags the sequence by half a rise time."""
+        index = int(time_s // self.state_s)
         last = self.cycles * self.states
-        if time_s < 0.0 or number > last or time_s >= self.duration_s:
-            return REST  # It comes back to where it began.
+        if time_s < 0.0 or index > last or time_s >= self.duration_s:
+            return REST  # The sequence ends at its starting position.
         states = prts_states(self.states, self.seed)
-        before = states[(number - 1) % self.states] if number else 0
-        now = states[number % self.states] if number < last else 0
-        since_s = time_s - number * self.state_s
-        place_s = prts_places(self.states, self.seed)[number % self.states] * self.state_s
+        before = states[(index - 1) % self.states] if index else 0
+        current = states[index % self.states] if index < last else 0
+        since_s = time_s - index * self.state_s
+        position_s = prts_places(self.states, self.seed)[index % self.states] * self.state_s
         if since_s >= self.rise_s:
-            moved, rate, acceleration = now * (since_s - 0.5 * self.rise_s), float(now), 0.0
+            moved, rate, acceleration = current * (since_s - 0.5 * self.rise_s), float(current), 0.0
         else:
-            acceleration = (now - before) / self.rise_s
+            acceleration = (current - before) / self.rise_s
             rate = before + acceleration * since_s
             moved = before * (since_s - 0.5 * self.rise_s) + 0.5 * acceleration * since_s * since_s
         speed = self.speed_per_s
-        return Moment(speed * (place_s + moved), speed * rate, speed * acceleration)
+        return Moment(speed * (position_s + moved), speed * rate, speed * acceleration)
 
 
 class RaisedCosine(_Shape, frozen=True, tag="raised-cosine"):
-    """Out by 1 with a velocity that is a raised cosine, and back in the same way."""
+    """A move from 0 to 1 with a raised-cosine velocity, and optionally back."""
 
     out_s: Annotated[float, _seconds("duration of the outward movement")]
     hold_s: HoldTime
 
     @property
     def duration_s(self) -> float:
-        """Until it is at rest."""
+        """Time until rest."""
         return self.out_s if self.hold_s is None else 2.0 * self.out_s + self.hold_s
 
     def at(self, time_s: float, arithmetic: Arithmetic = LIBM) -> Moment:
-        """At a time since it began."""
+        """Evaluate at a time since the start."""
         return _there_and_back(time_s, self.out_s, self.hold_s, self._out, arithmetic)
 
     def _out(self, time_s: float, arithmetic: Arithmetic) -> Moment:
@@ -178,29 +178,29 @@ class RaisedCosine(_Shape, frozen=True, tag="raised-cosine"):
 
 
 class Ramp(_Shape, frozen=True, tag="ramp"):
-    """Out by 1 at a constant velocity, and back in the same way."""
+    """A move from 0 to 1 at constant velocity, and optionally back."""
 
     ramp_s: Annotated[float, _seconds("ramp duration, the inverse of its velocity")]
     rise_s: RiseTime
     hold_s: HoldTime
 
     def __post_init__(self) -> None:
-        """Refuse one that never reaches its velocity. Raises ValueError."""
+        """Raise ValueError if the ramp is too short to reach its velocity."""
         if self.rise_s > self.ramp_s:
             raise ValueError(f"a ramp of {self.ramp_s:g} s is shorter than its rise time")
 
     @property
     def out_s(self) -> float:
-        """How long the way out takes."""
+        """Duration of the outward move."""
         return self.ramp_s + self.rise_s
 
     @property
     def duration_s(self) -> float:
-        """Until it is at rest."""
+        """Time until rest."""
         return self.out_s if self.hold_s is None else 2.0 * self.out_s + self.hold_s
 
     def at(self, time_s: float, arithmetic: Arithmetic = LIBM) -> Moment:
-        """At a time since it began."""
+        """Evaluate at a time since the start."""
         return _there_and_back(time_s, self.out_s, self.hold_s, self._out, arithmetic)
 
     def _out(self, time_s: float, arithmetic: Arithmetic) -> Moment:
@@ -212,10 +212,10 @@ class Ramp(_Shape, frozen=True, tag="ramp"):
             )
         if time_s < self.ramp_s:
             return Moment(rate * (time_s - 0.5 * self.rise_s), rate, 0.0)
-        left_s = self.out_s - time_s
+        remaining_s = self.out_s - time_s
         return Moment(
-            1.0 - 0.5 * acceleration * arithmetic.square(left_s),
-            acceleration * left_s,
+            1.0 - 0.5 * acceleration * arithmetic.square(remaining_s),
+            acceleration * remaining_s,
             -acceleration,
         )
 
@@ -241,7 +241,7 @@ class Sines(_Shape, frozen=True, tag="sines"):
     seed: Annotated[Seed, Meta(description="random seed for the phases; 0: all phases are 0")]
 
     def __post_init__(self) -> None:
-        """Refuse what does not go together. Raises ValueError."""
+        """Raise ValueError if the weights do not match the sines or the fades do not fit."""
         if self.weights and len(self.weights) != len(self.frequencies_hz):
             raise ValueError(
                 f"{len(self.weights)} weights for {len(self.frequencies_hz)} sines; specify one "
@@ -252,11 +252,11 @@ class Sines(_Shape, frozen=True, tag="sines"):
 
     @property
     def duration_s(self) -> float:
-        """Until it is at rest."""
+        """Time until rest."""
         return self.length_s
 
     def at(self, time_s: float, arithmetic: Arithmetic = LIBM) -> Moment:
-        """At a time since it began."""
+        """Evaluate at a time since the start."""
         if not 0.0 <= time_s < self.length_s:
             return REST
         value = rate = acceleration = 0.0
@@ -270,15 +270,15 @@ class Sines(_Shape, frozen=True, tag="sines"):
             value += 0.5 * weight * arithmetic.sin(angle_rad)
             rate += 0.5 * weight * omega * arithmetic.cos(angle_rad)
             acceleration -= 0.5 * weight * omega * omega * arithmetic.sin(angle_rad)
-        share = _there_and_back(
+        envelope = _there_and_back(
             time_s, self.fade_s, self.length_s - 2.0 * self.fade_s, self._fading, arithmetic
         )
         return Moment(
-            share.value * value,
-            share.value * rate + share.rate_per_s * value,
-            share.value * acceleration
-            + 2.0 * share.rate_per_s * rate
-            + share.acceleration_per_s2 * value,
+            envelope.value * value,
+            envelope.value * rate + envelope.rate_per_s * value,
+            envelope.value * acceleration
+            + 2.0 * envelope.rate_per_s * rate
+            + envelope.acceleration_per_s2 * value,
         )
 
     def _fading(self, time_s: float, arithmetic: Arithmetic) -> Moment:
@@ -287,16 +287,16 @@ class Sines(_Shape, frozen=True, tag="sines"):
 
 @lru_cache
 def sine_phases_rad(count: int, seed: int) -> tuple[float, ...]:
-    """Phases that chance gives to so many sines; all 0 for the seed 0."""
+    """Return `count` random phases, or zeros if the seed is 0."""
     if seed == 0:
         return (0.0,) * count
     return tuple(2.0 * pi * 2.0**-64 * draw(seed, i, i, 0, PHASE) for i in range(count))
 
 
 class Points(_Shape, frozen=True, tag="points"):
-    """Given point by point, counted from the first: a smooth curve through all of them."""
+    """A smooth curve through equally spaced points, relative to the first point."""
 
-    interval_s: Annotated[float, _seconds("interval between points", least=1e-4)]
+    interval_s: Annotated[float, _seconds("interval between points", minimum=1e-4)]
     values: Annotated[
         tuple[Annotated[float, Meta(ge=-VALUE_MAX, le=VALUE_MAX)], ...],
         Meta(min_length=2, max_length=VALUES_MAX, description="values at the points"),
@@ -304,24 +304,24 @@ class Points(_Shape, frozen=True, tag="points"):
 
     @property
     def duration_s(self) -> float:
-        """Until it is at rest."""
+        """Time until rest."""
         return (len(self.values) - 1) * self.interval_s
 
     def at(self, time_s: float, arithmetic: Arithmetic = LIBM) -> Moment:
-        """At a time since it began: cubics whose slopes are those of the points to either side.
+        """Evaluate at a time since the start, by cubic interpolation (Catmull, Rom 1974).
 
-        At both ends it is at rest (Catmull, Rom 1974).
+        The slope at a point is the central difference of its neighbours, and 0 at both ends.
         """
         first, last = self._origin, len(self.values) - 1
-        place = time_s / self.interval_s
-        number = int(place)
+        position = time_s / self.interval_s
+        index = int(position)
         if time_s <= 0.0:
             return REST
-        if number >= last:
+        if index >= last:
             return Moment(self.values[last] - first, 0.0, 0.0)
-        p0, p1 = self.values[number], self.values[number + 1]
-        m0, m1 = self._slope(number), self._slope(number + 1)
-        u = place - number
+        p0, p1 = self.values[index], self.values[index + 1]
+        m0, m1 = self._slope(index), self._slope(index + 1)
+        u = position - index
         c2, c3 = 3.0 * (p1 - p0) - 2.0 * m0 - m1, m0 + m1 - 2.0 * (p1 - p0)
         return Moment(
             (p0 - first) + u * (m0 + u * (c2 + u * c3)),
@@ -333,11 +333,11 @@ class Points(_Shape, frozen=True, tag="points"):
     def _origin(self) -> float:
         return self.values[0]
 
-    def _slope(self, number: int) -> float:
-        """In an interval."""
-        if not 0 < number < len(self.values) - 1:
+    def _slope(self, index: int) -> float:
+        """Return the slope at a point, as the change per interval."""
+        if not 0 < index < len(self.values) - 1:
             return 0.0
-        return 0.5 * (self.values[number + 1] - self.values[number - 1])
+        return 0.5 * (self.values[index + 1] - self.values[index - 1])
 
 
 class AbsolutePoints(Points, frozen=True, tag="samples"):
@@ -351,12 +351,12 @@ class AbsolutePoints(Points, frozen=True, tag="samples"):
     def _origin(self) -> float:
         return 0.0
 
-    def _slope(self, number: int) -> float:
+    def _slope(self, index: int) -> float:
         """Limit the slope so that each cubic is monotone (Fritsch, Carlson 1980)."""
-        if not 0 < number < len(self.values) - 1:
+        if not 0 < index < len(self.values) - 1:
             return 0.0
-        before = self.values[number] - self.values[number - 1]
-        after = self.values[number + 1] - self.values[number]
+        before = self.values[index] - self.values[index - 1]
+        after = self.values[index + 1] - self.values[index]
         if before * after <= 0.0:
             return 0.0
         return copysign(min(0.5 * abs(before + after), 3.0 * abs(before), 3.0 * abs(after)), after)
@@ -369,22 +369,22 @@ def _there_and_back(
     out: Callable[[float, Arithmetic], Moment],
     arithmetic: Arithmetic,
 ) -> Moment:
-    """Out by 1, and, after a while or never, the same way backwards."""
+    """Evaluate a move to 1 and its mirrored return after `hold_s`; None omits the return."""
     if time_s <= 0.0:
         return REST
     if time_s < out_s:
         return out(time_s, arithmetic)
     if hold_s is None or time_s <= out_s + hold_s:
         return Moment(1.0, 0.0, 0.0)
-    left_s = 2.0 * out_s + hold_s - time_s
-    if left_s <= 0.0:
+    remaining_s = 2.0 * out_s + hold_s - time_s
+    if remaining_s <= 0.0:
         return REST
-    value, rate_per_s, acceleration_per_s2 = out(left_s, arithmetic)
+    value, rate_per_s, acceleration_per_s2 = out(remaining_s, arithmetic)
     return Moment(value, -rate_per_s, acceleration_per_s2)
 
 
 def _raised_cosine(time_s: float, out_s: float, arithmetic: Arithmetic) -> Moment:
-    """From 0 to 1 with a velocity of (1 - cos) over the whole of a time."""
+    """Evaluate a move from 0 to 1 in `out_s` with a velocity proportional to 1 - cos."""
     angle_rad = 2.0 * pi * time_s / out_s
     return Moment(
         (angle_rad - arithmetic.sin(angle_rad)) / (2.0 * pi),
@@ -394,4 +394,4 @@ def _raised_cosine(time_s: float, out_s: float, arithmetic: Arithmetic) -> Momen
 
 
 Stimulus = Prts | RaisedCosine | Ramp | Sines | Points | AbsolutePoints
-"""Each has `at(time_s)` and `duration_s`."""
+"""Any stimulus. Each has `at(time_s)` and `duration_s`."""

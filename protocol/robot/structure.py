@@ -1,10 +1,10 @@
-"""Structure: which link each joint stands on, and so which boards have a cable between them.
+"""The body's tree of joints and segments, which also defines the cables between boards.
 
-    parents   (GROUND, 0, 1)           ankle, knee and hip, one on the other
-    near      ((1,), (0, 2), (1,))     of each board, the one below and those above
+    parents     (GROUND, 0, 1)           ankle, knee and hip in a chain
+    adjacency   ((1,), (0, 2), (1,))     each board's parent, then its children
 
-Rule: a board comes after the one whose link it stands on. So whoever goes through them in order has
-been at the link below, and in the opposite order at all links above.
+Joint i, its board and the segment above it share the index i. A parent precedes its children, so
+ascending order visits a segment before those that it carries, and descending order after them.
 """
 
 from collections.abc import Sequence
@@ -15,139 +15,141 @@ from typing import Any
 GROUND = -1
 """The parent of the joint on the ground."""
 NEIGHBOURS_MAX = 4
-"""What a board is told of so many, in the longest observation, fits into a frame."""
+"""The largest roster with which the longest observation still fits into a frame."""
 Near = tuple[tuple[int, ...], ...]
-"""Of each board, its neighbours, ascending."""
+"""Neighbour indices of each board, ascending."""
 
 
 @dataclass(frozen=True)
 class Structure:
-    """Of one body."""
+    """The tree of one body."""
 
     parents: tuple[int, ...]
-    """Of each joint, the link that it stands on, which has the number of its own joint."""
+    """Index of the segment on which each joint is mounted."""
     sockets: frozenset[int] = frozenset()
     """Joints that exist only while a module is attached. They come last and carry no joints."""
 
     @cached_property
     def children(self) -> Near:
-        """Of each link, the joints that stand on it."""
-        found: list[list[int]] = [[] for _ in self.parents]
+        """The joints mounted on each segment."""
+        children: list[list[int]] = [[] for _ in self.parents]
         for joint, parent in enumerate(self.parents):
             if parent != GROUND:
-                found[parent].append(joint)
-        return tuple(map(tuple, found))
+                children[parent].append(joint)
+        return tuple(map(tuple, children))
 
     @cached_property
     def near(self) -> Near:
-        """Of each board, the one below it and then those above."""
+        """Neighbour indices of each board: its parent, then its children."""
         below = [() if parent == GROUND else (parent,) for parent in self.parents]
         return tuple(a + b for a, b in zip(below, self.children, strict=True))
 
     @cached_property
     def heights(self) -> tuple[int, ...]:
-        """Of each joint, how many hops it is to the farthest one above it."""
-        found = [0] * len(self.parents)
-        for joint in range(len(found) - 1, 0, -1):
+        """Number of hops from each joint to the farthest joint above it."""
+        heights = [0] * len(self.parents)
+        for joint in range(len(heights) - 1, 0, -1):
             parent = self.parents[joint]
-            found[parent] = max(found[parent], found[joint] + 1)
-        return tuple(found)
+            heights[parent] = max(heights[parent], heights[joint] + 1)
+        return tuple(heights)
 
     @cached_property
     def diameter(self) -> int:
-        """Hops between the two boards that are farthest apart."""
-        widest = 0
-        for above in self.children:
-            longest = sorted(self.heights[child] + 1 for child in above)[-2:]
-            widest = max(widest, sum(longest))
-        return widest
+        """Number of hops between the two boards that are farthest apart."""
+        diameter = 0
+        for children in self.children:
+            longest = sorted(self.heights[child] + 1 for child in children)[-2:]
+            diameter = max(diameter, sum(longest))
+        return diameter
 
     @cached_property
     def is_line(self) -> bool:
-        """Whether one joint stands on the other."""
+        """Whether the body is a chain without branches."""
         return self.parents == in_line(len(self.parents)).parents
 
     def in_space(self, joints: Sequence[Any]) -> list[Any]:
-        """Angles of links in space from those of joints, or rates, or arrays of them."""
-        found: list[Any] = []
+        """Convert joint angles to segment angles in space. Also works on rates and arrays."""
+        segments: list[Any] = []
         for parent, joint in zip(self.parents, joints, strict=True):
-            found.append(joint if parent == GROUND else found[parent] + joint)
-        return found
+            segments.append(joint if parent == GROUND else segments[parent] + joint)
+        return segments
 
-    def between(self, links: Sequence[float]) -> list[float]:
-        """Angles of joints from those of links in space: the inverse of `in_space`."""
+    def between(self, segments: Sequence[float]) -> list[float]:
+        """Convert segment angles in space to joint angles; the inverse of `in_space`."""
         return [
-            link if parent == GROUND else link - links[parent]
-            for parent, link in zip(self.parents, links, strict=True)
+            segment if parent == GROUND else segment - segments[parent]
+            for parent, segment in zip(self.parents, segments, strict=True)
         ]
 
-    def gathered(self, links: Sequence[float]) -> list[float]:
-        """Of each joint, the sum over all links that it carries."""
-        found = list(links)
-        for joint in range(len(found) - 1, 0, -1):
+    def gathered(self, values: Sequence[float]) -> list[float]:
+        """Sum a per-segment value over all segments that each joint carries."""
+        sums = list(values)
+        for joint in range(len(sums) - 1, 0, -1):
             if self.parents[joint] != GROUND:
-                found[self.parents[joint]] += found[joint]
-        return found
+                sums[self.parents[joint]] += sums[joint]
+        return sums
 
-    def above(self, links: Sequence[float]) -> list[float]:
-        """Of each link, the sum over all that stands on it."""
-        found = [0.0] * len(self.parents)
-        for parent, carried in zip(self.parents, self.gathered(links), strict=True):
+    def above(self, values: Sequence[float]) -> list[float]:
+        """Sum a per-segment value over the segments above each segment, excluding itself."""
+        sums = [0.0] * len(self.parents)
+        for parent, carried in zip(self.parents, self.gathered(values), strict=True):
             if parent != GROUND:
-                found[parent] += carried
-        return found
+                sums[parent] += carried
+        return sums
 
     def way_down(self, joint: int) -> list[int]:
-        """The joints between a link and the ground, its own first."""
-        found = [joint]
+        """Return the joints on the path from a joint to the ground, starting with that joint."""
+        path = [joint]
         while (joint := self.parents[joint]) != GROUND:
-            found.append(joint)
-        return found
+            path.append(joint)
+        return path
 
     @cached_property
     def trunk(self) -> int:
-        """The highest link that carries all that is above it: where the body branches, or ends."""
-        link = 0
-        while len(above := set(self.children[link]) - self.sockets) == 1:
-            (link,) = above
-        return link
+        """The highest segment below all branches: the first that branches, or the last."""
+        segment = 0
+        while len(above := set(self.children[segment]) - self.sockets) == 1:
+            (segment,) = above
+        return segment
 
     def lines(self) -> list[list[int]]:
-        """The links as lines that can be drawn, each from the link, or the ground, it stands on."""
-        found: list[list[int]] = []
+        """Split the tree into polylines for drawing, each starting at its parent or the ground."""
+        lines: list[list[int]] = []
         for joint, parent in enumerate(self.parents):
-            line = next((line for line in found if line[-1] == parent), None)
+            line = next((line for line in lines if line[-1] == parent), None)
             if line is None:
-                found.append([parent, joint])
+                lines.append([parent, joint])
             else:
                 line.append(joint)
-        return found
+        return lines
 
     def carried(self, joint: int) -> list[int]:
-        """The links that a joint carries, its own first."""
-        found = {joint}
+        """Return the segments that a joint carries, starting with its own."""
+        segments = {joint}
         for other in range(joint + 1, len(self.parents)):
-            if self.parents[other] in found:
-                found.add(other)
-        return sorted(found)
+            if self.parents[other] in segments:
+                segments.add(other)
+        return sorted(segments)
 
     def within(self, hops: int) -> Near:
-        """Of each board, those that are at most so many joints away, ascending."""
-        found = []
+        """Return for each board the other boards at most `hops` joints away, ascending."""
+        adjacency = []
         for board in range(len(self.parents)):
             reached = {board}
             for _ in range(min(hops, len(self.parents))):
-                reached |= {other for one in reached for other in self.near[one]}
-            found.append(tuple(sorted(reached - {board})))
-        return tuple(found)
+                reached |= {neighbour for source in reached for neighbour in self.near[source]}
+            adjacency.append(tuple(sorted(reached - {board})))
+        return tuple(adjacency)
 
 
-def all_pairs(near: Near) -> tuple[tuple[int, int], ...]:
-    """Every directed link, as sender and receiver."""
-    return tuple((sender, receiver) for sender, others in enumerate(near) for receiver in others)
+def all_pairs(adjacency: Near) -> tuple[tuple[int, int], ...]:
+    """Return every directed link as (sender, receiver)."""
+    return tuple(
+        (sender, receiver) for sender, neighbours in enumerate(adjacency) for receiver in neighbours
+    )
 
 
 @cache
 def in_line(boards: int) -> Structure:
-    """One joint on the other."""
+    """Return the structure of a chain without branches."""
     return Structure(tuple(range(GROUND, boards - 1)))

@@ -1,7 +1,7 @@
-"""The board's file: all that one board has to know, for a program that is not ours.
+"""The board file: one board's complete configuration, for external board programs.
 
-A flat JSON object, on one line, in ASCII, without spaces: whoever has no JSON library finds a value
-behind its `"key":`. Numbers read back as the same float 64.
+It is a flat JSON object on one line, in ASCII and without spaces, so a program without a JSON
+library can find a value after its `"key":`. Numbers round-trip as float64.
 """
 
 from enum import StrEnum
@@ -190,7 +190,11 @@ FEATURE_KEYS = BoardFile._fields[BoardFile._fields.index("features") :]
 """Keys that are omitted when they are 0 or empty."""
 
 
-def encode_board_file(told: BoardFile) -> bytes:
+def encode_board_file(configuration: BoardFile) -> bytes:
     """Serialise a board configuration."""
-    keys = {key: value for key, value in told._asdict().items() if value or key not in FEATURE_KEYS}
+    keys = {
+        key: value
+        for key, value in configuration._asdict().items()
+        if value or key not in FEATURE_KEYS
+    }
     return canonical_json(keys) + b"\n"

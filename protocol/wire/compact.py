@@ -87,7 +87,7 @@ def compact_urgency(urgency: float) -> float:
 
 
 def is_compact(body: bytes) -> bool:
-    """Whether the first byte is that of a compact frame."""
+    """Return whether the first byte marks a compact frame."""
     return body[0] & _MARK_MASK == _MARK
 
 
@@ -113,12 +113,12 @@ def pack_compact(frame: LinkFrame) -> bytes:
 def _election_part(frame: LinkFrame) -> tuple[int, tuple[float, ...]]:
     if frame.epoch < 0:
         return _NO_ELECTION, ()
-    when = min(frame.epoch, EPOCH_MAX) | min(frame.round, ROUND_MAX) << 24
+    epoch_and_round = min(frame.epoch, EPOCH_MAX) | min(frame.round, ROUND_MAX) << 24
     if frame.silent:
-        return _SILENT, (when,)
+        return _SILENT, (epoch_and_round,)
     payload = [_saturated(number, FLOAT32_MAX) for number in frame.payload]
     best = min(frame.candidate, CANDIDATE_MAX), compact_urgency(frame.urgency)
-    return _VOTE + len(payload), (when, *best, *payload)
+    return _VOTE + len(payload), (epoch_and_round, *best, *payload)
 
 
 def _age(now: int, tick: int) -> int:
@@ -143,15 +143,15 @@ def unpack_compact(body: bytes) -> tuple[LinkFrame, ProtocolError | None]:
         detail = f"compact link frame of {len(body)} bytes with layout {body[0]:#04x}"
         raise ProtocolError(Reason.MALFORMED, detail)
     values: tuple[Any, ...] = layout.unpack(body)
-    _, run_id, incarnation, tick, heard_age, sample_age = values[:_HEADER_VALUES]
+    _, run_id, incarnation, tick, echo_age, sample_age = values[:_HEADER_VALUES]
     end = len(values) - _BODY_COUNTS[code]
     votes, sample = values[_HEADER_VALUES:end], values[end:]
-    when = (votes[0] & EPOCH_MAX, votes[0] >> 24) if votes else (NO_EPOCH, 0)
+    epoch_and_round = (votes[0] & EPOCH_MAX, votes[0] >> 24) if votes else (NO_EPOCH, 0)
     candidate, urgency, *payload = votes[1:] or (0, 0.0)
-    heard_tick = NO_TICK if heard_age == AGE_NONE else tick - heard_age
+    echo_tick = NO_TICK if echo_age == AGE_NONE else tick - echo_age
     sample_tick = NO_TICK if sample_age == AGE_NONE or not sample else tick - sample_age
     frame = LinkFrame._make((
-        run_id, incarnation, tick, heard_tick, *when, urgency, candidate,
+        run_id, incarnation, tick, echo_tick, *epoch_and_round, urgency, candidate,
         sample_tick, int(code == _FORCES), *sample, *(0.0,) * (_BODY_COUNTS[-1] - len(sample)),
         tuple(payload), int(election == _SILENT),
     ))  # fmt: skip

@@ -1,7 +1,7 @@
-"""What a terminal asks the plant of a running robot: how it is, or to do something to it.
+"""Requests from a control client to the plant: status queries and commands.
 
-Rule: asking again is harmless. Whoever gets no answer sends the same bytes again, and a plant that
-      has carried the request out already gives the same answer again.
+Requests are idempotent. A client that gets no reply retransmits the same bytes, and a plant that
+has already executed the request repeats its reply.
 """
 
 import re
@@ -27,16 +27,15 @@ _ATTACH = re.compile(rb'\x93%c(?:\xd9.|\xda..)\["attach",' % VERSION, re.DOTALL)
 class PaceOrder(
     Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag="pace", omit_defaults=True
 ):
-    """Let the body's time go otherwise by that of the wall, in lockstep.
+    """Change the pace of a lockstep run relative to the wall clock, or pause it.
 
-    It happens to nobody's clock but the user's: no tick of the run is any different, so it is no
-    event, and is recorded nowhere.
+    This does not affect the content of any tick, so it is not recorded as an event.
     """
 
     pace: Annotated[float, Meta(ge=PACE_MIN, le=PACE_MAX)] | None = None
-    """Seconds of the body in a second of the wall, at most; None: as before."""
+    """Maximum simulated seconds per wall-clock second; None leaves it unchanged."""
     hold_after_ticks: Annotated[int, Meta(ge=GO_ON, le=10**9)] | None = None
-    """Stand still after so many more ticks; `GO_ON`: do not; None: as before."""
+    """Pause after this many more ticks. `GO_ON` resumes, and None leaves it unchanged."""
 
 
 class TimedOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag="for"):
@@ -55,7 +54,7 @@ class StopOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True
 
 
 class TerminalRequest(NamedTuple):
-    """A request, sealed like a frame: one flat array that begins with its version."""
+    """A request: a flat array that starts with the version, followed by a CRC like a frame."""
 
     version: Annotated[int, field("protocol version of the client")]
     request: Annotated[str, field("`status`, `events`, or a command as JSON")]
@@ -73,7 +72,7 @@ _decode = msgspec.msgpack.Decoder(TerminalRequest).decode
 
 
 def encode_terminal_request(request: str, number: int) -> bytes:
-    """Write a request, CRC-32 included; one of more than a frame holds is refused by the plant."""
+    """Encode a request with its CRC-32. The plant rejects an oversized one."""
     return seal(msgspec.msgpack.encode(TerminalRequest(VERSION, request, number)))
 
 

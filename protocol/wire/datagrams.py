@@ -16,7 +16,7 @@ LOCATORS = {"tcp": "udp/{}?rel=1;mixed_rel=1", "tls": "quic/{}?mixed_rel=1"}
 LEASE_MS = 1000
 """UDP has no connection reset, so this is also the time to detect a killed process."""
 KEEP_ALIVES = 20
-"""Per lease. They are also lost, and on an idle link they drive QUIC's loss detection."""
+"""Keep-alives per lease. They can be lost, and on an idle link they drive QUIC's loss detection."""
 HANDSHAKE_MS = 4000
 """QUIC retransmits its first packet after 1 s and again after 3 s."""
 QUEUED_FRAMES = 16

@@ -1,12 +1,11 @@
-"""Enrolment: how a board asks the plant to be let in, and what the plant can answer (S2).
+"""Enrolment: a board's request for admission, and the plant's reply (S2).
 
-Rule 1: the first five fields of a request never change meaning, in any version, so that a plant
-        can always say what does not fit.
-Rule 2: asking again is harmless. A board repeats its request until it is answered, and again
-        whenever another of its links has come up.
+The first five fields of a request have the same meaning in every version, so a plant can always
+report a mismatch. For that reason both messages are flat arrays that start with the version, rather
+than frames with a kind. They use the same codec as frames.
 
-Because of Rule 1 these two are flat arrays that begin with their version, and not frames of a
-kind; written and read they are by the same codec.
+Requests are idempotent. A board repeats its request until it gets a reply, and again whenever
+another of its links comes up.
 """
 
 from enum import IntEnum
@@ -27,7 +26,7 @@ from protocol.wire.frames import (
 
 
 class EnrolmentVerdict(IntEnum):
-    """The plant's answer. A board that is refused exits with 10 + this number."""
+    """The plant's decision. A rejected board exits with 10 + this number."""
 
     ACCEPTED = 0
     WRONG_VERSION = 1
@@ -40,7 +39,7 @@ class EnrolmentVerdict(IntEnum):
 
 
 class EnrolmentRequest(NamedTuple):
-    """A board's application, with the anthropometrics of its own link."""
+    """A board's request for admission, with the parameters of its segment."""
 
     version: Annotated[int, field("protocol version of the board")]
     rig: Annotated[str, field("name of the rig")]
@@ -71,7 +70,7 @@ class EnrolmentRequest(NamedTuple):
 
 
 class EnrolmentReply(NamedTuple):
-    """The plant's answer; `reason` names both sides of a refusal."""
+    """The plant's reply. On rejection, `reason` gives the board's and the plant's values."""
 
     version: Annotated[int, field("protocol version of the plant")]
     verdict: Annotated[int, field("0: accepted; otherwise the cause of rejection")]
@@ -83,14 +82,14 @@ class EnrolmentReply(NamedTuple):
 
 
 LASTING = 5
-"""Fields of both that never change meaning."""
+"""Number of leading fields of both messages that are the same in every version."""
 _NOTHING_ELSE = (0, 0, 0, 0.0, 0.0, 0.0, 0.0, 0)
 
 
 def _any_version(message: type) -> Any:
-    """Read the lasting fields, whatever another version has put behind them."""
-    lasting = [(of.name, of.type) for of in fields(message)[:LASTING]]
-    prefix = msgspec.defstruct(message.__name__, lasting, array_like=True)
+    """Return a decoder for the stable fields that ignores any fields after them."""
+    stable = [(declared.name, declared.type) for declared in fields(message)[:LASTING]]
+    prefix = msgspec.defstruct(message.__name__, stable, array_like=True)
     return msgspec.msgpack.Decoder(prefix)
 
 
@@ -100,7 +99,7 @@ _any_request, _any_reply = _any_version(EnrolmentRequest), _any_version(Enrolmen
 
 
 def encode_enrolment(message: EnrolmentRequest | EnrolmentReply) -> bytes:
-    """Write a request or a reply, CRC-32 included; a long reason is cut."""
+    """Encode a request or reply with its CRC-32, truncating a long reason."""
     if isinstance(message, EnrolmentReply):
         message = message._replace(reason=shortened(message.reason))
     omitted = isinstance(message, EnrolmentRequest) and not message.features
@@ -110,14 +109,14 @@ def encode_enrolment(message: EnrolmentRequest | EnrolmentReply) -> bytes:
 
 
 def decode_request(payload: bytes) -> EnrolmentRequest:
-    """Parse a request; of another version, only the fields that never change are read.
+    """Parse a request. If it has another version, only the stable fields are read.
 
     Raises `ProtocolError`.
     """
     body = opened(payload)
-    lasting = _read(_any_request, body)
-    if lasting[0] != VERSION:
-        return EnrolmentRequest._make((*lasting, *_NOTHING_ELSE))
+    stable = _read(_any_request, body)
+    if stable[0] != VERSION:
+        return EnrolmentRequest._make((*stable, *_NOTHING_ELSE))
     return EnrolmentRequest._make(_read(_whole_request, body))
 
 
@@ -128,7 +127,7 @@ def decode_reply(payload: bytes) -> EnrolmentReply:
 
 def _read(decoder: Any, body: bytes) -> tuple[Any, ...]:
     try:
-        found = decoder.decode(body)
+        decoded = decoder.decode(body)
     except (msgspec.DecodeError, ValueError, OverflowError) as error:
         raise ProtocolError(Reason.MALFORMED, f"invalid enrolment message: {error}") from error
-    return found if isinstance(found, tuple) else msgspec.structs.astuple(found)
+    return decoded if isinstance(decoded, tuple) else msgspec.structs.astuple(decoded)

@@ -4,7 +4,7 @@ from enum import StrEnum
 
 
 class Reason(StrEnum):
-    """Why a frame was refused, in the order in which a receiver checks."""
+    """The reasons for rejecting a frame, in the order in which a receiver checks them."""
 
     SIZE = "size"
     CORRUPT = "corrupt"
@@ -18,7 +18,7 @@ class Reason(StrEnum):
 
 
 class ProtocolError(Exception):
-    """A peer sent something that cannot be used."""
+    """A peer sent an invalid message."""
 
     def __init__(self, reason: Reason, detail: str) -> None:
         super().__init__(f"{reason}: {detail}")

@@ -1,9 +1,9 @@
-"""Fields: what stands at each place of a message, said once, where the message is declared.
+"""Field annotations: the meaning, unit and range of each message field, declared once.
 
     urgency: Annotated[float, field("largest |error| known in this epoch", unit="rad", ge=0)]
 
-From this follow what a receiver refuses, the tables of `protocol/README.md` and the schemas of
-`run.mcap`. A bound is checked by msgspec while it reads; NaN is beyond any.
+The receiver's range checks, the tables in `protocol/README.md` and the schemas of `run.mcap` all
+derive from them. msgspec checks the bounds while decoding, and NaN violates every bound.
 """
 
 from collections import namedtuple
@@ -23,9 +23,9 @@ def field(
     difference: bool = False,
     most: int | None = None,
 ) -> Meta:
-    """Describe a field; `ge` and `le` are the least and the largest that it may be.
+    """Describe a field. `ge` and `le` are inclusive bounds.
 
-    A `difference` is sent as the difference to the entry before in the same frame. `most`
+    A `difference` field is delta-encoded against the previous entry in the same frame. `max_length`
     limits the length of an array.
     """
     extra = {"unit": unit, "difference": difference}
@@ -35,13 +35,13 @@ def field(
 
 
 class Field(NamedTuple):
-    """What is known of a field."""
+    """The declaration of one field."""
 
     name: str
     type: Any
-    """int, float, str or bytes; or the named tuple whose fields stand in an array of its own."""
+    """int, float, str or bytes, or a named tuple that is encoded as a nested array."""
     repeats: bool
-    """Any number of these in an array."""
+    """Whether the field is an array of `type`."""
     meaning: str
     unit: str
     ge: float | None
@@ -51,21 +51,21 @@ class Field(NamedTuple):
 
 @cache
 def fields(message: Any) -> tuple[Field, ...]:
-    """Give the fields of a message, or of a part of one, in their order."""
+    """Return the fields of a message or of a nested part, in order."""
     hints = get_type_hints(message, include_extras=True)
     return tuple(_field(name, *get_args(hint)[:2]) for name, hint in hints.items())
 
 
-def _field(name: str, of: Any, meta: Meta) -> Field:
-    repeats = get_origin(of) is tuple
+def _field(name: str, hint: Any, meta: Meta) -> Field:
+    repeats = get_origin(hint) is tuple
     extra, bounds = meta.extra or {}, meta
     if repeats:
-        of, *_ = get_args(of)
-        if get_origin(of) is Annotated:  # Numbers, each within bounds.
-            of, bounds = get_args(of)
+        hint, *_ = get_args(hint)
+        if get_origin(hint) is Annotated:  # The elements have their own bounds.
+            hint, bounds = get_args(hint)
     return Field(
         name,
-        of,
+        hint,
         repeats,
         meta.description or "",
         extra.get("unit", ""),
@@ -76,14 +76,14 @@ def _field(name: str, of: Any, meta: Meta) -> Field:
 
 
 def without_bounds(message: Any) -> Any:
-    """Give the type that any message of these fields has, in range or not: tuples of plain ones."""
+    """Return a type with the layout of a message but without its range checks."""
     if not hasattr(message, "_fields"):
         return message
-    inner = [(without_bounds(of.type), of.repeats) for of in fields(message)]
-    places = tuple(GenericAlias(tuple, (of, ...)) if many else of for of, many in inner)
+    inner = [(without_bounds(declared.type), declared.repeats) for declared in fields(message)]
+    hints = tuple(GenericAlias(tuple, (hint, ...)) if repeats else hint for hint, repeats in inner)
     if not message._field_defaults:
-        return GenericAlias(tuple, places)
+        return GenericAlias(tuple, hints)
     defaults = message._field_defaults.values()
-    optional: Any = namedtuple("Lenient", message._fields, defaults=defaults)  # type: ignore[misc]  # noqa: PYI024
-    optional.__annotations__ = dict(zip(message._fields, places, strict=True))
-    return optional
+    lenient: Any = namedtuple("Lenient", message._fields, defaults=defaults)  # type: ignore[misc]  # noqa: PYI024
+    lenient.__annotations__ = dict(zip(message._fields, hints, strict=True))
+    return lenient

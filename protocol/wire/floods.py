@@ -1,9 +1,9 @@
-"""Storms: frames that come by the thousand and are of no use.
+"""Detection of floods of invalid frames.
 
-Rule 1: a storm is named, at a bounded rate. Nothing is done about it: what is refused does no harm.
-Rule 2: no clock. Whoever looks says what time it is, and in which tick.
+A flood is only reported, at a limited rate. No other action is needed, because rejected frames are
+harmless. The module reads no clock; the caller passes the time and the tick.
 
-A link brings one frame a tick, so a link that is merely bad is no storm, however fast ticks go.
+A link carries one frame per tick, so a merely faulty link is never a flood, at any tick rate.
 """
 
 from collections.abc import Mapping
@@ -15,19 +15,19 @@ LOOK_EVERY_S = 1.0
 TELL_EVERY_S = 10.0
 PER_S_MAX = 1000.0
 PER_TICK_MAX = 4.0
-"""A storm is more than both."""
+"""A flood exceeds both this limit and `PER_S_MAX`."""
 
 Refused = Mapping[str, Mapping[Reason, int]]
-"""How many frames have been refused so far: of what, and why."""
+"""Cumulative counts of rejected frames, by origin and reason."""
 
 
 class FrameFlood(NamedTuple):
-    """Frames of one origin that are refused."""
+    """A flood of rejected frames from one origin."""
 
     origin: str
     per_s: float
     reason: Reason
-    """Why most of them are."""
+    """The most frequent reason for rejection."""
 
     def __str__(self) -> str:
         return (
@@ -36,32 +36,36 @@ class FrameFlood(NamedTuple):
 
 
 class FloodDetector:
-    """Compares counts from time to time."""
+    """Detects floods by periodically comparing rejection counts."""
 
     def __init__(self) -> None:
         self.raging: list[FrameFlood] = []
-        """Storms between the last two looks."""
+        """The floods detected between the last two checks."""
         self.due_s = 0.0
-        """When to look again."""
+        """Time of the next check."""
         self._seen: dict[str, dict[Reason, int]] = {}
         self._seen_s = self._seen_tick = 0.0
         self._reported_s: dict[str, float] = {}
 
-    def look(self, now_s: float, tick: int, refused: Refused) -> list[FrameFlood]:
-        """Compare with the last look; returns the storms that are worth a line."""
+    def look(self, now_s: float, tick: int, rejected: Refused) -> list[FrameFlood]:
+        """Compare the counts with the last check and return the floods to report now."""
         elapsed_s = max(now_s - self._seen_s, LOOK_EVERY_S / 2)
         limit = max(PER_S_MAX * elapsed_s, PER_TICK_MAX * (tick - self._seen_tick))
         self.raging = []
-        for origin, counts in refused.items():
-            seen = self._seen.get(origin)
-            if seen is not None:  # Else it is not known how long this took.
-                more = {reason: count - seen.get(reason, 0) for reason, count in counts.items()}
-                if sum(more.values()) > limit:
-                    per_s = sum(more.values()) / elapsed_s
-                    self.raging.append(FrameFlood(origin, per_s, max(more, key=more.__getitem__)))
+        for origin, counts in rejected.items():
+            previous = self._seen.get(origin)
+            if previous is not None:  # Without an earlier count, the rate is unknown.
+                increase = {
+                    reason: count - previous.get(reason, 0) for reason, count in counts.items()
+                }
+                if sum(increase.values()) > limit:
+                    per_s = sum(increase.values()) / elapsed_s
+                    self.raging.append(
+                        FrameFlood(origin, per_s, max(increase, key=increase.__getitem__))
+                    )
             self._seen[origin] = dict(counts)
         self._seen_s, self._seen_tick, self.due_s = now_s, tick, now_s + LOOK_EVERY_S
-        return [storm for storm in self.raging if self._is_news(storm.origin, now_s)]
+        return [flood for flood in self.raging if self._is_news(flood.origin, now_s)]
 
     def _is_news(self, origin: str, now_s: float) -> bool:
         reported_s = self._reported_s.get(origin)

@@ -1,14 +1,15 @@
-"""Frames: what is on the wire, byte for byte (`protocol/README.md` is the specification).
+"""Encoding and decoding of wire frames. `protocol/README.md` is the specification.
 
-Rule 1: a frame is a msgpack array `[version, kind, [field, ...]]` and its CRC-32, in 256 bytes.
-Rule 2: a receiver trusts nothing. What does not fit raises `ProtocolError` with one reason.
-Rule 3: every field has one type. A float is never sent as an int, so a frame keeps its size.
+A frame is a msgpack array `[version, kind, [field, ...]]` followed by its CRC-32, at most 256 bytes
+in total. A link frame also has a `compact` encoding, which `decode` recognises.
 
-A link frame also has a `compact` encoding, which `decode` recognises.
+- A receiver validates everything. An invalid frame raises `ProtocolError` with one reason.
+- Every field has one type. A float is never sent as an int, so a frame keeps its size.
+- An absent value is a sentinel such as `NO_TICK`, never a null.
 
-A field that may be absent has a value that cannot occur instead of a null (`NO_TICK`). To add a
-kind: its class, its number in `KINDS`, and its table and a vector in the specification. One that
-is for the recording alone also stands in `Report`: it is then recorded, and is in `run.mcap`.
+To add a kind of frame, write its class, give it a number in `KINDS`, and add its table and a test
+vector to the specification. If it is only for the recording, also add it to `Report`; it is then
+recorded and appears in `run.mcap`.
 """
 
 from operator import attrgetter
@@ -39,12 +40,12 @@ FRAME_BYTES_MAX = 256
 CRC_BYTES = 4
 _BODY = slice(-CRC_BYTES)
 _RESIDUE = 0x2144DF1C
-"""The CRC-32 of anything that ends with its own CRC-32, little-endian."""
+"""The CRC-32 of any message that ends with its own little-endian CRC-32."""
 
 TICK_MAX = 2**31 - 1
 INCARNATION_MAX = 2**32 - 1
 UNHEARD_TICKS_MAX = 255
-"""The echo of a neighbour is not counted beyond this."""
+"""`LinkUse.unheard_ticks` saturates at this value."""
 TEXT_BYTES_MAX = 200
 FAULT_TEXT_BYTES_MAX = 160
 FAULT_PARTS_MAX = 10
@@ -54,7 +55,7 @@ _Finite = Annotated[float, field("", **_FINITE)]
 
 
 class Neighbour(NamedTuple):
-    """What the plant tells a board of one mechanical neighbour (an entry of the roster)."""
+    """One entry of an observation's roster: the plant's view of a neighbour."""
 
     incarnation: Annotated[
         int, field("neighbour's incarnation; 0: absent", ge=0, le=INCARNATION_MAX)
@@ -71,7 +72,7 @@ class Neighbour(NamedTuple):
 
 
 class Observation(NamedTuple):
-    """Plant to one board: its own sensors at the start of a tick, and who its neighbours are."""
+    """Plant to one board: its sensor readings at the start of a tick, and its neighbours."""
 
     run_id: RunId
     incarnation: Annotated[
@@ -96,7 +97,7 @@ class Observation(NamedTuple):
 
 
 class LinkUse(NamedTuple):
-    """A board's receipt, per neighbour: what it used of the link in this tick, and what it sent."""
+    """A board's receipt for one link: the frames that it consumed and sent in this tick."""
 
     heard_mask: Annotated[
         int, field("bit j: the neighbour's frame sent in tick - 1 - j was used in this tick", ge=0)
@@ -129,7 +130,7 @@ class LinkUse(NamedTuple):
 
 
 class TorqueFrame(NamedTuple):
-    """Board to plant, once a tick: the torque, what the board is doing, and its receipts."""
+    """Board to plant, once per tick: the torque, the board's state and its receipts."""
 
     run_id: RunId
     incarnation: OfSender
@@ -202,7 +203,7 @@ TORQUE_REQUIRED = len(TorqueFrame._fields) - len(TorqueFrame._field_defaults)
 
 
 def shortened(text: str) -> str:
-    """Cut a text for people so that it fits into a frame."""
+    """Truncate a text so that it fits into a frame."""
     encoded = text.encode()
     if len(encoded) <= TEXT_BYTES_MAX:
         return text
@@ -210,14 +211,14 @@ def shortened(text: str) -> str:
 
 
 class End(NamedTuple):
-    """Plant to every board: the run is over, go home."""
+    """Plant to every board: the run has ended."""
 
     run_id: RunId
     reason: Annotated[str, field("human-readable termination reason")]
 
 
 class StallReport(NamedTuple):
-    """Board to plant: it cannot tick, because a neighbour's frame is not there (S6)."""
+    """Board to plant: the board is blocked because a neighbour's frame is missing (S6)."""
 
     run_id: RunId
     incarnation: Annotated[int, field("sender's incarnation")]
@@ -280,8 +281,9 @@ KINDS: dict[type, int] = {
 }
 
 Report = Timing | Mcu
-"""What a board tells for the recording alone: the union of these kinds. Each begins with the run,
-the incarnation and the tick that it is of, or the first of its `ticks`; no tick comes twice."""
+"""The frames that a board sends only for the recording. Each starts with the run ID, the
+incarnation and its tick, or the first of its `ticks`. No tick is reported twice.
+"""
 REPORTS: tuple[type[Report], ...] = (Timing, Mcu)
 
 
@@ -291,7 +293,7 @@ def reports_of(*, emulated: bool) -> tuple[type[Report], ...]:
 
 
 def report_name(kind: type[Report]) -> str:
-    """What ends the key of a report, and the channel that it is recorded on."""
+    """Return the last component of a report's Zenoh key and of its MCAP topic."""
     return kind.__name__.lower()
 
 
@@ -309,7 +311,7 @@ _array = msgspec.msgpack.Decoder(tuple[Any, ...])
 
 
 class _Head(msgspec.Struct, array_like=True):
-    """What every frame begins with."""
+    """The leading elements of every frame."""
 
     version: int
     kind: int
@@ -324,12 +326,12 @@ def seal(body: bytes) -> bytes:
 
 
 def is_sealed(payload: bytes) -> bool:
-    """Whether size and CRC-32 are those of a frame, whatever is in it."""
+    """Return whether a payload has a valid size and CRC-32, regardless of its content."""
     return CRC_BYTES < len(payload) <= FRAME_BYTES_MAX and crc32(payload) == _RESIDUE
 
 
 def opened(payload: bytes) -> bytes:
-    """Check size and CRC-32, and return what precedes it."""
+    """Check size and CRC-32, and return the payload without the CRC."""
     if not CRC_BYTES < len(payload) <= FRAME_BYTES_MAX:
         raise ProtocolError(Reason.SIZE, f"{len(payload)} bytes")
     if crc32(payload) != _RESIDUE:
@@ -338,7 +340,7 @@ def opened(payload: bytes) -> bytes:
 
 
 def unseal(payload: bytes) -> tuple[Any, ...]:
-    """Check size and CRC-32 and return the array within, of whatever version it is."""
+    """Check size and CRC-32, and return the decoded array without checking its version."""
     return _elements(opened(payload))
 
 
@@ -353,7 +355,7 @@ def _elements(body: bytes) -> tuple[Any, ...]:
 
 
 def kind_of(payload: bytes) -> type | None:
-    """Which kind of frame this is, if any. Raises `ProtocolError`."""
+    """Return the class of a frame, or None if it is unknown. Raises `ProtocolError`."""
     body = opened(payload)
     if is_compact(body):
         return LinkFrame
@@ -365,7 +367,7 @@ def kind_of(payload: bytes) -> type | None:
 
 
 def encode(frame: AnyFrame) -> bytes:
-    """Write one frame, CRC-32 included."""
+    """Encode a frame with its CRC-32."""
     if isinstance(frame, LinkFrame):
         return encode_link(frame, compact=False)
     if isinstance(frame, TorqueFrame):
@@ -374,14 +376,14 @@ def encode(frame: AnyFrame) -> bytes:
 
 
 def encode_torque(fields: tuple[Any, ...]) -> bytes:
-    """Write a torque frame from plain tuples, omitting the unused sizes of its receipts."""
-    place = TORQUE_REQUIRED - 1
-    receipts = [one if one[-1] else one[:-1] for one in fields[place]]
-    return encode_fields(TorqueFrame, (*fields[:place], receipts, *fields[place + 1 :]))
+    """Encode a torque frame from plain tuples, omitting the unused sizes of its receipts."""
+    index = TORQUE_REQUIRED - 1
+    receipts = [receipt if receipt[-1] else receipt[:-1] for receipt in fields[index]]
+    return encode_fields(TorqueFrame, (*fields[:index], receipts, *fields[index + 1 :]))
 
 
 def encode_link(frame: LinkFrame, *, compact: bool) -> bytes:
-    """Write a link frame in either encoding. The full one omits unused optional fields."""
+    """Encode a link frame in either form. The full one omits unused optional fields."""
     if compact:
         return seal(pack_compact(frame))
     optional = 2 if frame.silent else 1 if frame.payload else 0
@@ -389,16 +391,16 @@ def encode_link(frame: LinkFrame, *, compact: bool) -> bytes:
 
 
 def encode_fields(kind: type, fields: tuple[Any, ...]) -> bytes:
-    """The same of plain tuples, which are made and written in half the time of named ones."""
+    """Encode a frame from plain tuples, which takes half the time of named tuples."""
     payload = seal(_encode((VERSION, KINDS[kind], fields)))
     assert len(payload) <= FRAME_BYTES_MAX, f"{kind.__name__} of {len(payload)} bytes"
     return payload
 
 
 def decode(expected: type[Frame], payload: bytes) -> Frame:
-    """Parse one frame of a known kind, or raise `ProtocolError` with the first reason that fits.
+    """Parse a frame of a known kind. Raises `ProtocolError` with the first failed check.
 
-    A float that has no bounds may be a NaN: what that means is up to the receiver.
+    A float without bounds may be NaN; the receiver decides how to treat it.
     """
     frame, out_of_range = receive(expected, payload)
     if out_of_range is not None:
@@ -407,10 +409,10 @@ def decode(expected: type[Frame], payload: bytes) -> Frame:
 
 
 def receive(expected: type[Frame], payload: bytes) -> tuple[Frame, ProtocolError | None]:
-    """Parse as `decode`, but give the frame also where a field is out of range, with the error.
+    """Parse like `decode`, but return a range error with the frame instead of raising it.
 
-    For a receiver that has other reasons to look for, since range is the last of them. Such a frame
-    is good for that alone.
+    Range is the last of the rejection reasons, so a receiver must make its own checks first. A
+    frame that comes with an error may be used only for those checks.
     """
     frame: Frame
     body = opened(payload)
@@ -419,17 +421,17 @@ def receive(expected: type[Frame], payload: bytes) -> tuple[Frame, ProtocolError
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
         if expected is LinkFrame and is_compact(body):
             return unpack_compact(body)  # type: ignore[return-value]
-        out_of_range, refusal = _refusal(expected, body, error)
+        out_of_range, rejection = _refusal(expected, body, error)
         if out_of_range is None:
-            raise refusal from error
-        return out_of_range, refusal
+            raise rejection from error
+        return out_of_range, rejection
     return frame, None
 
 
 def _refusal(
     expected: type[Frame], body: bytes, error: Exception
 ) -> tuple[Frame | None, ProtocolError]:
-    """Why a frame is refused, and the frame itself if nothing but its numbers is wrong."""
+    """Return the frame (None unless only its values are out of range) and the error."""
     try:
         _, _, fields = _lenient[expected].decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError):
@@ -444,7 +446,7 @@ def _refusal(
 
 
 def decode_report(payload: bytes) -> Report:
-    """Parse a report of any kind, as `decode`."""
+    """Parse a report of any kind. Raises `ProtocolError`."""
     kind = kind_of(payload)
     for report in REPORTS:
         if report is kind:

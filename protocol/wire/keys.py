@@ -1,97 +1,97 @@
-"""Key expressions. A board declares exact keys, never `*`: locality is a property of the wiring.
+"""Zenoh key expressions. A board declares only exact keys, so the wiring enforces locality.
 
-A chunk that starts with `@` is not matched by `**`, so a listener on `dec/**` hears data only.
+`**` does not match a chunk that starts with `@`, so a subscriber to `dec/**` receives only data.
 """
 
 from protocol.wire.frames import VERSION, Report, report_name
 
 ENROL = "dec/@enrol"
-"""Outside version and rig: what does not fit must still be answered."""
+"""Independent of version and rig, so that an incompatible board still gets a reply."""
 ANY_ENROL = f"{ENROL}/**"
-"""What the plant answers: requests on `ENROL`, and on the key of one joint."""
+"""The plant's queryable, which matches `ENROL` and the enrolment key of every joint."""
 _HERE = f"dec/v{VERSION}"
-"""What the keys of this version begin with; another version hears none of them."""
+"""The prefix of this version's keys. Processes of other versions do not receive them."""
 
 
 def enrol(joint: str) -> str:
-    """One board to the plant: a key on which nobody else may ask for its joint."""
+    """Return a board's enrolment key. It names the joint so that access can be restricted."""
     return f"{ENROL}/{joint}"
 
 
 def observation(rig: str, joint: str) -> str:
-    """Plant to one board, each tick."""
+    """Return the key of the plant's observation for one board, sent every tick."""
     return f"{_HERE}/{rig}/plant/{joint}/observation"
 
 
 def end(rig: str) -> str:
-    """Plant to every board, once."""
+    """Return the key on which the plant announces the end of the run to all boards."""
     return f"{_HERE}/{rig}/plant/@end"
 
 
 def control(rig: str) -> str:
-    """Queries of a terminal that may command: status too."""
+    """Return the key for a control client's commands and status queries."""
     return f"{_HERE}/{rig}/plant/@ctl"
 
 
 def status(rig: str) -> str:
-    """Queries of who only looks: of a terminal, or, without a payload, of any program."""
+    """Return the key for read-only status queries, which may have an empty payload."""
     return f"{_HERE}/{rig}/status"
 
 
 def stalled(rig: str, joint: str) -> str:
-    """One board to the plant: which neighbour's frame it has been waiting for."""
+    """Return the key on which a board reports a missing neighbour frame to the plant."""
     return f"{_HERE}/{rig}/{joint}/@stalled"
 
 
 def fault(rig: str, joint: str) -> str:
-    """One board to the plant: what has failed, in the tick in which it did."""
+    """Return the key on which a board reports a fault, in the tick in which it occurs."""
     return f"{_HERE}/{rig}/{joint}/fault"
 
 
 def trace(rig: str, joint: str) -> str:
-    """One board to the plant, now and then, in realtime: what it lived through."""
+    """Return the key of the traces that a board periodically sends in realtime."""
     return f"{_HERE}/{rig}/{joint}/@trace"
 
 
 def torque(rig: str, joint: str) -> str:
-    """One board to the plant, each tick."""
+    """Return the key of a board's torque frame, sent to the plant every tick."""
     return f"{_HERE}/{rig}/{joint}/torque"
 
 
 def report(rig: str, joint: str, kind: type[Report]) -> str:
-    """One board to a plant that records, now and then: what is for the recording alone."""
+    """Return the key of a periodic report that a board sends only for the recording."""
     return f"{_HERE}/{rig}/{joint}/{report_name(kind)}"
 
 
 def link(rig: str, sender: str, receiver: str) -> str:
-    """One board to one mechanical neighbour, each tick."""
+    """Return the key of the link frame that a board sends to a neighbour every tick."""
     return f"{_HERE}/{rig}/{sender}/link/{receiver}"
 
 
 def plant_alive(rig: str) -> str:
-    """Token of the plant: it stands while the process lives."""
+    """Return the key of the plant's liveliness token."""
     return f"{_HERE}/{rig}/plant/@alive"
 
 
 def alive(rig: str, joint: str, boot: int) -> str:
-    """A token has no payload, so which boot of the board it stands for is in its key."""
+    """Return the key of a board's token. It holds the boot ID, as tokens have no payload."""
     return f"{_HERE}/{rig}/{joint}/@alive/{boot:016x}"
 
 
 def any_alive(rig: str, joint: str = "*") -> str:
-    """What the plant listens on: the token of every board of its rig, or of any boot of one."""
+    """Return the pattern for the tokens of all boards, or of all boots of one joint."""
     return f"{_HERE}/{rig}/{joint}/@alive/*"
 
 
 def joint_of(key: str) -> str:
-    """The joint that a `stalled`, `fault` or `trace` key names."""
+    """Return the joint name in a `stalled`, `fault` or `trace` key."""
     return key.split("/")[-2]
 
 
 def board_of(alive_key: str) -> tuple[str, int]:
-    """The joint and the boot that an `alive` key names."""
+    """Return the joint name and boot ID in an `alive` key."""
     *_, joint, _alive, boot = alive_key.split("/")
     try:
         return joint, int(boot, 16)
     except ValueError:
-        return joint, 0  # A stranger's token; no board has this boot.
+        return joint, 0  # Not a board's token; no board has boot ID 0.

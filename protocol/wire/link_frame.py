@@ -7,11 +7,11 @@ from protocol.wire.fields import field
 NO_TICK = -(2**31)
 NO_EPOCH = -1
 MAGNITUDE_MAX = 1e6
-"""No length, mass, angle, rate or urgency of a body reaches this."""
+"""An upper bound on any length, mass, angle, rate or urgency of a body."""
 FLOAT32_MAX = 3.4028234663852886e38
 FLOAT64_MAX = 1.7976931348623157e308
 PAYLOAD_MAX = 4
-"""Numbers in an election payload."""
+"""Maximum count of numbers in an election payload."""
 BODY_VALUES = slice(10, 23)
 """The fields of a `LinkFrame` from `lower_link_rad` to `moment_nm`."""
 
@@ -21,12 +21,14 @@ _MAGNITUDE = {"ge": -MAGNITUDE_MAX, "le": MAGNITUDE_MAX}
 
 
 class LinkFrame(NamedTuple):
-    """Board to one mechanical neighbour, once a tick: a consensus round and the body it knows of.
+    """Board to one neighbour, once per tick: a consensus round and body data.
 
-    The two boards share the joint of the upper one, and `lower_link_*` is the link below that
-    joint: from above it comes from the IMU, from below by encoders from the foot up.
-    Mass and centre of mass are those of everything above the shared joint, seen from that joint.
-    They are 0 in a frame that goes up, and so are the accelerations and forces, which come from an
+    The two boards share the upper board's joint, and `lower_link_*` describes the segment below
+    that joint. In a downward frame it derives from the IMU; in an upward frame, from the encoders
+    from the foot up.
+
+    Mass and centre of mass describe everything above the shared joint, relative to that joint. They
+    are 0 in an upward frame, as are the accelerations and forces, which derive from an
     accelerometer above.
     """
 

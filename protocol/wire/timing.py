@@ -1,8 +1,8 @@
-"""Timing: the frame in which a board tells when it did what, on its clock.
+"""The timing frame, in which a board reports timestamps from its own clock.
 
-It is for the recording alone: a board may leave it out, and nothing that happens to the robot
-depends on it. How long a frame was under way is its arrival less `decided_us` of its sender in the
-tick before, where both read the same clock.
+The frame is optional and is only recorded; the run does not depend on it. If two boards share a
+clock, a link frame's latency is its arrival time minus the sender's `decided_us` of the previous
+tick.
 """
 
 from typing import Annotated, NamedTuple
@@ -12,12 +12,12 @@ from msgspec import Meta
 from protocol.wire.fields import field
 
 INT64_MAX = 2**63 - 1
-"""What is recorded can be read by whoever has 64 bits."""
+"""Recorded values must fit into a signed 64-bit integer."""
 NOT_HEARD = -1
 
 
 class TickTiming(NamedTuple):
-    """One tick of a board, in microseconds after the frame's `base_ns`."""
+    """Timestamps of one tick, in microseconds after the frame's `base_ns`."""
 
     taken_up_us: Annotated[
         int,

@@ -1,12 +1,12 @@
-"""Traces: what a board lived through, tick by tick, on its own clock (S24).
+"""Traces: a board's record of its loop iterations, on its own clock (S24).
 
-In realtime a board's ticks follow from when things arrived, so each is recorded: what it used, and
-when. Ticks come in batches, off the path to the deadline. From them a run is played again, and
-every figure of time is made.
+In realtime a board's output depends on arrival times, so it records the inputs and times of every
+iteration. It sends them in batches, outside the time-critical path. Replays and all timing
+statistics are computed from these traces.
 
-A board that is killed takes its last ticks along. So whoever finds a neighbour gone tells the last
-frames that it took of it, each as a `HeardFrame`. What another's program says nobody can compute
-again: of that every frame is told so, in lockstep too.
+A killed board loses its last iterations. Its neighbours therefore forward the last frames that they
+consumed from it, each as a `HeardFrame`. The output of an external program cannot be recomputed, so
+all its frames are forwarded, in lockstep too.
 """
 
 from enum import IntFlag
@@ -16,20 +16,20 @@ from protocol.wire.fields import field
 
 
 class Mark(IntFlag):
-    """What else there is to say of a tick."""
+    """Flags of one loop iteration."""
 
     LATE = 1
-    """Its torque was said after the period's end."""
+    """The torque was sent after the end of the period."""
     BEGAN = 2
-    """It began an epoch."""
+    """The iteration opened an epoch."""
     LATCHED = 4
-    """It ended the last round of an epoch."""
+    """The iteration completed the last round of an epoch."""
     MISSED_EPOCH = 8
-    """It came too late to stand for an epoch."""
+    """The iteration was too late for the board to be a candidate in an epoch."""
 
 
 class TakenFrames(NamedTuple):
-    """Which frames of a neighbour a period was played with, faults of the link aside."""
+    """The frames of one neighbour that an iteration consumed, before link faults apply."""
 
     newest_tick: Annotated[
         int,
@@ -45,7 +45,7 @@ class TakenFrames(NamedTuple):
 
 
 class TickTrace(NamedTuple):
-    """One tick of a board."""
+    """One loop iteration of a board."""
 
     slot: Annotated[
         int, field("index of the board's loop period, counted from tick 0", difference=True)
@@ -77,7 +77,7 @@ class TickTrace(NamedTuple):
 
 
 class Trace(NamedTuple):
-    """Some ticks of one board, in order."""
+    """Consecutive loop iterations of one board."""
 
     run_id: Annotated[int, field("run identifier from enrolment")]
     incarnation: Annotated[int, field("sender's incarnation")]
@@ -85,7 +85,7 @@ class Trace(NamedTuple):
 
 
 class HeardFrame(NamedTuple):
-    """A link frame that a board has taken of a neighbour that cannot tell of it itself."""
+    """A consumed link frame, forwarded to the plant because its sender cannot report it."""
 
     run_id: Annotated[int, field("run identifier from enrolment")]
     incarnation: Annotated[int, field("sender's incarnation")]

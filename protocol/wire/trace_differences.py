@@ -1,10 +1,10 @@
-"""How traces are written: numbers that go on are sent as what is added to them, so they stay short.
+"""Delta encoding of traces, which keeps steadily increasing values short.
 
-Rule: a frame can be read by itself: its first entry is the difference to 0. A lost frame costs its
-own ticks and no more.
+Each frame can be decoded alone, because its first entry is relative to 0. A lost frame therefore
+loses only its own iterations.
 
-`Trace` on the wire holds differences where `protocol.wire.trace` says so; everybody else knows it
-summed up.
+On the wire, the fields that `protocol.wire.trace` marks as `difference` hold deltas. All other code
+sees absolute values.
 """
 
 from collections.abc import Iterator
@@ -26,12 +26,12 @@ from protocol.wire.trace import HeardFrame, TakenFrames, TickTrace, Trace
 HEAD_BYTES_MAX = 3 + 1 + 9 + 9 + 3
 BODY_BYTES_MAX = FRAME_BYTES_MAX - CRC_BYTES - HEAD_BYTES_MAX
 _TICK_END, _TIME_END = 2**31, 2**63
-"""What slots, ticks and times are below, and not below the negative of."""
+"""Slots, ticks and times must lie in [-end, end)."""
 _encode = Encoder().encode
 
 
 class TraceWriter:
-    """Collects the ticks of one board into frames."""
+    """Packs the loop iterations of one board into frames."""
 
     def __init__(self, *, run_id: int, incarnation: int, links: int) -> None:
         assert links <= NEIGHBOURS_MAX
@@ -41,22 +41,22 @@ class TraceWriter:
         self._differences: list[TickTrace] = []
         self._bytes = 0
 
-    def add(self, lived: TickTrace) -> bytes | None:
-        """Take a tick; return a frame with those before it when there is no room for it."""
-        difference = _difference(lived, self._before)
+    def add(self, iteration: TickTrace) -> bytes | None:
+        """Add an iteration. If it does not fit, first return the earlier ones as a frame."""
+        difference = _difference(iteration, self._before)
         size = len(_encode(difference))
         full = None
         if self._bytes + size > BODY_BYTES_MAX:
             full = self.flush()
-            difference = _difference(lived, self._before)
+            difference = _difference(iteration, self._before)
             size = len(_encode(difference))
         self._differences.append(difference)
         self._bytes += size
-        self._before = lived
+        self._before = iteration
         return full
 
     def flush(self) -> bytes | None:
-        """Return a frame with what there is, if anything."""
+        """Return the pending iterations as a frame, or None if there are none."""
         if not self._differences:
             return None
         frame = encode(Trace(self.run_id, self.incarnation, tuple(self._differences)))
@@ -66,18 +66,18 @@ class TraceWriter:
 
 
 def encode_trace(trace: Trace) -> bytes:
-    """Write it as `TraceWriter` does; of more turns than fit into a frame, frames on end."""
+    """Encode a trace like `TraceWriter`, concatenating frames if it needs more than one."""
     writer = TraceWriter(
         run_id=trace.run_id, incarnation=trace.incarnation, links=len(trace.lived[0].taken)
     )
-    frames = [writer.add(lived) for lived in trace.lived] + [writer.flush()]
+    frames = [writer.add(iteration) for iteration in trace.lived] + [writer.flush()]
     return b"".join(filter(None, frames))
 
 
 def decode_trace(payload: bytes) -> Trace:
-    """Read a trace and sum it up. Raises `ProtocolError`."""
+    """Decode a trace into absolute values. Raises `ProtocolError`."""
     trace = decode(Trace, payload)
-    links = {len(lived.taken) for lived in trace.lived}
+    links = {len(iteration.taken) for iteration in trace.lived}
     if len(links) != 1 or max(links) > NEIGHBOURS_MAX:
         raise ProtocolError(
             Reason.MALFORMED, f"inconsistent neighbour counts per iteration: {sorted(links)}"
@@ -86,7 +86,7 @@ def decode_trace(payload: bytes) -> Trace:
 
 
 def decode_account(payload: bytes) -> Trace | HeardFrame:
-    """Read what a board has lived through: a trace, or a heard frame. Raises `ProtocolError`."""
+    """Decode a trace or a forwarded link frame. Raises `ProtocolError`."""
     if kind_of(payload) is HeardFrame:
         return decode(HeardFrame, payload)
     return decode_trace(payload)
@@ -96,33 +96,35 @@ def _start(links: int) -> TickTrace:
     return TickTrace(0, 0, 0, 0, 0, 0, 0, 0, (TakenFrames(0, 0),) * links)
 
 
-def _difference(now: TickTrace, before: TickTrace) -> TickTrace:
-    taken = zip(now.taken, before.taken, strict=True)
-    return now._replace(
-        slot=now.slot - before.slot,
-        woke_us=now.woke_us - before.woke_us,
-        seen_tick=now.seen_tick - before.seen_tick,
+def _difference(current: TickTrace, previous: TickTrace) -> TickTrace:
+    taken = zip(current.taken, previous.taken, strict=True)
+    return current._replace(
+        slot=current.slot - previous.slot,
+        woke_us=current.woke_us - previous.woke_us,
+        seen_tick=current.seen_tick - previous.seen_tick,
         taken=tuple(
-            TakenFrames(one.newest_tick - then.newest_tick, one.before) for one, then in taken
+            TakenFrames(frames.newest_tick - earlier.newest_tick, frames.before)
+            for frames, earlier in taken
         ),
     )
 
 
 def summed(differences: tuple[TickTrace, ...]) -> Iterator[TickTrace]:
     """Convert the delta-encoded entries of one frame to absolute values."""
-    now = _start(len(differences[0].taken))
-    for more in differences:
-        taken = zip(now.taken, more.taken, strict=True)
-        now = more._replace(
-            slot=now.slot + more.slot,
-            woke_us=now.woke_us + more.woke_us,
-            seen_tick=now.seen_tick + more.seen_tick,
+    current = _start(len(differences[0].taken))
+    for delta in differences:
+        taken = zip(current.taken, delta.taken, strict=True)
+        current = delta._replace(
+            slot=current.slot + delta.slot,
+            woke_us=current.woke_us + delta.woke_us,
+            seen_tick=current.seen_tick + delta.seen_tick,
             taken=tuple(
-                TakenFrames(one.newest_tick + add.newest_tick, add.before) for one, add in taken
+                TakenFrames(frames.newest_tick + step.newest_tick, step.before)
+                for frames, step in taken
             ),
         )
-        ticks = (now.slot, now.seen_tick, *(one.newest_tick for one in now.taken))
+        ticks = (current.slot, current.seen_tick, *(frames.newest_tick for frames in current.taken))
         ticks_fit = all(-_TICK_END <= tick < _TICK_END for tick in ticks)
-        if not ticks_fit or not -_TIME_END <= now.woke_us < _TIME_END:
-            raise ProtocolError(Reason.RANGE, f"slot {now.slot} or its times are too large")
-        yield now
+        if not ticks_fit or not -_TIME_END <= current.woke_us < _TIME_END:
+            raise ProtocolError(Reason.RANGE, f"slot {current.slot} or its times are too large")
+        yield current

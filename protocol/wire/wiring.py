@@ -1,8 +1,9 @@
-"""Wiring: who listens where, who dials whom, and the Zenoh configuration that makes it so.
+"""Network topology: the addresses of the processes and their Zenoh configurations.
 
-Peers do not relay, so the list of endpoints to dial *is* the wiring of the robot: a board has a
-cable to the plant and one to each mechanical neighbour, and hears nobody else. One side of each
-pair dials (zenoh issue 2806): a board dials neighbours of lower index, and every board the plant.
+Peers do not relay, so the endpoints that each process dials define the robot's wiring. A board has
+one connection to the plant and one to each neighbour, and receives from no other process. Only one
+side of each pair dials (zenoh issue 2806): a board dials the plant and its neighbours of lower
+index.
 """
 
 import os
@@ -12,9 +13,9 @@ from typing import Any, NamedTuple
 from protocol.robot.scenario import BoardAddress, Scenario, Security
 
 LEASE_LOCKSTEP_MS = 3_600_000
-"""A stopped process keeps its place; a killed one shows in milliseconds all the same."""
+"""A stopped process keeps its place. A killed one is still detected within milliseconds."""
 LEASE_REALTIME_MS = 400
-"""A stopped process has lost its place when it has been silent for so long (S7)."""
+"""A stopped process is evicted after being silent for this long (S7)."""
 
 HANDSHAKE_TIMEOUT_MS = 10_000
 """Mutual TLS takes four round trips. A timeout late in the handshake can also leave Zenoh with a
@@ -28,8 +29,8 @@ RUNTIME_THREADS = (
 )
 """Two transport threads instead of five: a fifth less time per tick, and 10 MB less memory.
 
-One would be as fast, but where it waits for a lock while a link is set up, whoever holds the lock
-may need another (zenoh-c issue 1308).
+One thread would be as fast, but it can deadlock while a link is set up: it waits for a lock whose
+holder needs a transport thread (zenoh-c issue 1308).
 """
 
 
@@ -37,32 +38,32 @@ BESIDE_THE_PLANT = BoardAddress()
 
 
 class ProcessAddress(NamedTuple):
-    """Where one process of a robot lives on the network."""
+    """The network address of one process of a robot."""
 
     host: str
-    """What others dial."""
+    """The host that peers connect to."""
     port: int
     listens_on: str
-    """The host again, or what stands for it on the process's own machine."""
+    """The local address to bind, which is usually the host."""
     transport: str = "tcp"
-    """As Zenoh calls it: tcp or tls."""
+    """Zenoh's name for the protocol: tcp or tls."""
 
     @property
     def endpoint(self) -> str:
-        """What others dial, for Zenoh."""
+        """The Zenoh endpoint that peers connect to."""
         return _endpoint(self.transport, self.host, self.port)
 
     @property
     def own_endpoint(self) -> str:
-        """What the process listens on, for Zenoh."""
+        """The Zenoh endpoint that the process listens on."""
         return _endpoint(self.transport, self.listens_on, self.port)
 
 
 class Rig(NamedTuple):
-    """Where one robot lives on the network; process 0 is the plant, process 1 + i is board i.
+    """The network addresses of one robot. Process 0 is the plant; process 1 + i is board i.
 
-    Unless they have addresses of their own, all live at one host: the plant on the base port, and
-    board i on base + 1 + i.
+    By default all processes share one host, with the plant on the base port and board i on base + 1
+    + i.
     """
 
     name: str
@@ -71,35 +72,38 @@ class Rig(NamedTuple):
     boards: int
     lease_ms: int = LEASE_LOCKSTEP_MS
     listens_on: str | None = None
-    """What the plant listens on, if not its host."""
+    """The address that the plant binds, if it differs from `host`."""
     own_addresses: Mapping[int, BoardAddress] = {}
-    """Of processes that do not live beside the plant."""
+    """Addresses that differ from the default, by process."""
     security: Security = Security.OPEN
-    """Who may take part."""
     keys: str | None = None
     """Folder with the certificates that this machine needs, if it needs any."""
     datagram: bool = False
     """Whether periodic frames travel as datagrams (`protocol.wire.datagrams`)."""
 
     def address(self, process: int) -> ProcessAddress:
-        """Where a process lives."""
-        own = self.own_addresses.get(process, BESIDE_THE_PLANT)
-        beside = self.host if self.listens_on is None else self.listens_on
-        host = own.host or self.host
-        listens_on = own.listen or own.host or beside
+        """Return the address of a process."""
+        override = self.own_addresses.get(process, BESIDE_THE_PLANT)
+        default_listen = self.host if self.listens_on is None else self.listens_on
+        host = override.host or self.host
+        listens_on = override.listen or override.host or default_listen
         transport = "tls" if self.security is Security.MTLS else "tcp"
-        return ProcessAddress(host, own.port or self.base_port + process, listens_on, transport)
+        return ProcessAddress(
+            host, override.port or self.base_port + process, listens_on, transport
+        )
 
     def endpoint(self, process: int) -> str:
-        """What others dial a process at."""
+        """Return the Zenoh endpoint at which peers connect to a process."""
         return self.address(process).endpoint
 
 
 def rig_of(scenario: Scenario) -> Rig:
-    """Where the robot of a scenario lives."""
+    """Return the network addresses of a scenario's robot."""
     rig = scenario.rig
     lease_ms = LEASE_LOCKSTEP_MS if scenario.realtime is None else LEASE_REALTIME_MS
-    own = {1 + scenario.joints.index(joint): one for joint, one in rig.addresses.items()}
+    overrides = {
+        1 + scenario.joints.index(joint): address for joint, address in rig.addresses.items()
+    }
     boards = len(scenario.boards)
     return Rig(
         rig.name,
@@ -108,7 +112,7 @@ def rig_of(scenario: Scenario) -> Rig:
         boards,
         lease_ms,
         listens_on=rig.listen,
-        own_addresses=own,
+        own_addresses=overrides,
         security=rig.security,
         keys=rig.keys,
         datagram=rig.transport == "datagram",
@@ -116,7 +120,7 @@ def rig_of(scenario: Scenario) -> Rig:
 
 
 def plant_session(rig: Rig) -> dict[str, Any]:
-    """Zenoh configuration of the plant: it listens, boards dial in."""
+    """Return the Zenoh configuration of the plant, which only listens."""
     return _config(
         listen=[rig.address(0).own_endpoint],
         dial=[],
@@ -126,37 +130,37 @@ def plant_session(rig: Rig) -> dict[str, Any]:
 
 
 def board_session(
-    rig: Rig, board: int, near: Sequence[int], *, listens: bool = True
+    rig: Rig, board: int, neighbours: Sequence[int], *, listens: bool = True
 ) -> dict[str, Any]:
-    """Zenoh configuration of one board: it dials the plant and its neighbours of lower index."""
+    """Return the Zenoh configuration of a board, which dials the plant and lower neighbours."""
     return _config(
         listen=[rig.address(1 + board).own_endpoint] if listens else [],
-        dial=[rig.endpoint(0), *_lower(rig, board, near)],
-        sessions_max=len(near) + 1 + SPARE_SESSIONS_BOARD,
+        dial=[rig.endpoint(0), *_lower(rig, board, neighbours)],
+        sessions_max=len(neighbours) + 1 + SPARE_SESSIONS_BOARD,
         lease_ms=rig.lease_ms,
     )
 
 
-def elector_session(rig: Rig, board: int, near: Sequence[int]) -> dict[str, Any]:
-    """Zenoh configuration of a board without a plant: it dials its neighbours of lower index."""
+def elector_session(rig: Rig, board: int, neighbours: Sequence[int]) -> dict[str, Any]:
+    """Return the Zenoh configuration of a board that runs elections without a plant."""
     return _config(
         listen=[rig.address(1 + board).own_endpoint],
-        dial=_lower(rig, board, near),
-        sessions_max=len(near) + SPARE_SESSIONS_BOARD,
+        dial=_lower(rig, board, neighbours),
+        sessions_max=len(neighbours) + SPARE_SESSIONS_BOARD,
         lease_ms=rig.lease_ms,
     )
 
 
 def terminal_session(rig: Rig) -> dict[str, Any]:
-    """Zenoh configuration of whoever asks the plant something: it dials, nobody dials it."""
+    """Return the Zenoh configuration of a client, which dials the plant and does not listen."""
     return _config(listen=[], dial=[rig.endpoint(0)], sessions_max=1, lease_ms=rig.lease_ms)
 
 
 def set_runtime_threads() -> None:
-    """Choose how many threads Zenoh starts; must come before its first session.
+    """Set the number of Zenoh threads. Call this before the first session opens.
 
-    Only for a process that is all ours: it holds for every session, and one without `lowlatency`,
-    such as a router's, can lock itself up with these.
+    Use it only in a process that runs nothing but decmesh. The setting applies to every session,
+    and one without `lowlatency`, such as a router's, can deadlock with it.
     """
     os.environ.setdefault("ZENOH_RUNTIME", RUNTIME_THREADS)
 
@@ -167,8 +171,8 @@ def _endpoint(transport: str, host: str, port: int) -> str:
     return f"{transport}/{host}:{port}"
 
 
-def _lower(rig: Rig, board: int, near: Sequence[int]) -> list[str]:
-    return [rig.endpoint(1 + other) for other in near if other < board]
+def _lower(rig: Rig, board: int, neighbours: Sequence[int]) -> list[str]:
+    return [rig.endpoint(1 + other) for other in neighbours if other < board]
 
 
 def _config(
