@@ -11,24 +11,24 @@ from deploy.codegen.regions import ROOT, documents, renewed
 
 
 def main() -> int:
-    """Check or rewrite every document; exit code 1: some are out of date."""
+    """Check or rewrite every generated file. Return 1 if any remains out of date."""
     parser = argparse.ArgumentParser(prog="python -m deploy.codegen", description=__doc__)
     parser.add_argument("--write", action="store_true", help="Regenerate outdated files.")
     write: bool = parser.parse_args().write
     stale = 0
-    made: dict[Path, Callable[[], str]] = {
+    generators: dict[Path, Callable[[], str]] = {
         path: partial(renewed, path.read_text(encoding="utf-8")) for path in documents()
     }
-    made |= {ROOT / path: make for path, make in files().items()}
-    for path, make in made.items():
+    generators |= {ROOT / path: generate for path, generate in files().items()}
+    for path, generate in generators.items():
         text = path.read_text(encoding="utf-8") if path.exists() else ""
-        new = make()
-        if new == text:
+        generated = generate()
+        if generated == text:
             continue
         stale += 1
         if write:
             path.parent.mkdir(exist_ok=True)
-            path.write_text(new, encoding="utf-8")
+            path.write_text(generated, encoding="utf-8")
         print(f"{path.relative_to(ROOT)}: {'rewritten' if write else 'out of date; make docs'}")
     return 1 if stale and not write else 0
 

@@ -1,4 +1,4 @@
-"""The messages of the wire for our board in C: numbers and fields, as they are declared."""
+"""C headers for the firmware, generated from the wire declarations."""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -31,7 +31,7 @@ from protocol.wire.frames import (
 )
 
 LEFT_OUT = ("session", "lease_ms")
-"""Of the board's file: what its library for the network has from elsewhere."""
+"""Board file keys that only the network library needs. The C struct omits them."""
 C_TYPES = {int: ("int64_t", "INTEGER"), float: ("double", "REAL"), str: ("text_t", "TEXT")}
 BY_NAME = {"controls": "controls_t controls;", "features": "uint32_t features; /* bit set */"}
 """Keys whose names are stored as enums."""
@@ -41,7 +41,7 @@ MOST = {
     "dial": "NEIGHBOURS_MAX + 1",
     "link_faults": f"{len(LinkParameters._fields)} * NEIGHBOURS_MAX",
 }
-"""How many there can be of what repeats, if not one for each neighbour."""
+"""Capacity of each array that does not have one entry per neighbour."""
 MESSAGES = (Observation, Readings, Neighbour, LinkFrame, TorqueFrame, LinkUse, StallReport, End)
 ONES = 0xFFFFFFFF
 HEAD = """\
@@ -64,7 +64,7 @@ typedef struct {
 
 
 def wire_tables() -> str:
-    """Give the header."""
+    """Return the contents of `wire_tables.h`."""
     messages = ["\n".join(_message(message)) for message in MESSAGES]
     numbers = f"#define WIRE_VERSION {VERSION}\n#define NEIGHBOURS_MAX {NEIGHBOURS_MAX}\n"
     numbers += f"#define PAYLOAD_MAX {PAYLOAD_MAX}\n"
@@ -101,14 +101,14 @@ def _enum(name: str, members: Iterable[str], *count: str) -> str:
 
 
 def _commands() -> Iterator[str]:
-    """The tag of each board command, and the bounds of its numbers."""
+    """Yield the tag of each board command and the bounds of its values."""
     for order in (LinkOrder, ReferenceOrder, SegmentOrder, BusOrder):
         yield f"#define {_c_name(order).upper()}_TAG {order.__struct_config__.tag}"
-    for numbers in (LinkParameters, ReferenceOrder, SegmentOrder):
-        yield f"static const field_t {_c_name(numbers).upper()}[] = {{"
-        info: Any = type_info(numbers)
-        for of in info.fields:
-            bounds: Any = of.type if isinstance(of.type, FloatType) else of.type.type
+    for declared in (LinkParameters, ReferenceOrder, SegmentOrder):
+        yield f"static const field_t {_c_name(declared).upper()}[] = {{"
+        info: Any = type_info(declared)
+        for field in info.fields:
+            bounds: Any = field.type if isinstance(field.type, FloatType) else field.type.type
             yield f"    {{REAL, true, {float(bounds.ge)!r}, {float(bounds.le)!r}}},"
         yield "};\n"
 
@@ -120,58 +120,60 @@ def _c_name(declared: type) -> str:
 
 
 def _board_file() -> Iterator[str]:
-    """The board's file as a struct, and where in it each key goes."""
-    keys = [of for of in fields(BoardFile) if of.name not in LEFT_OUT]
+    """Yield the board file's struct and the table that maps each key to its offset."""
+    keys = [field for field in fields(BoardFile) if field.name not in LEFT_OUT]
     yield "typedef char text_t[80];\ntypedef struct {"
-    yield from (f"    {BY_NAME.get(of.name) or _member(of)}" for of in keys)
+    yield from (f"    {BY_NAME.get(field.name) or _member(field)}" for field in keys)
     yield "} board_file_t;\n"
     yield "static const struct {\n    const char *key;\n    type_t type;"
     yield "    int most; /* 0: it does not repeat */\n    size_t place;"
     yield "    bool optional; /* 0 if absent */\n} BOARD_FILE[] = {"
-    for of in (of for of in keys if of.name not in BY_NAME):
-        most = MOST.get(of.name, "NEIGHBOURS_MAX") if of.repeats else "0"
-        place = f"offsetof(board_file_t, {of.name})"
-        optional = "true" if of.name in BoardFile._field_defaults else "false"
-        yield f'    {{"{of.name}", {C_TYPES[of.type][1]}, {most}, {place}, {optional}}},'
+    for field in (field for field in keys if field.name not in BY_NAME):
+        capacity = MOST.get(field.name, "NEIGHBOURS_MAX") if field.repeats else "0"
+        offset = f"offsetof(board_file_t, {field.name})"
+        optional = "true" if field.name in BoardFile._field_defaults else "false"
+        yield f'    {{"{field.name}", {C_TYPES[field.type][1]}, {capacity}, {offset}, {optional}}},'
     yield "};\n"
 
 
-def _member(of: Field) -> str:
-    kind = C_TYPES[of.type][0]
-    if not of.repeats:
-        return f"{kind} {of.name};"
+def _member(field: Field) -> str:
+    kind = C_TYPES[field.type][0]
+    if not field.repeats:
+        return f"{kind} {field.name};"
     return (
-        f"struct {{ int64_t count; {kind} at[{MOST.get(of.name, 'NEIGHBOURS_MAX')}]; }} {of.name};"
+        f"struct {{ int64_t count; {kind} at[{MOST.get(field.name, 'NEIGHBOURS_MAX')}]; }}"
+        f" {field.name};"
     )
 
 
 def _message(message: Any) -> Iterator[str]:
-    """Its numbers as a struct, each in eight bytes, and what they are.
+    """Yield a struct of a message's numeric fields, eight bytes each, and their descriptors.
 
-    Parts and optional fields are read by hand. The latter follow the numbers in the struct.
+    Nested and optional fields are parsed by hand-written code. In the struct, the optional fields
+    follow the numeric ones.
     """
     name = _c_name(message)
-    optional = [of for of in fields(message) if of.name in message._field_defaults]
+    optional = [field for field in fields(message) if field.name in message._field_defaults]
     optional = optional if message in KINDS else []
-    found = [of for of in fields(message) if of not in optional]
-    numbers = [of for of in found if not of.repeats and of.type in (int, float)]
+    required = [field for field in fields(message) if field not in optional]
+    numbers = [field for field in required if not field.repeats and field.type in (int, float)]
     if message in KINDS:
         yield f"#define {name.upper()}_KIND {KINDS[message]}"
     yield f"#define {name.upper()}_NUMBERS {len(numbers)}"
-    yield f"#define {name.upper()}_FIELDS {len(found)}"
+    yield f"#define {name.upper()}_FIELDS {len(required)}"
     yield "typedef struct {"
-    yield from (f"    {C_TYPES[of.type][0]} {of.name};" for of in numbers)
-    yield from (f"    {_member(of)}" for of in optional if message is LinkFrame)
+    yield from (f"    {C_TYPES[field.type][0]} {field.name};" for field in numbers)
+    yield from (f"    {_member(field)}" for field in optional if message is LinkFrame)
     yield f"}} {name.lower()}_t;"
     yield f"static const field_t {name.upper()}[{name.upper()}_NUMBERS] = {{"
-    yield from (f"    {{{_field(of)}}}," for of in numbers)
+    yield from (f"    {{{_field(field)}}}," for field in numbers)
     yield "};\n"
 
 
-def _field(of: Field) -> str:
-    kind = C_TYPES[of.type][1]
-    if of.ge is None and of.le is None:
+def _field(field: Field) -> str:
+    kind = C_TYPES[field.type][1]
+    if field.ge is None and field.le is None:
         return f"{kind}, false, 0.0, 0.0"
-    least = -1e300 if of.ge is None else float(of.ge)
-    most = 1e300 if of.le is None else float(of.le)
-    return f"{kind}, true, {least!r}, {most!r}"
+    minimum = -1e300 if field.ge is None else float(field.ge)
+    maximum = 1e300 if field.le is None else float(field.le)
+    return f"{kind}, true, {minimum!r}, {maximum!r}"

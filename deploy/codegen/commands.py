@@ -1,4 +1,4 @@
-"""Commands and their options, from the command line itself."""
+"""Tables of commands and options, generated from the Typer application."""
 
 from collections.abc import Iterator
 from typing import Any, NamedTuple
@@ -10,28 +10,28 @@ from deploy.codegen.markdown import table
 
 
 class _Command(NamedTuple):
-    """A command as it is typed, in which group of `decmesh --help`."""
+    """A command's full name and its group in `decmesh --help`."""
 
     typed: str
     group: str
     about: Any
-    """Typer's own description of it."""
+    """Typer's command object."""
 
     @property
     def sentence(self) -> str:
-        """What it does, in a line."""
+        """The first paragraph of the help text, on one line."""
         first: str = self.about.help.partition("\n\n")[0]
         return " ".join(first.split())
 
 
 def commands() -> str:
-    """Give every command with what it does."""
+    """Return the table of commands and their summaries."""
     rows = [(f"`{command.typed}`", command.sentence) for command in _commands()]
     return table(("command", "description"), rows)
 
 
 def options(group: str) -> str:
-    """Give a heading and a table of arguments and options for each command of a group."""
+    """Return a heading and a table of arguments and options for each command of a group."""
     return "\n\n".join(
         f"### `{command.typed}`\n\n{command.sentence}\n\n{_parameters(command.about)}"
         for command in _commands()
@@ -41,23 +41,23 @@ def options(group: str) -> str:
 
 def _commands() -> Iterator[_Command]:
     root: Any = typer.main.get_command(app)
-    for name, one in root.commands.items():
-        inner = getattr(one, "commands", {"": one})
-        for below, command in inner.items():
-            yield _Command(f"decmesh {name} {below}".strip(), one.rich_help_panel, command)
+    for name, top_level in root.commands.items():
+        subcommands = getattr(top_level, "commands", {"": top_level})
+        for subname, command in subcommands.items():
+            yield _Command(f"decmesh {name} {subname}".strip(), top_level.rich_help_panel, command)
 
 
 def _parameters(command: Any) -> str:
     rows = [
-        (f"`{_typed(one)}`", one.help, _default(one))
-        for one in command.params
-        if one.name != "help"
+        (f"`{_typed(parameter)}`", parameter.help, _default(parameter))
+        for parameter in command.params
+        if parameter.name != "help"
     ]
     return table(("argument or option", "meaning", "default"), rows)
 
 
 def _typed(parameter: Any) -> str:
-    """Give an argument or an option as it is typed."""
+    """Format an argument or option as it appears on the command line."""
     if parameter.param_type_name == "argument":
         return str(parameter.metavar or parameter.name.upper())
     (option,) = parameter.opts

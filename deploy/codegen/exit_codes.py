@@ -1,4 +1,4 @@
-"""The tables of exit codes, and of the ways for a run to end."""
+"""Tables of exit codes and termination reasons."""
 
 from deploy.codegen.markdown import attribute_docs, table
 from plant_server.session.termination import RUN_ENDS
@@ -7,19 +7,19 @@ from protocol.wire.enrolment import EnrolmentVerdict
 
 
 def exit_codes() -> str:
-    """Give every exit code with what it means."""
+    """Return the table of exit codes and their meanings."""
     docs = attribute_docs(ExitCode)
     rows = [(int(code), docs[code.name]) for code in ExitCode]
-    refusals = [
+    rejections = [
         (refused(verdict), f"The plant rejected the board: {_in_words(verdict)}.")
         for verdict in EnrolmentVerdict
         if verdict is not EnrolmentVerdict.ACCEPTED
     ]
-    return table(("code", "meaning"), sorted([*rows, *refusals]))
+    return table(("code", "meaning"), sorted([*rows, *rejections]))
 
 
 def run_ends() -> str:
-    """Give every way for a run to end; the first row that fits counts."""
+    """Return the table of termination reasons. The first matching row applies."""
     header = ("`ending` in summary.json", "boards", "code", "meaning")
     return table(
         header, [(f"`{row.ending}`", row.boards, int(row.code), row.meaning) for row in RUN_ENDS]

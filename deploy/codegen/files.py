@@ -1,4 +1,4 @@
-"""Files that are made from the code as a whole: vectors of the specification, tables in C."""
+"""Fully generated files: the specification's test vectors and the C tables."""
 
 import json
 from collections.abc import Callable
@@ -15,7 +15,9 @@ from protocol.robot.scenario import meaning
 
 VECTORS, DIGEST = Path("protocol", "vectors"), "digest.json"
 ANKLE, KNEE = "ankle", "knee"
-"""One neighbour is enough for most; two show who is told what."""
+"""The ankle's single neighbour suffices for most vectors. The knee has two, which shows that each
+neighbour receives different frames.
+"""
 SHOWN = {
     "enrolment": (script_builders.overtaken, ANKLE),
     "election": (script_builders.elections, KNEE),
@@ -38,30 +40,32 @@ SHOWN = {
     "bursts": (script_builders.bursts, ANKLE),
     "late-frames": (script_builders.late_frames, ANKLE),
 }
-"""What each file is made by, and for which joint."""
+"""Script builder and joint of each vector file, by name."""
 
 
 def files() -> dict[Path, Callable[[], str]]:
-    """Give what stands in each file, by its path from the top of the checkout."""
-    vectors = {VECTORS / f"{name}.json": partial(_vector, *shown) for name, shown in SHOWN.items()}
+    """Return the generator of each file, by its path relative to the repository root."""
+    vectors = {
+        VECTORS / f"{name}.json": partial(_vector, *source) for name, source in SHOWN.items()
+    }
     sources = Path("module_agent", "c")
     tables = {sources / "wire_tables.h": wire_tables, sources / "crc_table.h": crc_table}
     return {**tables, VECTORS / DIGEST: _digest, **vectors}
 
 
 def _digest() -> str:
-    """Give a scenario as it is digested."""
+    """Return an example of the hashed form of a scenario, with its digest."""
     scenario = load("paper")
     example = {"digested": meaning(scenario).decode(), "sha256": scenario.digest.hex()}
     return json.dumps(example, indent=1) + "\n"
 
 
-def _vector(recipe: Recipe, joint: str) -> str:
-    """Give a script as JSON, each step on a line of its own."""
-    script = recipe(ScriptedRobot("paper", (), joint))
+def _vector(builder: Recipe, joint: str) -> str:
+    """Format a script as JSON with one step per line."""
+    script = builder(ScriptedRobot("paper", (), joint))
     assert script is not None, "a board with another above it can show everything"
-    about = [clause for clause in CLAUSES if clause.recipe is recipe]
-    whole = {"shows": {clause.rule: clause.section for clause in about}, **to_json(script)}
-    steps = ",\n  ".join(json.dumps(step) for step in whole.pop("steps"))
-    head = json.dumps(whole)
+    clauses = [clause for clause in CLAUSES if clause.recipe is builder]
+    vector = {"shows": {clause.rule: clause.section for clause in clauses}, **to_json(script)}
+    steps = ",\n  ".join(json.dumps(step) for step in vector.pop("steps"))
+    head = json.dumps(vector)
     return f'{head[:-1]}, "steps": [\n  {steps}\n]}}\n'

@@ -1,11 +1,12 @@
-"""Marked regions of a document, and what stands in them.
+"""Generated regions in Markdown documents.
 
     <!-- generated: exit-codes -->
-    ... replaced by what `TABLES["exit-codes"]` gives ...
+    ... replaced by the result of `TABLES["exit-codes"]` ...
     <!-- end -->
 
-To add one: a function without arguments that gives Markdown, an entry in `TABLES`, and the two
-marks where it is wanted; then `make docs`. A test holds every region of every document.
+To add a region, write a function without arguments that returns Markdown, register it in `TABLES`,
+put the two markers into the document and run `make docs`. A test checks that every region is up to
+date.
 """
 
 import re
@@ -48,16 +49,18 @@ REGION = re.compile(
 
 
 def documents() -> list[Path]:
-    """Every document that may have regions."""
-    below = [path for place in ("protocol", "deploy/docs") for path in (ROOT / place).glob("*.md")]
-    return [ROOT / "README.md", *sorted(below)]
+    """Return the paths of all documents that may contain generated regions."""
+    pages = [
+        path for folder in ("protocol", "deploy/docs") for path in (ROOT / folder).glob("*.md")
+    ]
+    return [ROOT / "README.md", *sorted(pages)]
 
 
 def renewed(text: str, tables: Mapping[str, Callable[[], str]] = TABLES) -> str:
-    """Give a document with every region made anew. Raises `KeyError` for an unknown name."""
+    """Return a document with all regions regenerated. Raises `KeyError` for an unknown name."""
 
-    def region(found: re.Match[str]) -> str:
-        name = found["name"]
+    def region(match: re.Match[str]) -> str:
+        name = match["name"]
         return f"<!-- generated: {name} -->\n{tables[name]()}\n<!-- end -->"
 
     return REGION.sub(region, text)

@@ -1,4 +1,4 @@
-"""The keys of a scenario file, from the tables that check it."""
+"""Reference tables of scenario keys, generated from the pydantic models."""
 
 import json
 from collections.abc import Iterator
@@ -45,64 +45,66 @@ UNITS = {
     "m": "m",
     "s": "s",
 }
-"""Of a key, by how it ends; the first that fits."""
+"""Unit for each key suffix. The first match applies."""
 BOUNDS = {"exclusiveMinimum": ">", "minimum": "≥", "exclusiveMaximum": "<", "maximum": "≤"}
 BOUND_MAX = 1e9
-"""A larger bound is that of the machine, and not worth a word."""
+"""Bounds from this value on are machine limits and are not documented."""
 NAMED = {
     NAME_PATTERN: "name",
     LINK_PATTERN: "link",
     HOST_PATTERN: "address",
     HOST_OF_EACH_PATTERN: "addresses",
 }
-"""What a text with a pattern is."""
+"""Displayed type of the strings that match each pattern."""
 CHOICES = ("do", "kind")
-"""Keys that say which kind of event or stimulus a table is."""
+"""Keys that select the kind of an event or stimulus."""
 
 
 def scenario_keys() -> str:
-    """Give a heading, a sentence and a table for each TOML table of a scenario file."""
-    return "\n\n".join(dict.fromkeys(_sections("", ScenarioTable)))  # Several events share some.
+    """Return a heading, a description and a table of keys for each TOML table."""
+    return "\n\n".join(dict.fromkeys(_sections("", ScenarioTable)))  # Events share some subtables.
 
 
 def command_places() -> str:
-    """Give what can stand in braces in the command of a board."""
-    return table(("placeholder", "value"), [(f"`{{{one}}}`", of) for one, of in PLACES.items()])
+    """Return the table of placeholders for a board's command."""
+    return table(
+        ("placeholder", "value"), [(f"`{{{name}}}`", meaning) for name, meaning in PLACES.items()]
+    )
 
 
 def unit(key: str) -> str:
-    """Give the unit that a key has in its name; "" for none."""
+    """Return the unit given by a key's suffix, or "" if it has none."""
     key = key.removesuffix("_max")
     return next((unit for end, unit in UNITS.items() if key.endswith(f"_{end}")), "")
 
 
 def _sections(heading: str, kind: type[BaseModel]) -> Iterator[str]:
-    """Describe a table, and after it those within it; "" is the top level."""
+    """Yield the sections of a table and its subtables. The top level has the heading ""."""
     docs, properties = attribute_docs(kind), kind.model_json_schema()["properties"]
-    inner: list[tuple[str, type[BaseModel]]] = []
+    subtables: list[tuple[str, type[BaseModel]]] = []
     rows = []
     for key, field in kind.model_fields.items():
         if tables := list(_tables(field.annotation)):
             name = f"{heading.strip('[]')}.{key}".lstrip(".")
-            below = f"[[{name}]]" if get_origin(field.annotation) is list else f"[{name}]"
-            inner += [(below, one) for one in tables]
+            subheading = f"[[{name}]]" if get_origin(field.annotation) is list else f"[{name}]"
+            subtables += [(subheading, model) for model in tables]
         elif key not in CHOICES:
-            about = properties[key]
-            default = "required" if field.is_required() else _default(about["default"])
-            rows.append((f"`{key}`", _type(about), unit(key), default, docs[key]))
+            schema = properties[key]
+            default = "required" if field.is_required() else _default(schema["default"])
+            rows.append((f"`{key}`", _type(schema), unit(key), default, docs[key]))
     choices = (key for key in CHOICES if key in properties)
     kinds = "".join(f", `{key} = {_choices(properties[key])}`" for key in choices)
-    sentence = " ".join((kind.__doc__ or "").split())
-    chapter = f"### {f'`{heading}`' if heading else 'Top level'}{kinds}\n\n{sentence}"
+    description = " ".join((kind.__doc__ or "").split())
+    section = f"### {f'`{heading}`' if heading else 'Top level'}{kinds}\n\n{description}"
     if rows:
-        chapter += "\n\n" + table(("key", "type", "unit", "default", "meaning"), rows)
-    yield chapter
-    for below, one in inner:
-        yield from _sections(below, one)
+        section += "\n\n" + table(("key", "type", "unit", "default", "meaning"), rows)
+    yield section
+    for subheading, model in subtables:
+        yield from _sections(subheading, model)
 
 
 def _tables(kind: Any) -> Iterator[type[BaseModel]]:
-    """Tables that a type is made of: itself, or those of a list or a choice."""
+    """Yield the models in a type: the type itself, or the members of a list or union."""
     if isinstance(kind, type) and issubclass(kind, BaseModel):
         yield kind
     else:
@@ -110,35 +112,37 @@ def _tables(kind: Any) -> Iterator[type[BaseModel]]:
             yield from _tables(inner)
 
 
-def _type(about: Schema) -> str:
-    """Say in words what a JSON schema allows."""
-    match about:
-        case {"anyOf": [one, *others]}:  # Another one may be null: not given.
-            words = [_choices(other) for other in others if "const" in other]
-            words += ["table" for other in others if other.get("type") == "object"]
-            return ", or ".join([_type(one), *words])
+def _type(schema: Schema) -> str:
+    """Describe the values that a JSON schema allows."""
+    match schema:
+        case {"anyOf": [first, *others]}:  # A null alternative means optional.
+            alternatives = [_choices(other) for other in others if "const" in other]
+            alternatives += ["table" for other in others if other.get("type") == "object"]
+            return ", or ".join([_type(first), *alternatives])
         case {"type": "array", "items": items}:
             return f"list of {_type(items)}"
         case {"enum": _} | {"const": _}:
-            return _choices(about)
+            return _choices(schema)
         case {"type": "string", "pattern": pattern}:
             return NAMED[pattern]
         case {"type": kind}:
-            return f"{kind} {_bounds(about)}".strip()
+            return f"{kind} {_bounds(schema)}".strip()
         case _:
             return "string or table"
 
 
-def _choices(about: Schema) -> str:
-    return " or ".join(json.dumps(choice) for choice in about.get("enum", [about.get("const")]))
+def _choices(schema: Schema) -> str:
+    return " or ".join(json.dumps(choice) for choice in schema.get("enum", [schema.get("const")]))
 
 
-def _bounds(about: Schema) -> str:
-    least, most = about.get("minimum"), about.get("maximum")
-    if least is not None and most is not None:
-        return f"{least} … {most}"
-    bounds = ((sign, about.get(key)) for key, sign in BOUNDS.items())
-    return ", ".join(f"{sign} {at}" for sign, at in bounds if at is not None and at < BOUND_MAX)
+def _bounds(schema: Schema) -> str:
+    minimum, maximum = schema.get("minimum"), schema.get("maximum")
+    if minimum is not None and maximum is not None:
+        return f"{minimum} … {maximum}"
+    bounds = ((sign, schema.get(key)) for key, sign in BOUNDS.items())
+    return ", ".join(
+        f"{sign} {limit}" for sign, limit in bounds if limit is not None and limit < BOUND_MAX
+    )
 
 
 def _default(value: object) -> str:

@@ -1,4 +1,4 @@
-"""What the runs of a study are measured by, from the types that hold it."""
+"""The table of study measures, generated from the types that hold them."""
 
 from decmesh.studies.study.measures import (
     BusMeasures,
@@ -13,7 +13,7 @@ from deploy.codegen.scenario_keys import unit
 
 
 def study_measures() -> str:
-    """Give a line for each measure."""
+    """Return the table with one row per measure."""
     docs = (
         attribute_docs(OutcomeMeasures)
         | attribute_docs(RunMeasures)

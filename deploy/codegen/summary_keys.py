@@ -1,4 +1,4 @@
-"""The keys of `summary.json`, from the types that it is made of."""
+"""Tables of the keys in `summary.json`, generated from its types."""
 
 from decmesh.metrics.bus import BusLinkSummary, BusSummary
 from decmesh.metrics.chatter import Chatter
@@ -34,13 +34,13 @@ PARTS: dict[str, type] = {
     "realtime": RealtimeKeys,
     "realtime.boards.knee": BoardKeys,
 }
-"""Where in the file which type is; TS and knee stand for any variable and joint."""
+"""Type of the object at each path. TS and knee stand for any variable and any joint."""
 MERGED: dict[type, tuple[type, ...]] = {Elections: (LatencySummary, LeaderSummary)}
 """Types whose object also has the keys of others."""
 
 
 def summary_keys() -> str:
-    """Give a heading and a table for each object of the file."""
+    """Return a heading and a table for each object in the file."""
     return "\n\n".join(_section(path, kind) for path, kind in PARTS.items())
 
 
@@ -55,7 +55,7 @@ def _section(path: str, kind: type) -> str:
     assert docs.keys() == kind.__annotations__.keys(), f"a key of {kind} has no docstring"
     for other in MERGED.get(kind, ()):
         docs = docs | attribute_docs(other)
-    # What is None in the code is null in the file.
+    # Python's None is written as JSON null.
     rows = [(f"`{key}`", unit(key), docs[key].replace("None", "null")) for key in docs]
     heading = f"### `{path}`\n\n" if path else ""
     return heading + table(("key", "unit", "meaning"), rows)

@@ -1,4 +1,4 @@
-"""The messages of the wire, field by field, as they are declared."""
+"""Field tables of the wire messages, generated from their declarations."""
 
 import re
 from collections.abc import Callable
@@ -17,26 +17,26 @@ PLAIN = {int: "int", float: "float", str: "str", bytes: "bin"}
 JSON = {int: "integer", float: "number", str: "string"}
 HEADER = ("type", "unit", "range", "meaning")
 POWERS_FROM = 16
-"""Below this power of two or ten a number is written out."""
+"""Numbers below 2 to this power are written as plain digits."""
 _RAISED = str.maketrans("0123456789", "⁰¹²³⁴⁵⁶⁷⁸⁹")
 
 
 def board_file() -> str:
-    """Give the keys of a board's file."""
+    """Return the table of board file keys."""
     rows = [
         (
-            f"`{of.name}`",
-            f"array of {JSON[of.type]}s" if of.repeats else JSON[of.type],
-            of.unit,
-            _sentence(of.meaning),
+            f"`{field.name}`",
+            f"array of {JSON[field.type]}s" if field.repeats else JSON[field.type],
+            field.unit,
+            _sentence(field.meaning),
         )
-        for of in fields(BoardFile)
+        for field in fields(BoardFile)
     ]
     return table(("key", "type", "unit", "meaning"), rows)
 
 
 def message_tables() -> dict[str, Callable[[], str]]:
-    """Give each message's table by the name of its region."""
+    """Return the generator of each message's table, by region name."""
     return {
         f"wire-{_region(message)}": partial(_tables, message)
         for message in (*KINDS, EnrolmentRequest, EnrolmentReply, TerminalRequest)
@@ -48,50 +48,54 @@ def _region(message: type) -> str:
 
 
 def _tables(message: Any, heading: str = "#") -> str:
-    """Give the table of a message, and behind it those of its parts."""
-    found = fields(message)
-    parts = [of for of in found if of.type not in PLAIN]
+    """Return the table of a message, followed by those of its nested parts."""
+    declared = fields(message)
+    parts = [field for field in declared if field.type not in PLAIN]
     rows = [
-        (i, f"`{of.name}`" + (" Δ" if of.difference else ""), _type(of), of.unit, _range(of),
-         _sentence(of.meaning))
-        for i, of in enumerate(found)
+        (i, f"`{field.name}`" + (" Δ" if field.difference else ""), _type(field), field.unit,
+         _range(field), _sentence(field.meaning))
+        for i, field in enumerate(declared)
     ]  # fmt: skip
     return "\n\n".join(
         [
             table((heading, "field", *HEADER), rows),
-            *(_tables(of.type, f"# in `{of.name}`") for of in parts),
+            *(_tables(field.type, f"# in `{field.name}`") for field in parts),
         ]
     )
 
 
-def _type(of: Field) -> str:
-    if of.type in PLAIN:
-        return f"{'array of ' * of.repeats}{PLAIN[of.type]}"
-    return f"array of {'arrays' if of.repeats else len(fields(of.type))}"
+def _type(field: Field) -> str:
+    if field.type in PLAIN:
+        return f"{'array of ' * field.repeats}{PLAIN[field.type]}"
+    return f"array of {'arrays' if field.repeats else len(fields(field.type))}"
 
 
-def _range(of: Field) -> str:
-    if of.le == FLOAT64_MAX:
+def _range(field: Field) -> str:
+    if field.le == FLOAT64_MAX:
         return "finite"
-    if of.ge is None:
-        return "" if of.le is None else f"≤ {_number(of.le)}"
-    return f"≥ {_number(of.ge)}" if of.le is None else f"{_number(of.ge)} … {_number(of.le)}"
+    if field.ge is None:
+        return "" if field.le is None else f"≤ {_number(field.le)}"
+    return (
+        f"≥ {_number(field.ge)}"
+        if field.le is None
+        else f"{_number(field.ge)} … {_number(field.le)}"
+    )
 
 
 def _number(value: float) -> str:
-    """Write a number as people do, large ones as powers of two or ten."""
+    """Format a number, writing large ones as powers of two or ten where possible."""
     if value < 0:
         return f"−{_number(-value)}"  # noqa: RUF001 - typeset
     for base in (2, 10):
-        for less, ending in ((0, ""), (1, " − 1")):  # noqa: RUF001 - typeset
-            power = _power(int(value) + less, base)
+        for offset, suffix in ((0, ""), (1, " − 1")):  # noqa: RUF001 - typeset
+            power = _power(int(value) + offset, base)
             if power and base**power >= 2**POWERS_FROM:
-                return f"{base}{str(power).translate(_RAISED)}{ending}"
+                return f"{base}{str(power).translate(_RAISED)}{suffix}"
     return f"{value:g}"
 
 
 def _power(value: int, base: int) -> int:
-    """Give the exponent of a power, 0 for what is none."""
+    """Return the exponent if `value` is a power of `base`, otherwise 0."""
     power = 0
     while value > 1 and value % base == 0:
         value, power = value // base, power + 1
@@ -99,5 +103,5 @@ def _power(value: int, base: int) -> int:
 
 
 def _sentence(meaning: str) -> str:
-    """Mark what has a name in the text around."""
+    """Put the constants in a description into backticks."""
     return re.sub(r"\bNO_(TICK|EPOCH)\b", r"`\g<0>`", meaning)

@@ -1,4 +1,4 @@
-"""Files that are made from the reference are as it makes them now."""
+"""Generated files match the current output of their generators."""
 
 from pathlib import Path
 
@@ -12,17 +12,17 @@ FILES = files()
 VECTORS = ROOT / "protocol" / "vectors"
 
 
-def test_the_tables_in_c_are_those_of_the_wire() -> None:
+def test_c_tables_match_the_wire_declarations() -> None:
     header = ROOT / "module_agent" / "c" / "wire_tables.h"
     assert header.read_text(encoding="utf-8") == wire_tables()
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", FILES, ids=str)
-def test_a_file_is_as_it_is_made(path: Path) -> None:
-    """`make docs` renews it. The last bits of a sine differ between C libraries."""
+def test_generated_file_is_up_to_date(path: Path) -> None:
+    """Run `make docs` to regenerate. The last bits of a sine differ between C libraries."""
     assert (ROOT / path).read_text(encoding="utf-8") == FILES[path]()
 
 
-def test_no_vector_is_left_over() -> None:
+def test_no_obsolete_vector_remains() -> None:
     assert {path.relative_to(ROOT) for path in VECTORS.iterdir()} <= set(FILES)

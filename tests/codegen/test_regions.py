@@ -1,4 +1,4 @@
-"""What documents say of the code is made from it: every marked region is as the code has it now."""
+"""Generated regions in the documentation are well-formed and up to date."""
 
 import re
 from enum import IntEnum
@@ -19,9 +19,9 @@ def test_regions_are_up_to_date(path: Path) -> None:
 
 
 @pytest.mark.parametrize("path", documents(), ids=lambda path: path.relative_to(ROOT).as_posix())
-def test_every_mark_has_its_end(path: Path) -> None:
-    marks = re.findall(r"<!-- (generated: [^ ]+|end) -->", path.read_text(encoding="utf-8"))
-    assert [mark == "end" for mark in marks] == [False, True] * (len(marks) // 2)
+def test_every_region_has_an_end_marker(path: Path) -> None:
+    markers = re.findall(r"<!-- (generated: [^ ]+|end) -->", path.read_text(encoding="utf-8"))
+    assert [marker == "end" for marker in markers] == [False, True] * (len(markers) // 2)
 
 
 def test_every_table_is_in_a_document() -> None:
@@ -30,7 +30,7 @@ def test_every_table_is_in_a_document() -> None:
     assert sorted(used) == sorted(TABLES)
 
 
-def test_a_region_is_replaced_and_nothing_else() -> None:
+def test_only_the_region_is_replaced() -> None:
     text = "before\n<!-- generated: one -->\nold\nlines\n<!-- end -->\nafter\n"
     new = renewed(text, {"one": lambda: "new"})
     assert new == "before\n<!-- generated: one -->\nnew\n<!-- end -->\nafter\n"
@@ -38,7 +38,7 @@ def test_a_region_is_replaced_and_nothing_else() -> None:
         renewed(text, {})
 
 
-def test_a_cell_is_one_line_without_bars() -> None:
+def test_cell_joins_lines_and_escapes_bars() -> None:
     assert table(("a", "b"), [(1, "x\n | y")]) == "| a | b |\n| --- | --- |\n| 1 | x \\| y |"
 
 
@@ -51,13 +51,13 @@ class _Below(IntEnum):
 
 class _Fields(NamedTuple):
     first: int
-    """Of them."""
+    """The first field."""
 
 
 def test_docstrings_of_attributes_are_read_from_the_source(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("deploy.codegen.markdown.OURS", {__name__.partition(".")[0]})
     assert attribute_docs(_Below) == {"ONE": "The first."}
-    assert attribute_docs(_Fields) == {"first": "Of them."}
+    assert attribute_docs(_Fields) == {"first": "The first field."}
 
 
 @pytest.mark.parametrize(
