@@ -46,20 +46,20 @@ EXPERIMENTS = (
 
 
 def python(*arguments, cwd=None):
-    done = subprocess.run(
+    process = subprocess.run(
         [sys.executable, *arguments], cwd=cwd, capture_output=True, text=True, check=False
     )
-    assert done.returncode == 0, done.stderr
-    return done.stdout
+    assert process.returncode == 0, process.stderr
+    return process.stdout
 
 
 def command_flags(command, name="decmesh"):
     for parameter in command.params:
         if parameter.param_type_name == "option":
             yield from (f"{name} {flag}" for flag in (*parameter.opts, *parameter.secondary_opts))
-    for word, subcommand in getattr(command, "commands", {}).items():
-        yield f"{name} {word}"
-        yield from command_flags(subcommand, f"{name} {word}")
+    for subname, subcommand in getattr(command, "commands", {}).items():
+        yield f"{name} {subname}"
+        yield from command_flags(subcommand, f"{name} {subname}")
 
 
 def module_flags(modules=MODULES):
@@ -93,18 +93,18 @@ def json_keys(value, path):
             yield from json_keys(item, f"{path}.{key}")
 
 
-def members(thing, path, depth=3):
+def members(obj, path, depth=3):
     """Yield the parameters of a function, or the attributes of a class and of its fields."""
-    if inspect.isfunction(thing) or inspect.ismethod(thing):
-        yield from (f"{path}() {name}" for name in inspect.signature(thing).parameters)
-    elif get_args(thing):
-        for inner in get_args(thing):
+    if inspect.isfunction(obj) or inspect.ismethod(obj):
+        yield from (f"{path}() {name}" for name in inspect.signature(obj).parameters)
+    elif get_args(obj):
+        for inner in get_args(obj):
             yield from members(inner, path, depth)
-    elif depth and inspect.isclass(thing) and thing.__module__.startswith(PACKAGES):
-        if issubclass(thing, Enum):
-            yield from (f"{path} {one.name}={one.value}" for one in thing)
+    elif depth and inspect.isclass(obj) and obj.__module__.startswith(PACKAGES):
+        if issubclass(obj, Enum):
+            yield from (f"{path} {variant.name}={variant.value}" for variant in obj)
             return
-        for name, member in (vars(thing) | get_type_hints(thing)).items():
+        for name, member in (vars(obj) | get_type_hints(obj)).items():
             if not name.startswith("_"):
                 yield f"{path} {name}"
                 yield from members(member, f"{path}.{name}", depth - 1)

@@ -18,8 +18,10 @@ PROGRAMS = Path(__file__).parent / "programs"
 
 @pytest.mark.slow
 def test_old_controllers_give_the_result_of_02fa7b8(tmp_path):
-    done = decmesh("run", str(PROGRAMS / "old_controllers.toml"), "--twin", "--out", str(tmp_path))
-    assert done.returncode == 0, done.stderr
+    process = decmesh(
+        "run", str(PROGRAMS / "old_controllers.toml"), "--twin", "--out", str(tmp_path)
+    )
+    assert process.returncode == 0, process.stderr
     summary = json.loads((tmp_path / "summary.json").read_bytes())
     assert summary["energy_j"] == pytest.approx(
         {"positive": 33.09915981980471, "absolute": 54.32865694680636, "net": 11.869662692803061},

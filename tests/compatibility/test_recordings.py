@@ -1,4 +1,4 @@
-"""Data stored by a release opens whole, and new data names its writer but not its host."""
+"""Data stored by a release loads completely; new data names its writer but not its host."""
 
 import json
 from pathlib import Path
@@ -41,8 +41,10 @@ def assert_replays(path):
 
 def messages(file, part):
     with file.open("rb") as stream:
-        found = make_reader(stream).iter_messages(log_time_order=False)
-        return [json.loads(one.data) for _, channel, one in found if part in channel.topic]
+        records = make_reader(stream).iter_messages(log_time_order=False)
+        return [
+            json.loads(message.data) for _, channel, message in records if part in channel.topic
+        ]
 
 
 @pytest.mark.parametrize("name", [*RUNS, *(f"{name}.spool" for name in RUNS)])
@@ -82,16 +84,16 @@ def test_report_and_live_page_open_the_first_format(name, tmp_path):
 
 @pytest.mark.parametrize(("name", "fix"), FIXED.items())
 def test_replay_names_the_fix_that_changed_a_run(name, fix):
-    done = decmesh("replay", STORED / name)
-    assert done.returncode == 1
-    assert [one for one in FIXED.values() if one in done.stdout] == [fix]
-    assert "largest deviation" in done.stdout
+    process = decmesh("replay", STORED / name)
+    assert process.returncode == 1
+    assert [text for text in FIXED.values() if text in process.stdout] == [fix]
+    assert "largest deviation" in process.stdout
 
 
-@pytest.mark.parametrize("how", ["recover", "save"])
-def test_frames_that_cannot_be_regenerated_are_kept(how, tmp_path):
+@pytest.mark.parametrize("method", ["recover", "save"])
+def test_frames_that_cannot_be_regenerated_are_kept(method, tmp_path):
     source = STORED / "02fa7b8/motor-lag"
-    if how == "save":
+    if method == "save":
         load(source).save(tmp_path)
     else:
         decmesh("recover", source, "--out", tmp_path)
@@ -128,9 +130,9 @@ def test_a_newer_recording_is_rejected_in_one_line(tmp_path):
         writer.start()
         writer.add_metadata("decmesh", {"format": "99"})
         writer.finish()
-    done = decmesh("replay", tmp_path)
-    (line,) = done.stderr.splitlines()
-    assert done.returncode == 2
+    process = decmesh("replay", tmp_path)
+    (line,) = process.stderr.splitlines()
+    assert process.returncode == 2
     assert "format 99" in line
     assert "upgrade" in line
 

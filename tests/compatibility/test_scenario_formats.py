@@ -71,7 +71,10 @@ def test_a_saved_scenario_declares_its_format_and_keeps_its_meaning(base, change
 
 @pytest.mark.parametrize(
     ("value", "message"),
-    [("3", "upgrade decmesh"), *((one, "expected 1 or 2") for one in ("0", "true", "1.0", '"1"'))],
+    [
+        ("3", "upgrade decmesh"),
+        *((value, "expected 1 or 2") for value in ("0", "true", "1.0", '"1"')),
+    ],
 )
 def test_an_unknown_format_is_rejected_in_one_line(value, message):
     write("base.toml", f"format = {value}\nfuture_key = 1\n")

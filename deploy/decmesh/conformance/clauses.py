@@ -1,8 +1,7 @@
-"""The clauses of the wire specification that a board's frames can show, each with a script.
+"""The clauses of the wire specification that can be checked from a board's frames.
 
-Rule 1: a clause looks at what it is about and at nothing else. So a mistake is found in its own
-        clause, and not in every one.
-Rule 2: clauses that can share a script do. A program is started once for each script.
+Each clause compares only the fields that it covers, so one defect fails one clause instead of all
+of them. Clauses share a script where possible, because the program is started once per script.
 """
 
 from collections.abc import Collection, Sequence
@@ -20,7 +19,7 @@ from protocol.wire.link_frame import BODY_VALUES
 
 
 class Role(StrEnum):
-    """What kind of board a program wants to be; each has to do all that those before it do."""
+    """Conformance level of a board program. Each level includes the preceding ones."""
 
     SMALLEST = "smallest"
     STANDING = "standing"
@@ -28,30 +27,30 @@ class Role(StrEnum):
 
 
 Said = dict[str, Any]
-"""Values by name."""
+"""Values reported by a board, by name."""
 ALWAYS = range(-(2**31), 2**31)
 RELEASED = range(2**31)
 LIVING = (Cue.ENROL, Cue.HEAR, Cue.OBSERVE)
 TICKING = (Cue.HEAR, Cue.OBSERVE)
 BODY = LinkFrame._fields[LinkFrame._fields.index("sample_tick") : BODY_VALUES.stop]
 OWN_AFFAIRS = ("boot", "former_run")
-"""Of a request: each board has its own."""
+"""Fields of the enrolment request that legitimately differ between boards."""
 
 
 class Clause(NamedTuple):
-    """One rule, a script that shows it, and what of the answers it is about."""
+    """One rule, the script that exercises it, and the reply fields to compare."""
 
     name: str
     section: int
-    """Of the specification."""
+    """Section of the wire specification."""
     rule: str
     recipe: Recipe
     role: Role = Role.WHOLE
-    """The smallest kind of board that has to keep it."""
+    """The lowest conformance level that must satisfy the clause."""
     cues: Collection[Cue] = TICKING
-    """To what the answers are."""
+    """Kinds of input whose replies are compared."""
     request: tuple[str, ...] = ()
-    """Fields of the request to be let in."""
+    """Fields of the enrolment request."""
     torque: tuple[str, ...] = ()
     """Fields of the torque frame."""
     links: tuple[str, ...] = ()
@@ -59,55 +58,55 @@ class Clause(NamedTuple):
     uses: tuple[str, ...] = ()
     """Fields of the receipts."""
     counters: tuple[str, ...] = ()
-    """Only the last value told of each counts."""
+    """Counters, of which only the last reported value is compared."""
     ticks: range = ALWAYS
     basic: bool = False
-    """Without it nothing else can be tried."""
+    """If true and the clause fails, all later clauses are skipped."""
     after: tuple[str, ...] = ()
-    """Clauses without which this one cannot be tried."""
+    """Names of the clauses whose failure causes this one to be skipped."""
 
     def values(self, reply: Reply) -> Said:
-        """What a reply says of what the clause is about. Raises `ProtocolError`."""
-        said: Said = {"reaction": reply.reaction.value}
+        """Extract the values that the clause compares from a reply. Raises `ProtocolError`."""
+        values: Said = {"reaction": reply.reaction.value}
         match reply.reaction:
             case Reaction.ASKS if self.request:
-                asked = decode_request(reply.frame)
-                said |= {name: getattr(asked, name) for name in self.request}
+                request = decode_request(reply.frame)
+                values |= {name: getattr(request, name) for name in self.request}
             case Reaction.STALLS:
                 stalled = decode(StallReport, reply.frame)
-                said |= {"tick": stalled.tick, "sender": stalled.sender}
+                values |= {"tick": stalled.tick, "sender": stalled.sender}
             case Reaction.SAYS:
-                said |= self._ticked(decode(TorqueFrame, reply.frame), reply.links)
-        return said
+                values |= self._ticked(decode(TorqueFrame, reply.frame), reply.links)
+        return values
 
     def _ticked(self, torque: TorqueFrame, links: Sequence[bytes]) -> Said:
         if torque.tick not in self.ticks:
             return {}
-        said = {name: getattr(torque, name) for name in self.torque}
-        for link, use in enumerate(torque.links):
-            said |= {f"links[{link}].{name}": getattr(use, name) for name in self.uses}
+        values = {name: getattr(torque, name) for name in self.torque}
+        for link, receipt in enumerate(torque.links):
+            values |= {f"links[{link}].{name}": getattr(receipt, name) for name in self.uses}
         for link, payload in enumerate(links if self.links else ()):
             frame = decode(LinkFrame, payload)
-            said[f"encoding to neighbour {link}"] = "compact" if is_compact(payload) else "full"
-            said |= {f"{name} to neighbour {link}": getattr(frame, name) for name in self.links}
-        return said
+            values[f"encoding to neighbour {link}"] = "compact" if is_compact(payload) else "full"
+            values |= {f"{name} to neighbour {link}": getattr(frame, name) for name in self.links}
+        return values
 
     def counted(self, replies: Sequence[Reply]) -> Said:
-        """The last value that was told of each counter that the clause is about."""
-        told: Said = {}
+        """Return the last reported value of each counter that the clause compares."""
+        counts: Said = {}
         for reply in replies if self.counters else ():
             if reply.reaction is Reaction.SAYS:
                 frame = decode(TorqueFrame, reply.frame)
                 if COUNTERS[frame.counter] in self.counters:
-                    told[COUNTERS[frame.counter]] = frame.counted
-        return told
+                    counts[COUNTERS[frame.counter]] = frame.counted
+        return counts
 
 
 def _refused(verdict: EnrolmentVerdict) -> Clause:
-    why = verdict.name.lower().replace("_", " ")
+    reason = verdict.name.lower().replace("_", " ")
     rule = "the board exits when its enrolment is rejected"
-    recipe = script_builders.refused(verdict)
-    return Clause(f"refused: {why}", 9, rule, recipe, Role.SMALLEST, cues=[Cue.ENROL])
+    builder = script_builders.refused(verdict)
+    return Clause(f"refused: {reason}", 9, rule, builder, Role.SMALLEST, cues=[Cue.ENROL])
 
 
 def _useless(name: str, rule: str, counter: str) -> Clause:
@@ -171,16 +170,17 @@ _STANDING = (
         script_builders.calm, Role.STANDING, torque=("torque_nm",), ticks=RELEASED,
     ),
     Clause(
-        "useless frames", 4, "rejected frames do not affect the output", script_builders.refusals,
-        Role.STANDING, torque=("controlled_rad",), links=("lower_link_rad",),
+        "useless frames", 4, "rejected frames do not affect the output",
+        script_builders.refusals, Role.STANDING, torque=("controlled_rad",),
+        links=("lower_link_rad",),
     ),
     Clause(
-        "storm", 4, "a flood of invalid frames does not affect the output", script_builders.storm,
-        Role.STANDING, torque=("tick", "controlled_rad"),
+        "storm", 4, "a flood of invalid frames does not affect the output",
+        script_builders.storm, Role.STANDING, torque=("tick", "controlled_rad"),
     ),
     Clause(
-        "replaced", 5, "the board exits when another board takes over its joint", script_builders.replaced,
-        Role.STANDING,
+        "replaced", 5, "the board exits when another board takes over its joint",
+        script_builders.replaced, Role.STANDING,
     ),
 )  # fmt: skip
 _WHOLE = (
@@ -227,8 +227,8 @@ _WHOLE = (
         script_builders.gaps, torque=("state", "controlled_rad"),
     ),
     Clause(
-        "memory", 7, "samples are retained for the specified number of ticks", script_builders.memory,
-        torque=("controlled_rad",), ticks=range(120, 2**31),
+        "memory", 7, "samples are retained for the specified number of ticks",
+        script_builders.memory, torque=("controlled_rad",), ticks=range(120, 2**31),
     ),
     Clause(
         "sensors", 4,
@@ -237,12 +237,13 @@ _WHOLE = (
         counters=("implausible_samples",),
     ),
     Clause(
-        "given up", 5, "the board enrols again after the plant evicts it", script_builders.given_up,
-        cues=LIVING, torque=("incarnation", "tick"),
+        "given up", 5, "the board enrols again after the plant evicts it",
+        script_builders.given_up, cues=LIVING, torque=("incarnation", "tick"),
     ),
     Clause(
         "another plant", 10, "the board resets and enrols again after the plant restarts",
-        script_builders.another_plant, cues=LIVING, request=("former_run",), torque=("run_id", "tick"),
+        script_builders.another_plant, cues=LIVING, request=("former_run",),
+        torque=("run_id", "tick"),
     ),
     Clause(
         "hot-plug", 5,
@@ -282,14 +283,18 @@ _WHOLE = (
     ),
     Clause(
         "own link", 3, "new parameters of the board's segment apply to all later body estimates",
-        script_builders.own_link, torque=("controlled_rad",), links=("mass_kg",), ticks=range(12, 2**31),
+        script_builders.own_link, torque=("controlled_rad",), links=("mass_kg",),
+        ticks=range(12, 2**31),
     ),
 )  # fmt: skip
 CLAUSES = (*_SMALLEST, *_STANDING, *_WHOLE)
 
 
 def run_clause(source: str, ticks: int) -> Clause:
-    """All that is said in a scenario as it is; to be tried when nothing else is wrong."""
+    """Return a clause that compares the output of an unmodified scenario.
+
+    It is checked only if all other clauses pass.
+    """
     return Clause(
         f"run: {source}", 0, f"all output matches the built-in board for the first {ticks} ticks",
         script_builders.whole_run(source, ticks), torque=TorqueFrame._fields[3:11],

@@ -1,9 +1,8 @@
-"""What a program's answers say of a clause: kept, broken and where, or not tried.
+"""Comparison of a program's replies with the expected ones, clause by clause.
 
-Rule 1: values are compared, not bytes: a clause is about some fields, and a number that is written
-        in another way is the same number.
-Rule 2: with a tolerance, numbers with a point may differ by so much, for firmware that reckons in
-        single precision. Whole numbers may not.
+Decoded values are compared instead of bytes, because a clause covers only some fields and a number
+has several valid encodings. The optional tolerance is for firmware that computes in single
+precision. It applies to floats only; integers must be equal.
 """
 
 from contextlib import suppress
@@ -37,17 +36,17 @@ RESPONSES = {
 
 
 class Performance(NamedTuple):
-    """What a program made of a script."""
+    """A program's responses to a script."""
 
     replies: tuple[Reply, ...]
-    """To each step, until one is of another kind than is due."""
+    """One reply per step, up to the first of an unexpected kind."""
     answer_s: tuple[float, ...] = ()
-    """From observations to their torques."""
+    """Time from each observation to its torque."""
     last_words: str = ""
 
 
 class ClauseResult(StrEnum):
-    """What came out for a clause."""
+    """The possible results of checking a clause."""
 
     PASSED = "passed"
     FAILED = "failed"
@@ -55,36 +54,38 @@ class ClauseResult(StrEnum):
 
 
 class Verdict(NamedTuple):
-    """What came out for a clause, and why."""
+    """The result of one clause, with its explanation."""
 
     clause: Clause
     result: ClauseResult
     why: str = ""
-    """What came and what was due, or why it was not tried."""
+    """The actual and expected values, or the reason why the clause was skipped."""
     sent: str = ""
-    """The frame that was answered wrongly, in hex."""
+    """The input frame that got a wrong reply, in hex."""
 
 
 def judged(
-    clause: Clause, script: Script, performance: Performance, *, tolerance: float = 0.0
+    clause: Clause, script: Script, script_run: Performance, *, tolerance: float = 0.0
 ) -> Verdict:
-    """Compare what a program did with what is due."""
-    for step, came in zip(script.steps, performance.replies, strict=False):
+    """Compare a program's replies with the expected ones and return the clause's verdict."""
+    for step, actual in zip(script.steps, script_run.replies, strict=False):
         if step.given.cue in clause.cues:
-            difference = _compared(clause, came, step.due, tolerance)
+            difference = _compared(clause, actual, step.due, tolerance)
             if difference:
-                words = performance.last_words if came.reaction is Reaction.LEAVES else ""
-                why = f"{_where(step)}: {difference}" + (f"; last output: {words}" if words else "")
-                return Verdict(clause, ClauseResult.FAILED, why, step.given.frame.hex())
-    missed = script.steps[len(performance.replies) :]
+                last_line = script_run.last_words if actual.reaction is Reaction.LEAVES else ""
+                detail = f"{_where(step)}: {difference}" + (
+                    f"; last output: {last_line}" if last_line else ""
+                )
+                return Verdict(clause, ClauseResult.FAILED, detail, step.given.frame.hex())
+    missed = script.steps[len(script_run.replies) :]
     if any(step.given.cue in clause.cues for step in missed):
         return Verdict(
             clause, ClauseResult.FAILED, "the test ended at an earlier unexpected response"
         )
-    told = clause.counted(performance.replies)
-    due = clause.counted([step.due for step in script.steps])
-    why = _difference(told, due, tolerance)
-    return Verdict(clause, ClauseResult.FAILED if why else ClauseResult.PASSED, why)
+    actual_counts = clause.counted(script_run.replies)
+    expected_counts = clause.counted([step.due for step in script.steps])
+    detail = _difference(actual_counts, expected_counts, tolerance)
+    return Verdict(clause, ClauseResult.FAILED if detail else ClauseResult.PASSED, detail)
 
 
 def _where(step: Step) -> str:
@@ -94,25 +95,25 @@ def _where(step: Step) -> str:
     return f"on {INPUTS[step.given.cue]}"
 
 
-def _compared(clause: Clause, came: Reply, due: Reply, tolerance: float) -> str:
-    if came.reaction is not due.reaction:
-        return f"got {RESPONSES[came.reaction]}, expected {RESPONSES[due.reaction]}"
+def _compared(clause: Clause, actual: Reply, expected: Reply, tolerance: float) -> str:
+    if actual.reaction is not expected.reaction:
+        return f"got {RESPONSES[actual.reaction]}, expected {RESPONSES[expected.reaction]}"
     try:
-        return _difference(clause.values(came), clause.values(due), tolerance)
+        return _difference(clause.values(actual), clause.values(expected), tolerance)
     except ProtocolError as error:
         return f"invalid frame: {error}"
 
 
-def _difference(came: Said, due: Said, tolerance: float) -> str:
-    for name, value in due.items():
-        if name not in came:
+def _difference(actual: Said, expected: Said, tolerance: float) -> str:
+    for name, value in expected.items():
+        if name not in actual:
             return f"{name} is missing, expected {value}"
-        if not _same(came[name], value, tolerance):
-            return f"{name} is {came[name]}, expected {value}"
+        if not _same(actual[name], value, tolerance):
+            return f"{name} is {actual[name]}, expected {value}"
     return ""
 
 
-def _same(one: Any, other: Any, tolerance: float) -> bool:
-    if isinstance(one, float) and isinstance(other, float):
-        return one == other or isclose(one, other, rel_tol=tolerance, abs_tol=tolerance)
-    return bool(one == other)
+def _same(actual: Any, expected: Any, tolerance: float) -> bool:
+    if isinstance(actual, float) and isinstance(expected, float):
+        return actual == expected or isclose(actual, expected, rel_tol=tolerance, abs_tol=tolerance)
+    return bool(actual == expected)

@@ -1,4 +1,4 @@
-"""Conformance of a Cortex-M firmware: scripts are played to the emulated board in memory.
+"""Conformance tests of a Cortex-M firmware, run on the emulated board in this process.
 
 The board under test is the ELF together with the emulator's host side, which handles enrolment,
 retransmission and the validation of link frames.
@@ -23,16 +23,17 @@ from protocol.robot.scenario import Scenario
 
 PORTABLE = 'run.arithmetic="portable"'
 HOST_SECTIONS = (9, 10)
-"""Of the wire specification: enrolment and the life of the process."""
+"""Sections of the wire specification on enrolment and the process life cycle."""
 ARM_ELF_PREFIX = b"\x7fELF\x01\x01"
 ARM_MACHINE = b"\x28\x00"
 MACHINE_OFFSET = 18
 
 
 def is_firmware(command: str) -> bool:
-    """Whether `command` names an Arm ELF without a dynamic loader, or a *.elf that is no program.
+    """Return whether `command` names firmware rather than a host program.
 
-    An invalid *.elf counts as firmware so that the error explains what is wrong with it.
+    Firmware is an Arm ELF without a dynamic loader, or a *.elf that is not executable. An invalid
+    *.elf counts as firmware so that the user gets an error that describes its defect.
     """
     head = b""
     with suppress(OSError, ValueError):
@@ -46,19 +47,19 @@ def is_firmware(command: str) -> bool:
 
 
 class EmulatedRehearsal(Rehearsal):
-    """A rehearsal in which each admission boots the firmware."""
+    """An in-memory board that boots the firmware on each admission."""
 
     def __init__(self, scenario: Scenario, joint: str, image: FirmwareImage) -> None:
         super().__init__(scenario, joint)
         self._image = image
 
     def boot(self, run_id: int, incarnation: int) -> Board:
-        """Raises `McuError` if the firmware cannot start."""
+        """Boot the firmware in the emulator. Raises `McuError` if it cannot start."""
         return EmulatedBoard(super().boot(run_id, incarnation), self._image)
 
 
 class FirmwareExamination(Examination):
-    """The examination of an ELF."""
+    """The conformance suite for an ELF file."""
 
     def __init__(self, robot: ScriptedRobot, elf: Path, *, tolerance: float = 0.0) -> None:
         """Raise `FailedError` if the ELF is invalid or cannot drive the robot's joint."""
@@ -69,23 +70,23 @@ class FirmwareExamination(Examination):
         except McuError as error:
             raise FailedError(ExitCode.BAD_INPUT, str(error)) from None
 
-    def _tried(self, clause: Clause, why_not: str) -> Verdict:
+    def _tried(self, clause: Clause, skip_reason: str) -> Verdict:
         """Skip the host's clauses, and scenarios that exceed the firmware's buffers."""
         if clause.section in HOST_SECTIONS:
-            why_not = "the emulator does this for the firmware"
+            skip_reason = "the emulator does this for the firmware"
         try:
-            return super()._tried(clause, why_not)
+            return super()._tried(clause, skip_reason)
         except McuError as error:
             return super()._tried(clause, str(error))
 
     def _perform(self, script: Script) -> Performance:
-        rehearsal = EmulatedRehearsal(script.scenario, script.joint, self._image)
+        runner = EmulatedRehearsal(script.scenario, script.joint, self._image)
         replies: list[Reply] = []
-        for given, due in script.steps:
-            reply = rehearsal.give(given)
-            if rehearsal.board is not None and (fault := rehearsal.board.fault):
+        for given, expected in script.steps:
+            reply = runner.give(given)
+            if runner.board is not None and (fault := runner.board.fault):
                 return Performance((*replies, Reply(Reaction.LEAVES)), last_words=fault.summary)
             replies.append(reply)
-            if reply.reaction is not due.reaction:
+            if reply.reaction is not expected.reaction:
                 break
         return Performance(tuple(replies))

@@ -1,9 +1,8 @@
-"""A program on a stage: over Zenoh, one process plays its plant and its neighbours to it.
+"""Test harness that acts as the plant and the neighbours of a board program, over Zenoh.
 
-Rule 1: a script is played as it is written, step by step. When a program does something else it is
-        left there, for nothing that follows would say more.
-Rule 2: what a board says again is not news. It may do so whenever it likes.
-Rule 3: nobody waits for what is not due. What a board says all the same is found in the next step.
+A script runs step by step and stops at the first unexpected kind of response, because later steps
+would add no information. A board may retransmit at any time, so duplicates are ignored. The harness
+does not wait when no response is expected; unexpected output is detected in the next step.
 """
 
 import json
@@ -33,19 +32,19 @@ from protocol.wire.frames import End, ProtocolError, encode
 from protocol.wire.wiring import RUNTIME_THREADS, plant_session, rig_of
 
 BEGIN_WITHIN_S = 20.0
-"""How long a program may take from its start until all its links are up."""
+"""Timeout from the start of a program until all its links are up."""
 ANSWER_WITHIN_S = 5.0
 FROZEN_S = 0.5
 LOOK_EVERY_S = 0.02
 ENROL, TORQUE, STALLED, NOTHING = range(-4, 0)
-"""What has come; from 0 on: a frame for the neighbour on that link."""
+"""Kinds of received message. A kind from 0 on is a frame for the neighbour on that link."""
 
 
 def perform(script: Script, command: Sequence[str], folder: Path) -> Performance:
-    """Start a program and play a script to it.
+    """Start a board program and run a script against it.
 
-    The robot is open: whom a network lets in is not what a board is tried for. Raises OSError,
-    `NoPortsError` or `NoProgramError`.
+    Authentication is off, because it is not under test. Raises OSError, `NoPortsError` or
+    `NoProgramError`.
     """
     rig = replace(
         script.scenario.rig, commands={script.joint: tuple(command)}, security=Security.OPEN
@@ -53,24 +52,25 @@ def perform(script: Script, command: Sequence[str], folder: Path) -> Performance
     with claim(replace(script.scenario, rig=rig), folder) as scenario:
         file = folder / "scenario.json"
         file.write_bytes(canonical(scenario))
-        started = board_command(scenario, script.joint, file=file)
+        argv = board_command(scenario, script.joint, file=file)
         lines: list[str] = []
         config = _session_config(scenario)
         with zenoh.open(config) as session, Children(lines.append) as children:
-            stage = _Stage(session, scenario, script.joint, children)
+            harness = _Stage(session, scenario, script.joint, children)
             environment = child_environment(ZENOH_RUNTIME=RUNTIME_THREADS)
-            told = {"on_line": lines.append, "on_error": lines.append}
-            children.start(script.joint, started, environment, **told)
-            replies = stage.play(script)
-            stage.end(run_id(scenario.digest))
-        return Performance(replies, tuple(stage.answer_s), lines[-1] if lines else "")
+            callbacks = {"on_line": lines.append, "on_error": lines.append}
+            children.start(script.joint, argv, environment, **callbacks)
+            replies = harness.play(script)
+            harness.end(run_id(scenario.digest))
+        return Performance(replies, tuple(harness.answer_s), lines[-1] if lines else "")
 
 
 def _session_config(scenario: Scenario) -> zenoh.Config:
     """Return the plant's configuration, with a send timeout that a busy host does not reach.
 
-    The stage sends several frames in a row. Towards a board without the low-latency transport they
-    fill Zenoh's send queue, and Zenoh closes the connection if the queue stays full for too long.
+    The harness sends several frames in a row. Towards a board without the low-latency transport
+    they fill Zenoh's send queue, and Zenoh closes the connection if the queue stays full for too
+    long.
     """
     session = plant_session(rig_of(scenario))
     block = session["transport"]["link"]["tx"]["queue"]["congestion_control"]["block"]
@@ -87,23 +87,33 @@ class _Stage:
         self._session, self._children, self._joint = session, children, joint
         self._arrived: Queue[tuple[int, Any]] = Queue()
         self._answer: bytes | None = None
-        """To requests to be let in; None: there is no answer yet."""
+        """The reply to enrolment requests. While it is None, requests get no reply."""
         self._asked = b""
-        """The last request that was answered, in this part of the script."""
+        """The last enrolment request that got the current reply."""
         self._seen: set[tuple[int, bytes]] = set()
         self._torque = b""
         self._frozen = False
         self.answer_s: list[float] = []
         self._rig = rig_of(scenario).name
-        place = scenario.joints.index(joint)
-        near = [scenario.joints[other] for other in scenario.near[place]]
-        self._links = [publisher(session, keys.link(self._rig, other, joint)) for other in near]
+        index = scenario.joints.index(joint)
+        neighbours = [scenario.joints[other] for other in scenario.near[index]]
+        self._links = [
+            publisher(session, keys.link(self._rig, other, joint)) for other in neighbours
+        ]
         self._observation = publisher(session, keys.observation(self._rig, joint))
         self._end = publisher(session, keys.end(self._rig))
-        hears = {keys.link(self._rig, joint, other): link for link, other in enumerate(near)}
-        hears |= {keys.torque(self._rig, joint): TORQUE, keys.stalled(self._rig, joint): STALLED}
+        subscriptions = {
+            keys.link(self._rig, joint, other): link for link, other in enumerate(neighbours)
+        }
+        subscriptions |= {
+            keys.torque(self._rig, joint): TORQUE,
+            keys.stalled(self._rig, joint): STALLED,
+        }
         self._declared = [
-            *[session.declare_subscriber(key, self._left(kind)) for key, kind in hears.items()],
+            *[
+                session.declare_subscriber(key, self._left(kind))
+                for key, kind in subscriptions.items()
+            ],
             session.declare_queryable(keys.ANY_ENROL, self._left(ENROL)),
         ]
         self._token: zenoh.LivelinessToken | None = self._appear()
@@ -116,57 +126,61 @@ class _Stage:
         return self._session.liveliness().declare_token(keys.plant_alive(self._rig))
 
     def play(self, script: Script) -> tuple[Reply, ...]:
-        """Play a script as far as the program follows it; what it made of each step."""
+        """Run a script up to the first unexpected kind of response, and return the replies."""
         self._wait_for(self._connected, BEGIN_WITHIN_S)
         replies: list[Reply] = []
-        for given, due in script.steps:
-            replies.append(self._give(given, due.reaction))
-            if replies[-1].reaction is not due.reaction:
+        for given, expected in script.steps:
+            replies.append(self._give(given, expected.reaction))
+            if replies[-1].reaction is not expected.reaction:
                 break
         return tuple(replies)
 
     def end(self, run: int) -> None:
-        """Let the program go home, if it is still there."""
+        """Send the end of the run and wait for the program to exit."""
         self._end.put(encode(End(run, "complete")))
         self._children.wait(self._joint, ANSWER_WITHIN_S)
 
-    def _give(self, one: Input, due: Reaction) -> Reply:
-        if one.cue is Cue.ENROL:
-            self._let_in(one.frame)
-            if due is Reaction.ASKS:
-                patience_s = ANSWER_WITHIN_S if self._torque else BEGIN_WITHIN_S
-                asks = self._wait_for(self._all_up, patience_s)
-                return Reply(Reaction.ASKS, (), self._asked) if asks else self._silence()
+    def _give(self, given: Input, expected: Reaction) -> Reply:
+        if given.cue is Cue.ENROL:
+            self._let_in(given.frame)
+            if expected is Reaction.ASKS:
+                timeout_s = ANSWER_WITHIN_S if self._torque else BEGIN_WITHIN_S
+                requested = self._wait_for(self._all_up, timeout_s)
+                return Reply(Reaction.ASKS, (), self._asked) if requested else self._silence()
         else:
-            self._put(one)
-        if due is Reaction.BEGINS_ANEW:
-            self._answer = None  # The next one is in the script.
-        return Reply(due) if due in (Reaction.WAITS, Reaction.IGNORES) else self._reply(due)
+            self._put(given)
+        if expected is Reaction.BEGINS_ANEW:
+            self._answer = None  # A later step supplies the next enrolment reply.
+        return (
+            Reply(expected)
+            if expected in (Reaction.WAITS, Reaction.IGNORES)
+            else self._reply(expected)
+        )
 
-    def _put(self, one: Input) -> None:
-        match one.cue:
+    def _put(self, given: Input) -> None:
+        match given.cue:
             case Cue.HEAR:
-                self._links[one.link].put(one.frame)
+                self._links[given.link].put(given.frame)
             case Cue.OBSERVE:
-                self._observation.put(one.frame)
+                self._observation.put(given.frame)
                 if self._frozen:
                     time.sleep(FROZEN_S)
                     self._signal(signal.SIGCONT)
             case Cue.END:
-                self._end.put(one.frame)
+                self._end.put(given.frame)
             case Cue.FREEZE:
                 self._signal(signal.SIGSTOP)
             case Cue.PLANT_GOES:
                 assert self._token is not None
                 self._token.undeclare()  # type: ignore[no-untyped-call]
                 self._answer = self._token = None
-        self._frozen = one.cue is Cue.FREEZE
+        self._frozen = given.cue is Cue.FREEZE
 
-    def _let_in(self, answer: bytes) -> None:
-        """Answer requests so from now on; another plant than before has a token of its own."""
+    def _let_in(self, reply: bytes) -> None:
+        """Set the enrolment reply. After a plant restart, declare a new liveliness token."""
         if self._token is None:
             self._token = self._appear()
-        self._answer, self._asked = answer, b""
+        self._answer, self._asked = reply, b""
 
     def _signal(self, number: int) -> None:
         process = self._children.named[self._joint].process
@@ -174,21 +188,21 @@ class _Stage:
             os.killpg(process.pid, number)
 
     def _connected(self) -> bool:
-        """Whether the program hears all that it should."""
+        """Return whether the program has subscribed to its observation and all its links."""
         return all(map(is_up, (self._observation, *self._links)))
 
     def _all_up(self) -> bool:
-        """Whether the program has said that all its links are up."""
+        """Return whether the program's last request reported all its links as up."""
         with suppress(ProtocolError):
             return decode_request(self._asked).links_up == (1 << len(self._links)) - 1
         return False
 
-    def _wait_for(self, condition: Any, patience_s: float) -> bool:
-        """Look at what comes until something is so; tell whether it is."""
-        deadline_s = time.monotonic() + patience_s
-        while not (so := condition()) and time.monotonic() < deadline_s and not self._gone():
+    def _wait_for(self, condition: Any, timeout_s: float) -> bool:
+        """Process messages until a condition holds. Return False on timeout or exit."""
+        deadline_s = time.monotonic() + timeout_s
+        while not (satisfied := condition()) and time.monotonic() < deadline_s and not self._gone():
             self._next()
-        return bool(so)
+        return bool(satisfied)
 
     def _gone(self) -> bool:
         return self._children.ended(self._joint) is not None
@@ -196,24 +210,24 @@ class _Stage:
     def _silence(self) -> Reply:
         return Reply(Reaction.LEAVES if self._gone() else Reaction.WAITS)
 
-    def _reply(self, due: Reaction) -> Reply:
-        """See what the program makes of what it was given last."""
-        began_s = time.monotonic()
+    def _reply(self, expected: Reaction) -> Reply:
+        """Wait for the program's response to the last input."""
+        start_s = time.monotonic()
         links: dict[int, bytes] = {}
         torque = b""
-        while time.monotonic() < began_s + ANSWER_WITHIN_S:
+        while time.monotonic() < start_s + ANSWER_WITHIN_S:
             kind, payload = self._next()
-            if kind == STALLED and due is Reaction.STALLS:
+            if kind == STALLED and expected is Reaction.STALLS:
                 return Reply(Reaction.STALLS, (), payload)
-            if kind == TORQUE and payload == self._torque and due is Reaction.SAYS_AGAIN:
+            if kind == TORQUE and payload == self._torque and expected is Reaction.SAYS_AGAIN:
                 return Reply(Reaction.SAYS_AGAIN)
-            if kind == ENROL and due is Reaction.BEGINS_ANEW and _boots(payload):
+            if kind == ENROL and expected is Reaction.BEGINS_ANEW and _boots(payload):
                 return Reply(Reaction.BEGINS_ANEW)
             if (kind == TORQUE or kind >= 0) and (kind, payload) not in self._seen:
                 self._seen.add((kind, payload))
                 if kind == TORQUE:
                     torque = payload
-                    self.answer_s.append(time.monotonic() - began_s)
+                    self.answer_s.append(time.monotonic() - start_s)
                 else:
                     links[kind] = payload
             if torque and len(links) == len(self._links):
@@ -224,7 +238,7 @@ class _Stage:
         return Reply()
 
     def _next(self) -> tuple[int, bytes]:
-        """Give what has come, and answer requests to be let in."""
+        """Return the next message's kind and payload, replying to enrolment requests."""
         try:
             kind, content = self._arrived.get(timeout=LOOK_EVERY_S)
         except Empty:
@@ -241,7 +255,7 @@ class _Stage:
 
 
 def _boots(request: bytes) -> bool:
-    """Whether a board asks as if it had just booted."""
+    """Return whether an enrolment request is that of a freshly booted board."""
     with suppress(ProtocolError):
         return decode_request(request).incarnation == 0
     return False

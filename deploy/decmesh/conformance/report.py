@@ -1,4 +1,4 @@
-"""What came out of an examination, as a table for people and as JUnit XML for their CI."""
+"""Conformance results as a terminal table, as JSON and as JUnit XML."""
 
 import re
 from collections.abc import Sequence
@@ -22,31 +22,31 @@ _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 
 def verdict_table(verdicts: Sequence[Verdict]) -> Table:
-    """Show each clause, its section of the specification and what came out."""
+    """Return a table of the clauses with their specification sections and results."""
     table = Table("Clause", "Section", "Result", "Details", box=None, pad_edge=False)
-    for clause, result, why, _sent in verdicts:
+    for clause, result, detail, _sent in verdicts:
         section = str(clause.section or "")
-        table.add_row(clause.name, section, Text(result, STYLES[result]), why or clause.rule)
+        table.add_row(clause.name, section, Text(result, STYLES[result]), detail or clause.rule)
     return table
 
 
-def facts(exam: Examination) -> dict[str, Any]:
-    """Give the same for programs."""
+def facts(suite: Examination) -> dict[str, Any]:
+    """Return the results and response times for JSON output."""
     clauses = [
-        {"clause": one.clause.name, "section": one.clause.section, "result": one.result,
-         "why": one.why, "sent": one.sent}
-        for one in exam.verdicts
+        {"clause": verdict.clause.name, "section": verdict.clause.section, "result": verdict.result,
+         "why": verdict.why, "sent": verdict.sent}
+        for verdict in suite.verdicts
     ]  # fmt: skip
-    times = exam.answer_times
+    times = suite.answer_times
     p50_ms, p99_ms = (None, None) if times is None else (1e3 * time_s for time_s in times)
     return {"clauses": clauses, "answer_ms_p50": p50_ms, "answer_ms_p99": p99_ms}
 
 
-def summed_up(exam: Examination) -> str:
-    """Put it into a line."""
-    results = [verdict.result for verdict in exam.verdicts]
+def summed_up(suite: Examination) -> str:
+    """Return one line with the result counts and the response times."""
+    results = [verdict.result for verdict in suite.verdicts]
     counts = ", ".join(f"{results.count(result)} {result}" for result in ClauseResult)
-    times = exam.answer_times
+    times = suite.answer_times
     if times is None:
         return counts
     p50_ms, p99_ms = (1e3 * time_s for time_s in times)
@@ -54,7 +54,7 @@ def summed_up(exam: Examination) -> str:
 
 
 def write_junit(verdicts: Sequence[Verdict], path: Path, *, name: str) -> None:
-    """Write JUnit XML, a test case for each clause. Raises OSError."""
+    """Write JUnit XML with one test case per clause. Raises OSError."""
     results = [verdict.result for verdict in verdicts]
     counts = {
         "name": _xml_text(name),
@@ -63,16 +63,19 @@ def write_junit(verdicts: Sequence[Verdict], path: Path, *, name: str) -> None:
         "skipped": str(results.count(ClauseResult.NOT_TRIED)),
     }
     suite = ET.Element("testsuite", counts)
-    for clause, result, why, sent in verdicts:
-        about = {"classname": f"section {clause.section or 'all'}", "name": _xml_text(clause.name)}
-        case = ET.SubElement(suite, "testcase", about)
+    for clause, result, detail, sent in verdicts:
+        attributes = {
+            "classname": f"section {clause.section or 'all'}",
+            "name": _xml_text(clause.name),
+        }
+        case = ET.SubElement(suite, "testcase", attributes)
         if result is ClauseResult.FAILED:
-            failure = ET.SubElement(case, "failure", message=_xml_text(why))
+            failure = ET.SubElement(case, "failure", message=_xml_text(detail))
             failure.text = _xml_text(f"{clause.rule}\nsent: {sent}" if sent else clause.rule)
         elif result is ClauseResult.NOT_TRIED:
-            ET.SubElement(case, "skipped", message=_xml_text(why))
+            ET.SubElement(case, "skipped", message=_xml_text(detail))
     ET.ElementTree(suite).write(path, encoding="utf-8", xml_declaration=True)
 
 
 def _xml_text(text: str) -> str:
-    return _NOT_XML.sub(lambda found: ascii(found[0])[1:-1], text)
+    return _NOT_XML.sub(lambda match: ascii(match[0])[1:-1], text)

@@ -1,10 +1,10 @@
-"""Scripts: what a board is given, in order, and what it has to make of it.
+"""Scripts: sequences of inputs to a board, each with its expected response.
 
-Rule 1: what is due is what our own firmware says, to the bit, for a script is played to it first.
-Rule 2: a script has no clock and no network. It can be played to a board in memory, to one in C
-        through a pipe, or to a process over Zenoh.
+The expected responses are the exact output of the built-in firmware for those inputs. A script
+involves no clock and no network, so it can run against a board in memory, the C board through a
+pipe, or a process over Zenoh.
 
-`protocol/README.md` says how scripts are written as JSON, for those who have no Python.
+`protocol/README.md` specifies the JSON form of scripts, for use from other languages.
 """
 
 from collections.abc import Iterable
@@ -32,11 +32,11 @@ from protocol.wire.frames import (
 from protocol.wire.wiring import rig_of
 
 BOOT = 0x1122334455667788
-"""Stands for the number that each start of a board draws for itself."""
+"""A fixed stand-in for the random identifier that a board draws on each boot."""
 
 
 class Cue(StrEnum):
-    """What a board is given."""
+    """The kind of an input. The values appear in the test vectors."""
 
     ENROL = "enrol"
     HEAR = "hear"
@@ -44,16 +44,16 @@ class Cue(StrEnum):
     END = "end"
     """The end of the run."""
     FREEZE = "freeze"
-    """Its process is stopped until what follows has come."""
+    """The board's process is suspended until the next input has been sent."""
     PLANT_GOES = "plant goes"
-    """The plant's token is gone; the next answer is another plant's."""
+    """The plant's token disappears. The next enrolment reply comes from a new plant."""
 
 
 class Reaction(StrEnum):
-    """What it makes of that."""
+    """The kind of a board's response. The values appear in the test vectors."""
 
     WAITS = "waits"
-    """Nothing that anybody could see."""
+    """No observable response."""
     ASKS = "asks"
     SAYS = "says"
     STALLS = "stalls"
@@ -64,33 +64,33 @@ class Reaction(StrEnum):
 
 
 class Input(NamedTuple):
-    """One thing that a board is given."""
+    """One input to a board."""
 
     cue: Cue
     frame: bytes = b""
     link: int = 0
-    """Of the neighbour whose frame it is."""
+    """The link on which a neighbour's frame arrives."""
 
 
 class Reply(NamedTuple):
-    """What a board makes of it."""
+    """A board's response to one input."""
 
     reaction: Reaction = Reaction.WAITS
     links: tuple[bytes, ...] = ()
-    """A frame for each neighbour."""
+    """One link frame per neighbour."""
     frame: bytes = b""
-    """For the plant: the torque, a request or a report."""
+    """The frame for the plant: a torque frame, an enrolment request or a stall report."""
 
 
 class Step(NamedTuple):
-    """What a board is given, and what is due."""
+    """An input and its expected response."""
 
     given: Input
     due: Reply
 
 
 class Script(NamedTuple):
-    """All that a board is given, from its enrolment on."""
+    """All steps of one board, starting with its enrolment."""
 
     scenario: Scenario
     joint: str
@@ -98,12 +98,12 @@ class Script(NamedTuple):
 
     @property
     def inputs(self) -> tuple[Input, ...]:
-        """What it is given."""
+        """The inputs, without their expected responses."""
         return tuple(step.given for step in self.steps)
 
 
 class Rehearsal:
-    """Our own firmware in memory, given one thing after the other."""
+    """Runs the built-in firmware in memory, one input at a time."""
 
     def __init__(self, scenario: Scenario, joint: str) -> None:
         self.config = board_config(scenario, joint)
@@ -111,37 +111,37 @@ class Rehearsal:
         self._enrolling = Enrolling(self.config, rig=rig_of(scenario).name)
         self._pending: Observation | None = None
         self._early = b""
-        """An observation that has overtaken the answer that lets the board in."""
+        """An observation that arrived before the enrolment reply."""
 
     def boot(self, run_id: int, incarnation: int) -> Board:
-        """Make the board that has been let in."""
+        """Create the board after its admission."""
         return assemble(self.config, run_id=run_id, incarnation=incarnation)
 
-    def give(self, one: Input) -> Reply:
-        """Give it something; what it makes of that."""
-        if one.cue is Cue.ENROL:
-            return self._enrol(one.frame)
-        if one.cue is Cue.END:
+    def give(self, given: Input) -> Reply:
+        """Process one input and return the board's response."""
+        if given.cue is Cue.ENROL:
+            return self._enrol(given.frame)
+        if given.cue is Cue.END:
             return Reply(Reaction.LEAVES)
         board = self.board
         if board is None:
-            self._early = one.frame if one.cue is Cue.OBSERVE else self._early
+            self._early = given.frame if given.cue is Cue.OBSERVE else self._early
             return Reply()
-        if one.cue is Cue.OBSERVE:
-            return self._observe(board, one.frame)
-        if one.cue is Cue.HEAR:
-            board.hear(one.link, one.frame)
+        if given.cue is Cue.OBSERVE:
+            return self._observe(board, given.frame)
+        if given.cue is Cue.HEAR:
+            board.hear(given.link, given.frame)
             if self._pending is not None and board.missing(self._pending) is None:
                 return self._tick(board, self._pending)
         return Reply()
 
-    def _enrol(self, answer: bytes) -> Reply:
+    def _enrol(self, reply: bytes) -> Reply:
         if self.board is not None and self.board.next_tick is not None:
             self._enrolling.former_run = self.board.run_id
         links_up = [True] * len(self.config.neighbours)
         request = self._enrolling.request(0, boot=BOOT, links_up=links_up, now_s=0.0)
         try:
-            granted = self._enrolling.answer(answer)
+            granted = self._enrolling.answer(reply)
         except FinishedError:
             return Reply(Reaction.LEAVES)
         self.board, self._pending = self.boot(granted.run_id, granted.incarnation), None
@@ -154,8 +154,8 @@ class Rehearsal:
         except AnsweredError:
             return Reply(Reaction.SAYS_AGAIN)
         except ReplacedError as replaced:
-            gone = replaced.incarnation == 0
-            return Reply(Reaction.BEGINS_ANEW if gone else Reaction.LEAVES)
+            evicted = replaced.incarnation == 0
+            return Reply(Reaction.BEGINS_ANEW if evicted else Reaction.LEAVES)
         except ProtocolError as error:
             board.refused[error.reason] += 1
             return Reply(Reaction.IGNORES)
@@ -167,15 +167,18 @@ class Rehearsal:
         return Reply(Reaction.STALLS, (), encode(report))
 
     def _tick(self, board: Board, observation: Observation) -> Reply:
-        said: Actuation = board.tick(observation)
+        output: Actuation = board.tick(observation)
         self._pending = None
-        return Reply(Reaction.SAYS, said.links, said.torque)
+        return Reply(Reaction.SAYS, output.links, output.torque)
 
 
 def answered(
     run_id: int, incarnation: int, verdict: EnrolmentVerdict = EnrolmentVerdict.ACCEPTED
 ) -> Input:
-    """Let a board in, or refuse it; a plant of another version says so in that version."""
+    """Return an enrolment reply as an input.
+
+    A `WRONG_VERSION` rejection carries the next protocol version, as a newer plant would send it.
+    """
     reason = "" if verdict is EnrolmentVerdict.ACCEPTED else verdict.name.lower().replace("_", " ")
     version = VERSION + (verdict is EnrolmentVerdict.WRONG_VERSION)
     reply = EnrolmentReply(version, verdict, reason, run_id, incarnation)
@@ -183,77 +186,77 @@ def answered(
 
 
 def written(scenario: Scenario, joint: str, inputs: Iterable[Input]) -> Script:
-    """Write a script down: our firmware says what is due. It ends where the board leaves."""
-    rehearsal = Rehearsal(scenario, joint)
+    """Build a script by running the built-in firmware on the inputs until it exits."""
+    runner = Rehearsal(scenario, joint)
     steps: list[Step] = []
     for given in inputs:
-        one = _compact(given) if rehearsal.config.compact_frames else given
-        steps.append(Step(one, rehearsal.give(one)))
+        encoded = _compact(given) if runner.config.compact_frames else given
+        steps.append(Step(encoded, runner.give(encoded)))
         if steps[-1].due.reaction is Reaction.LEAVES:
             break
     return Script(scenario, joint, tuple(steps))
 
 
-def _compact(one: Input) -> Input:
-    """Convert a link frame that a recipe has edited, unless that would hide its error."""
-    if one.cue is not Cue.HEAR:
-        return one
+def _compact(given: Input) -> Input:
+    """Re-encode a link frame in the compact form, unless that would hide its error."""
+    if given.cue is not Cue.HEAR:
+        return given
     try:
-        frame, out_of_range = receive(LinkFrame, one.frame)
+        frame, out_of_range = receive(LinkFrame, given.frame)
     except ProtocolError:
-        return one
+        return given
     converted = encode_link(frame, compact=True)
     if out_of_range and not receive(LinkFrame, converted)[1]:
-        return one
-    return one._replace(frame=converted)
+        return given
+    return given._replace(frame=converted)
 
 
 def overheard(scenario: Scenario, *, ticks: int = 2**31) -> dict[tuple[str, int], Script]:
-    """What each board is given and says in a run in the twin, by joint and incarnation.
+    """Run a scenario in-process and return each board's script, by joint and incarnation.
 
-    `ticks`: how many of the run, warm-up included.
+    `ticks` limits the length of the run, including the warm-up.
     """
     twin = Twin(scenario, assemble)
     steps: dict[tuple[str, int], list[Step]] = {}
 
-    def heard_by(board: Board) -> list[Step]:
-        who = board.config.joint, board.incarnation
-        if who not in steps:
-            let_in = answered(board.run_id, board.incarnation)
-            steps[who] = [*written(scenario, board.config.joint, [let_in]).steps]
-        return steps[who]
+    def steps_of(board: Board) -> list[Step]:
+        key = board.config.joint, board.incarnation
+        if key not in steps:
+            admission = answered(board.run_id, board.incarnation)
+            steps[key] = [*written(scenario, board.config.joint, [admission]).steps]
+        return steps[key]
 
     with no_collector():
         while ticks > 0 and not twin.lockstep.plant.over:
             ticks -= 1
             twin.boundary(twin.plug)
-            for number, observation in twin.lockstep.open():
-                board = twin.boards[number]
+            for index, observation in twin.lockstep.open():
+                board = twin.boards[index]
                 assert board is not None
-                said = twin.answer(board, board.read(observation))
-                due = Reply(Reaction.SAYS, said.links, said.torque)
-                heard_by(board).append(Step(Input(Cue.OBSERVE, observation), due))
-                for receiver, frame in zip(board.config.neighbours, said.links, strict=True):
-                    twin.deliver(number, receiver, frame)
+                output = twin.answer(board, board.read(observation))
+                expected = Reply(Reaction.SAYS, output.links, output.torque)
+                steps_of(board).append(Step(Input(Cue.OBSERVE, observation), expected))
+                for receiver, frame in zip(board.config.neighbours, output.links, strict=True):
+                    twin.deliver(index, receiver, frame)
                     if other := twin.boards[receiver]:
-                        link = other.config.neighbours.index(number)
-                        heard_by(other).append(Step(Input(Cue.HEAR, frame, link), Reply()))
+                        link = other.config.neighbours.index(index)
+                        steps_of(other).append(Step(Input(Cue.HEAR, frame, link), Reply()))
             twin.lockstep.close()
-    return {who: Script(scenario, who[0], tuple(lived)) for who, lived in steps.items()}
+    return {key: Script(scenario, key[0], tuple(board_steps)) for key, board_steps in steps.items()}
 
 
 def to_json(script: Script) -> dict[str, Any]:
-    """A script for those who have no Python."""
+    """Convert a script to its JSON form."""
     board = board_file(script.scenario, script.joint)._asdict()
     return {"board": board, "steps": [_step(*step) for step in script.steps]}
 
 
-def _step(given: Input, due: Reply) -> list[Any]:
+def _step(given: Input, expected: Reply) -> list[Any]:
     link = [given.link] if given.cue is Cue.HEAR else []
     step: list[Any] = [given.cue.value, *link, given.frame.hex()]
-    if due.reaction is Reaction.WAITS:
+    if expected.reaction is Reaction.WAITS:
         return step
-    step.append(due.reaction.value)
-    if due.reaction is Reaction.SAYS:
-        step.append([frame.hex() for frame in due.links])
-    return [*step, due.frame.hex()] if due.frame else step
+    step.append(expected.reaction.value)
+    if expected.reaction is Reaction.SAYS:
+        step.append([frame.hex() for frame in expected.links])
+    return [*step, expected.frame.hex()] if expected.frame else step

@@ -1,7 +1,7 @@
-"""How scripts are made: runs in the twin, in which something is then changed.
+"""Script builders. Each records an in-process run and may then modify its inputs.
 
-Rule 1: scripts are made for the joint that is asked for, of the scenario that it is to drive in.
-Rule 2: they are short. What has to go wrong does so as soon as it can.
+Scripts are built for the requested joint of the scenario in which the board will run. To keep them
+short, faults are injected as early as possible.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -28,25 +28,25 @@ from protocol.wire.frames import (
 )
 
 OUT_TICK, IN_TICK = 10, 12
-"""When a board is pulled, and put in again."""
+"""Ticks in which a board is unplugged and plugged in again."""
 WRONG_TICK = 3
-"""When frames are of no use."""
+"""The tick in which invalid frames are injected."""
 NAN_TICKS, BLIND_TICKS, SILENT_TICK = range(5, 20), range(20, 58), 20
-"""When own sensors say nothing, a neighbour nothing of the body, and all nothing of elections."""
+"""Ticks with NaN readings, ticks without body data, and the first tick without elections."""
 LATE_TICK, LOST_TICK = 2, 6
-"""When the frame is said that comes after the observation, and that which does not come."""
+"""Sending ticks of the frame that arrives after the observation and of the lost frame."""
 COMMAND_TICK = 12
 STORM_FRAMES = 1000
 NO_ELECTION = "election.enabled=false"
 KEPT_TICKS = 89
-"""How long samples are remembered, besides the lumped delay."""
+"""Number of ticks for which samples are retained beyond the lumped delay."""
 
 
 class ScriptedRobot:
-    """For which joint of which scenario scripts are made."""
+    """The scenario and joint for which scripts are built."""
 
     def __init__(self, source: str, settings: Sequence[str], joint: str) -> None:
-        """Raises `ScenarioError`, or ValueError when the body has no such joint."""
+        """Raise `ScenarioError`, or ValueError if the body has no such joint."""
         self.source = source
         self.settings = tuple(settings)
         self.joint = joint
@@ -55,59 +55,59 @@ class ScriptedRobot:
 
     @cached_property
     def quick(self) -> str:
-        """The setting for elections as often as can be."""
+        """The override that sets a short election period."""
         return f"election.period_s={self.after_s(11 + 2 * self.whole.election.rounds)}"
 
     @property
     def above(self) -> int | None:
-        """The link of the first neighbour whose joint stands on this board's link."""
-        standing = self.board.standing
-        return self.board.neighbours.index(standing[0]) if standing else None
+        """The link to the first neighbour mounted on this board's segment, if any."""
+        children = self.board.standing
+        return self.board.neighbours.index(children[0]) if children else None
 
     def after_s(self, ticks: int) -> str:
-        """When so many ticks are over."""
+        """Format the duration of a number of ticks in seconds."""
         return f"{ticks * self.whole.run.tick_s:.9g}"
 
     def scenario(self, *settings: str, ticks: int) -> Scenario:
-        """The scenario, without events and faults, shorter and otherwise changed."""
-        plain = [f"run.duration_s={self.after_s(ticks)}", "event=[]", "link=[]"]
-        return load(self.source, [*self.settings, *plain, *settings])
+        """Load the scenario with a given length and overrides, without its events and faults."""
+        defaults = [f"run.duration_s={self.after_s(ticks)}", "event=[]", "link=[]"]
+        return load(self.source, [*self.settings, *defaults, *settings])
 
     def run(self, *settings: str, ticks: int = 40, incarnation: int = 1) -> Script:
-        """What the board of the joint is given in such a run."""
+        """Record this joint's script in a run of `scenario` with these overrides."""
         return overheard(self.scenario(*settings, ticks=ticks))[self.joint, incarnation]
 
     def exchange(self, joint: str) -> str:
-        """The setting that has the board of a joint pulled and another put in."""
+        """Return the override that unplugs a joint's board and plugs in a new one."""
         out_s, in_s = self.after_s(OUT_TICK), self.after_s(IN_TICK)
         out_and_in = f'{{do="unplug", joint="{joint}", at_s={out_s}}}, '
         return f'event=[{out_and_in}{{do="plug", joint="{joint}", at_s={in_s}}}]'
 
 
 Recipe = Callable[[ScriptedRobot], Script | None]
-"""None: the joint cannot show it."""
+"""Builds a script, or returns None if the case does not apply to the joint."""
 
 
-def _said_in(one: Input) -> int:
-    """The tick of an observation or of a neighbour's frame; `NO_TICK` of anything else."""
-    if one.cue is Cue.OBSERVE:
-        return decode(Observation, one.frame).tick
-    return decode(LinkFrame, one.frame).tick if one.cue is Cue.HEAR else NO_TICK
+def _said_in(given: Input) -> int:
+    """Return the tick of an observation or link frame, or `NO_TICK` for other inputs."""
+    if given.cue is Cue.OBSERVE:
+        return decode(Observation, given.frame).tick
+    return decode(LinkFrame, given.frame).tick if given.cue is Cue.HEAR else NO_TICK
 
 
 def _changed(script: Script, change: Callable[[Input], Iterable[Input]]) -> Script:
-    """The script with other inputs in the place of each; what is due is asked again."""
-    inputs = [new for one in script.inputs for new in change(one)]
+    """Replace each input by the result of `change`, and recompute the expected responses."""
+    inputs = [new for given in script.inputs for new in change(given)]
     return written(script.scenario, script.joint, inputs)
 
 
 def _observed(script: Script, tick: int, change: Callable[[Observation], Observation]) -> Script:
-    """The script with a change to the observation of one tick."""
+    """Apply `change` to the observation of one tick."""
 
-    def changed(one: Input) -> list[Input]:
-        if one.cue is not Cue.OBSERVE or _said_in(one) != tick:
-            return [one]
-        return [one._replace(frame=encode(change(decode(Observation, one.frame))))]
+    def changed(given: Input) -> list[Input]:
+        if given.cue is not Cue.OBSERVE or _said_in(given) != tick:
+            return [given]
+        return [given._replace(frame=encode(change(decode(Observation, given.frame))))]
 
     return _changed(script, changed)
 
@@ -115,19 +115,21 @@ def _observed(script: Script, tick: int, change: Callable[[Observation], Observa
 def _heard(
     script: Script, change: Callable[[LinkFrame], LinkFrame], link: int | None = None
 ) -> Script:
-    """The script with a change to what is heard, on one link or on all."""
+    """Apply `change` to the frames received on one link, or on all if `link` is None."""
 
-    def changed(one: Input) -> list[Input]:
-        if one.cue is not Cue.HEAR or link not in (None, one.link):
-            return [one]
-        return [one._replace(frame=encode(change(decode(LinkFrame, one.frame))))]
+    def changed(given: Input) -> list[Input]:
+        if given.cue is not Cue.HEAR or link not in (None, given.link):
+            return [given]
+        return [given._replace(frame=encode(change(decode(LinkFrame, given.frame))))]
 
     return _changed(script, changed)
 
 
 def _commanded(script: Script, order: LinkOrder | ReferenceOrder | SegmentOrder) -> Script:
     command = encode_board_command(order)
-    return _observed(script, COMMAND_TICK, lambda seen: seen._replace(command=command))
+    return _observed(
+        script, COMMAND_TICK, lambda observation: observation._replace(command=command)
+    )
 
 
 def _with_end(script: Script) -> Script:
@@ -136,42 +138,42 @@ def _with_end(script: Script) -> Script:
 
 
 def calm(robot: ScriptedRobot) -> Script:
-    """Nothing happens, and the run ends."""
+    """Build a run without faults or elections, followed by its end frame."""
     return _with_end(robot.run(NO_ELECTION))
 
 
 def refused(verdict: EnrolmentVerdict) -> Recipe:
-    """Not let in, for a reason."""
+    """Return a builder for an enrolment that is rejected with `verdict`."""
 
-    def made(robot: ScriptedRobot) -> Script:
+    def build(robot: ScriptedRobot) -> Script:
         return written(robot.whole, robot.joint, [answered(0, 0, verdict)])
 
-    return made
+    return build
 
 
 def overtaken(robot: ScriptedRobot) -> Script:
-    """The first observation is here before the answer to the request is."""
+    """Deliver the first observation before the enrolment reply."""
     script = robot.run(NO_ELECTION, ticks=2)
-    first = next(one for one in script.inputs if one.cue is Cue.OBSERVE)
-    rest = [one for one in script.inputs if one is not first]
+    first = next(given for given in script.inputs if given.cue is Cue.OBSERVE)
+    rest = [given for given in script.inputs if given is not first]
     return written(script.scenario, script.joint, [first, *rest])
 
 
 def elections(robot: ScriptedRobot) -> Script:
-    """Three epochs."""
+    """Run three election epochs."""
     return robot.run(robot.quick, ticks=50)
 
 
 def elections_under_loss(robot: ScriptedRobot) -> Script:
-    """Every link loses half of its frames."""
+    """Run elections while every link loses half of its frames."""
     return robot.run(robot.quick, 'link=[{link="all", loss=0.5}]', ticks=80)
 
 
 def keep_last(robot: ScriptedRobot) -> Script:
-    """After the first election the neighbours take no part in any."""
+    """Make the neighbours drop out of all elections after the first."""
 
-    def changed(said: LinkFrame) -> LinkFrame:
-        return said._replace(epoch=NO_EPOCH) if said.tick >= SILENT_TICK else said
+    def changed(link_frame: LinkFrame) -> LinkFrame:
+        return link_frame._replace(epoch=NO_EPOCH) if link_frame.tick >= SILENT_TICK else link_frame
 
     # A quorum election rejects this policy.
     protocol = ["election.protocol=max-consensus"] if robot.whole.election.has_quorum else []
@@ -180,175 +182,191 @@ def keep_last(robot: ScriptedRobot) -> Script:
 
 
 def said_again(robot: ScriptedRobot) -> Script:
-    """An observation comes again, and then one of a tick that is not next."""
+    """Repeat an observation, then send one that is out of sequence."""
 
-    def twice(one: Input) -> list[Input]:
-        if one.cue is not Cue.OBSERVE or _said_in(one) != WRONG_TICK:
-            return [one]
-        seen = decode(Observation, one.frame)
-        return [one, one, one._replace(frame=encode(seen._replace(tick=seen.tick + 3)))]
+    def twice(given: Input) -> list[Input]:
+        if given.cue is not Cue.OBSERVE or _said_in(given) != WRONG_TICK:
+            return [given]
+        observation = decode(Observation, given.frame)
+        return [
+            given,
+            given,
+            given._replace(frame=encode(observation._replace(tick=observation.tick + 3))),
+        ]
 
     return _changed(robot.run(ticks=8), twice)
 
 
 def early_frames(robot: ScriptedRobot) -> Script:
-    """All that neighbours say in a tick is here before the observation of that tick."""
+    """Deliver the neighbours' frames of each tick before that tick's observation."""
     script = robot.run(robot.quick, ticks=20)
     first, *rest = script.inputs
-    in_order = sorted(rest, key=lambda one: (_said_in(one), one.cue is Cue.OBSERVE))
+    in_order = sorted(rest, key=lambda given: (_said_in(given), given.cue is Cue.OBSERVE))
     return written(script.scenario, script.joint, [first, *in_order])
 
 
 def missing_frame(robot: ScriptedRobot) -> Script | None:
-    """A neighbour's frame comes after the observation; later one does not, and is given up."""
+    """Deliver a neighbour's frame after the observation; later, have the plant waive one."""
     if not robot.board.neighbours:
         return None
     link = len(robot.board.neighbours) - 1
 
-    def changed(one: Input) -> list[Input]:
-        if one.cue is Cue.HEAR and one.link == link and _said_in(one) in (LATE_TICK, LOST_TICK):
+    def changed(given: Input) -> list[Input]:
+        if (
+            given.cue is Cue.HEAR
+            and given.link == link
+            and _said_in(given) in (LATE_TICK, LOST_TICK)
+        ):
             return []
-        if one.cue is not Cue.OBSERVE or _said_in(one) not in (LATE_TICK + 1, LOST_TICK + 1):
-            return [one]
+        if given.cue is not Cue.OBSERVE or _said_in(given) not in (LATE_TICK + 1, LOST_TICK + 1):
+            return [given]
         frame = next(
             other
             for other in script.inputs
-            if other.cue is Cue.HEAR and other.link == link and _said_in(other) == _said_in(one) - 1
+            if other.cue is Cue.HEAR
+            and other.link == link
+            and _said_in(other) == _said_in(given) - 1
         )
         if _said_in(frame) == LATE_TICK:
-            return [one, frame]
-        seen = decode(Observation, one.frame)
-        roster = [*seen.neighbours]
+            return [given, frame]
+        observation = decode(Observation, given.frame)
+        roster = [*observation.neighbours]
         roster[link] = roster[link]._replace(completed_tick=LOST_TICK - 1, waits=0)
-        given_up = encode(seen._replace(neighbours=tuple(roster)))
-        return [one, one._replace(frame=given_up), frame]
+        waived = encode(observation._replace(neighbours=tuple(roster)))
+        return [given, given._replace(frame=waived), frame]
 
     script = robot.run(NO_ELECTION, ticks=12)
     return _changed(script, changed)
 
 
 def gaps(robot: ScriptedRobot) -> Script | None:
-    """Whoever is above knows nothing for long enough to hold, to extrapolate and to reckon."""
+    """Withhold samples from above until the board holds, extrapolates and dead-reckons."""
     if robot.above is None:
         return None
 
-    def changed(said: LinkFrame) -> LinkFrame:
-        return said._replace(sample_tick=NO_TICK) if said.tick in BLIND_TICKS else said
+    def changed(link_frame: LinkFrame) -> LinkFrame:
+        return (
+            link_frame._replace(sample_tick=NO_TICK)
+            if link_frame.tick in BLIND_TICKS
+            else link_frame
+        )
 
     script = robot.run(NO_ELECTION, ticks=BLIND_TICKS.stop + robot.board.lumped_delay_ticks)
     return _heard(script, changed, robot.above)
 
 
 def memory(robot: ScriptedRobot) -> Script | None:
-    """What comes of a sample that is just forgotten, and of one that is just not."""
+    """Send data for a sample that has just expired, and for the oldest retained one."""
     if robot.above is None:
         return None
-    forgotten = 128 - (robot.board.lumped_delay_ticks + KEPT_TICKS)
-    samples = {127: forgotten, 130: forgotten + 1}
+    expired_tick = 128 - (robot.board.lumped_delay_ticks + KEPT_TICKS)
+    samples = {127: expired_tick, 130: expired_tick + 1}
 
-    def old(said: LinkFrame) -> LinkFrame:
-        return said._replace(sample_tick=samples.get(said.tick, NO_TICK))
+    def old(link_frame: LinkFrame) -> LinkFrame:
+        return link_frame._replace(sample_tick=samples.get(link_frame.tick, NO_TICK))
 
     return _heard(robot.run(NO_ELECTION, ticks=134), old, robot.above)
 
 
 def bad_sensors(robot: ScriptedRobot) -> Script:
-    """The own encoder says what is no number, and then works again."""
+    """Make the board's encoder read NaN for a while and then recover."""
 
-    def broken(one: Input) -> list[Input]:
-        if one.cue is not Cue.OBSERVE or _said_in(one) not in NAN_TICKS:
-            return [one]
-        seen = decode(Observation, one.frame)
-        readings = seen.readings._replace(joint_rad=nan)
-        return [one._replace(frame=encode(seen._replace(readings=readings)))]
+    def broken(given: Input) -> list[Input]:
+        if given.cue is not Cue.OBSERVE or _said_in(given) not in NAN_TICKS:
+            return [given]
+        observation = decode(Observation, given.frame)
+        readings = observation.readings._replace(joint_rad=nan)
+        return [given._replace(frame=encode(observation._replace(readings=readings)))]
 
     return _changed(robot.run(NO_ELECTION, ticks=90), broken)
 
 
 def refusals(robot: ScriptedRobot) -> Script:
-    """In one tick, frames of neighbours that are of no use, each for another reason."""
+    """Inject neighbour frames in one tick, each invalid for a different reason."""
 
-    def more(one: Input) -> list[Input]:
-        """Every neighbour is the second at its joint, so there is an old incarnation."""
-        if one.cue is Cue.OBSERVE:
-            seen = decode(Observation, one.frame)
-            roster = tuple(other._replace(incarnation=2) for other in seen.neighbours)
-            return [one._replace(frame=encode(seen._replace(neighbours=roster)))]
-        if one.cue is not Cue.HEAR:
-            return [one]
-        said = decode(LinkFrame, one.frame)._replace(incarnation=2)
-        wrong = _wrong(said) if said.tick == WRONG_TICK else ()
-        return [one._replace(frame=frame) for frame in (encode(said), *wrong)]
+    def inject(given: Input) -> list[Input]:
+        """Give every neighbour incarnation 2, so that incarnation 1 is outdated."""
+        if given.cue is Cue.OBSERVE:
+            observation = decode(Observation, given.frame)
+            roster = tuple(other._replace(incarnation=2) for other in observation.neighbours)
+            return [given._replace(frame=encode(observation._replace(neighbours=roster)))]
+        if given.cue is not Cue.HEAR:
+            return [given]
+        link_frame = decode(LinkFrame, given.frame)._replace(incarnation=2)
+        invalid = _wrong(link_frame) if link_frame.tick == WRONG_TICK else ()
+        return [given._replace(frame=frame) for frame in (encode(link_frame), *invalid)]
 
-    return _changed(robot.run(ticks=24), more)
+    return _changed(robot.run(ticks=24), inject)
 
 
-def _wrong(said: LinkFrame) -> Iterator[bytes]:
-    """Frames that say something else and have one thing wrong, or two: then the first counts."""
-    said = said._replace(lower_link_rad=said.lower_link_rad + 1.0)
-    frame = encode(said)
+def _wrong(link_frame: LinkFrame) -> Iterator[bytes]:
+    """Yield frames with altered data and one or two defects, of which the first counts."""
+    link_frame = link_frame._replace(lower_link_rad=link_frame.lower_link_rad + 1.0)
+    frame = encode(link_frame)
     yield frame[:4]
     yield frame[:-1] + bytes([frame[-1] ^ 1])
     yield seal(frame[:1] + bytes([VERSION + 1]) + frame[2:-4])
     yield seal(frame[:2] + b"\x03" + frame[3:-4])
-    yield encode(said._replace(run_id=said.run_id ^ 1, incarnation=1))
-    yield encode(said._replace(incarnation=1, tick=said.tick - 9))
-    yield encode(said._replace(tick=said.tick - 9, urgency=-1.0))
-    yield encode(said._replace(urgency=-1.0))
+    yield encode(link_frame._replace(run_id=link_frame.run_id ^ 1, incarnation=1))
+    yield encode(link_frame._replace(incarnation=1, tick=link_frame.tick - 9))
+    yield encode(link_frame._replace(tick=link_frame.tick - 9, urgency=-1.0))
+    yield encode(link_frame._replace(urgency=-1.0))
 
 
 def storm(robot: ScriptedRobot) -> Script:
-    """In one tick, frames by the thousand that are of no use, on every link and from the plant."""
+    """Inject a thousand invalid frames in one tick, on every link and from the plant."""
 
-    def flooded(one: Input) -> list[Input]:
-        if one.cue is Cue.ENROL or _said_in(one) != WRONG_TICK:
-            return [one]
-        damaged = one.frame[:-1] + bytes([one.frame[-1] ^ 1])
+    def flooded(given: Input) -> list[Input]:
+        if given.cue is Cue.ENROL or _said_in(given) != WRONG_TICK:
+            return [given]
+        damaged = given.frame[:-1] + bytes([given.frame[-1] ^ 1])
         ends = (damaged[n % len(damaged) :] for n in range(STORM_FRAMES))
-        return [*(one._replace(frame=end) for end in ends), one]
+        return [*(given._replace(frame=end) for end in ends), given]
 
     return _changed(robot.run(NO_ELECTION, ticks=8), flooded)
 
 
 def freeze(robot: ScriptedRobot) -> Script:
-    """The process is stopped for a while, as by a debugger."""
+    """Suspend the process for a while, as a debugger does."""
 
-    def frozen(one: Input) -> list[Input]:
-        stops = one.cue is Cue.OBSERVE and _said_in(one) == WRONG_TICK
-        return [Input(Cue.FREEZE), one] if stops else [one]
+    def frozen(given: Input) -> list[Input]:
+        stops = given.cue is Cue.OBSERVE and _said_in(given) == WRONG_TICK
+        return [Input(Cue.FREEZE), given] if stops else [given]
 
     return _changed(robot.run(NO_ELECTION, ticks=8), frozen)
 
 
 def replaced(robot: ScriptedRobot) -> Script:
-    """The plant speaks to another board of the joint."""
-    return _observed(robot.run(ticks=4), 3, lambda seen: seen._replace(incarnation=2))
+    """Send an observation that is addressed to a newer incarnation."""
+    return _observed(robot.run(ticks=4), 3, lambda observation: observation._replace(incarnation=2))
 
 
 def given_up(robot: ScriptedRobot) -> Script:
-    """The plant has gone on without the board, and lets it in again."""
+    """Evict the board and admit it again."""
     runs = overheard(robot.scenario(robot.exchange(robot.joint), ticks=30))
     first, second = runs[robot.joint, 1], runs[robot.joint, 2]
-    last = next(one for one in reversed(first.inputs) if one.cue is Cue.OBSERVE)
-    seen = decode(Observation, last.frame)
-    gone = last._replace(frame=encode(seen._replace(tick=seen.tick + 1, incarnation=0)))
-    return written(first.scenario, robot.joint, [*first.inputs, gone, *second.inputs])
+    last = next(given for given in reversed(first.inputs) if given.cue is Cue.OBSERVE)
+    observation = decode(Observation, last.frame)
+    eviction = last._replace(
+        frame=encode(observation._replace(tick=observation.tick + 1, incarnation=0))
+    )
+    return written(first.scenario, robot.joint, [*first.inputs, eviction, *second.inputs])
 
 
 def another_plant(robot: ScriptedRobot) -> Script:
-    """The plant's process ends, and another one begins the run anew under another name."""
+    """Replace the plant by a new one that restarts the run with the next run ID."""
     script = robot.run(NO_ELECTION, ticks=4)
     run = next_run_id(run_id(script.scenario.digest))
 
-    def renamed(one: Input) -> Input:
-        match one.cue:
+    def renamed(given: Input) -> Input:
+        match given.cue:
             case Cue.OBSERVE:
-                frame = encode(decode(Observation, one.frame)._replace(run_id=run))
+                frame = encode(decode(Observation, given.frame)._replace(run_id=run))
             case Cue.HEAR:
-                frame = encode(decode(LinkFrame, one.frame)._replace(run_id=run))
+                frame = encode(decode(LinkFrame, given.frame)._replace(run_id=run))
             case _:
                 return answered(run, 1)
-        return one._replace(frame=frame)
+        return given._replace(frame=frame)
 
     again = map(renamed, script.inputs)
     inputs = [*script.inputs, Input(Cue.PLANT_GOES), *again]
@@ -356,29 +374,29 @@ def another_plant(robot: ScriptedRobot) -> Script:
 
 
 def hot_plug(robot: ScriptedRobot) -> Script:
-    """The board is put in while the others go on."""
+    """Plug the board into a running robot."""
     return robot.run(robot.exchange(robot.joint), robot.quick, ticks=50, incarnation=2)
 
 
 def successor(robot: ScriptedRobot) -> Script | None:
-    """A neighbour is replaced."""
+    """Replace a neighbour by a new incarnation."""
     if not robot.board.neighbours:
         return None
     return robot.run(robot.exchange(robot.board.neighbour_joints[-1]), ticks=24)
 
 
 def loss(robot: ScriptedRobot) -> Script:
-    """Every link loses frames."""
+    """Drop random frames on every link."""
     return _faulty(robot, loss=0.3)
 
 
 def bursts(robot: ScriptedRobot) -> Script:
-    """Every link loses frames in bursts."""
+    """Drop frames in bursts on every link."""
     return _faulty(robot, burst_start=0.2, burst_end=0.3, burst_loss=0.8)
 
 
 def late_frames(robot: ScriptedRobot) -> Script:
-    """Every link delays frames, doubles them, and has them overtaken."""
+    """Delay, duplicate and reorder frames on every link."""
     return _faulty(robot, delay_ms=2, jitter_ms=3, duplicate=0.3, reorder=0.3)
 
 
@@ -388,28 +406,30 @@ def _faulty(robot: ScriptedRobot, **changes: float) -> Script:
 
 
 def cut(robot: ScriptedRobot) -> Script:
-    """All links to the board are cut by a command."""
+    """Cut all links to the board with a command."""
     return _commanded(robot.run(), LinkOrder(-1, PERFECT._replace(cut=1.0)))
 
 
 def reference(robot: ScriptedRobot) -> Script:
-    """The board gets another reference."""
+    """Change the board's reference with a command."""
     return _commanded(robot.run(robot.quick), ReferenceOrder(0.25))
 
 
 def own_link(robot: ScriptedRobot) -> Script:
-    """The board's own link is exchanged for a heavier one."""
-    own = robot.board.link
-    heavier = SegmentOrder(2.0 * own.mass_kg, own.length_m, 0.5 * own.com_m, own.inertia_kg_m2)
+    """Replace the board's segment by a heavier one."""
+    segment = robot.board.link
+    heavier = SegmentOrder(
+        2.0 * segment.mass_kg, segment.length_m, 0.5 * segment.com_m, segment.inertia_kg_m2
+    )
     return _commanded(robot.run(NO_ELECTION), heavier)
 
 
 def whole_run(source: str, ticks: int) -> Recipe:
-    """A scenario as it is, with its events and faults."""
+    """Return a builder for an unmodified scenario, including its events and faults."""
 
-    def made(robot: ScriptedRobot) -> Script:
+    def build(robot: ScriptedRobot) -> Script:
         same = source == robot.source
         scenario = robot.whole if same else load(source, [*robot.settings])
         return overheard(scenario, ticks=ticks)[robot.joint, 1]
 
-    return made
+    return build

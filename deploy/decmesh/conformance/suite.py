@@ -1,8 +1,7 @@
-"""Which clauses a program is tried for, in which order, and what came out.
+"""Selection, order and results of the clauses that a board program is checked against.
 
-Rule 1: a script is played once, for all clauses that share it.
-Rule 2: where a clause is broken, what rests on it is not tried. Whole scenarios come last, when
-        nothing else is wrong.
+A script runs once for all clauses that share it. Clauses that depend on a failed one are skipped.
+Complete scenarios run last, and only if nothing else has failed.
 """
 
 from collections.abc import Callable, Iterator
@@ -25,26 +24,25 @@ TIMING = Clause(
 
 
 class AnswerTimes(NamedTuple):
-    """From an observation to its torque."""
+    """Percentiles of the time from an observation to its torque."""
 
     typical_s: float
     slow_s: float
-    """99 of 100 come sooner."""
 
 
 def asked_for(role: Role) -> list[Clause]:
-    """Clauses that a kind of board has to keep."""
+    """Return the clauses that a conformance level requires."""
     return [clause for clause in CLAUSES if ROLES.index(clause.role) <= ROLES.index(role)]
 
 
 def run_clauses(robot: ScriptedRobot, ticks: int) -> list[Clause]:
-    """The scenario itself, and all others that have the joint and need no more than it does."""
+    """Return a clause for the robot's scenario and each built-in one a plain board can run."""
     names = [name for name in available() if name != robot.source and _plain(load(name), robot)]
     return [run_clause(name, ticks) for name in (robot.source, *names)]
 
 
 def _plain(scenario: Scenario, robot: ScriptedRobot) -> bool:
-    """Whether a board can play its part in a scenario by what stands in its file."""
+    """Return whether the scenario has the joint and its board needs no optional feature."""
     joint = robot.joint
     return joint in scenario.joints[: len(scenario.built_in)] and bool(
         board_file(scenario, joint).plain
@@ -52,79 +50,78 @@ def _plain(scenario: Scenario, robot: ScriptedRobot) -> bool:
 
 
 class Examination:
-    """Of one program."""
+    """The conformance checks of one board program, against which `run_script` runs a script."""
 
     def __init__(
         self,
         robot: ScriptedRobot,
-        play: Callable[[Script], Performance],
+        run_script: Callable[[Script], Performance],
         *,
         tolerance: float = 0.0,
     ) -> None:
-        """`play` has the program perform a script."""
         self.robot = robot
         self.verdicts: list[Verdict] = []
-        self._play = play
+        self._play = run_script
         self._tolerance = tolerance
         self._played: dict[Recipe, tuple[Script, Performance] | None] = {}
 
     def examine(self, clauses: list[Clause], runs: list[Clause]) -> Iterator[Verdict]:
-        """Try clause by clause, then whole runs. Raises as `play` does."""
+        """Check each clause, then the complete runs. Exceptions from `run_script` propagate."""
         for clause in clauses:
-            broken = [
-                one.clause.name
-                for one in self.failed
-                if one.clause.basic or one.clause.name in clause.after
+            failed_names = [
+                verdict.clause.name
+                for verdict in self.failed
+                if verdict.clause.basic or verdict.clause.name in clause.after
             ]
             yield self._tried(
-                clause, f"requires clause '{broken[0]}', which failed" if broken else ""
+                clause, f"requires clause '{failed_names[0]}', which failed" if failed_names else ""
             )
-        why = "skipped because an earlier clause failed" if self.failed else ""
+        skip_reason = "skipped because an earlier clause failed" if self.failed else ""
         for clause in runs:
-            yield self._tried(clause, why)
+            yield self._tried(clause, skip_reason)
 
     @property
     def failed(self) -> list[Verdict]:
-        """What is broken."""
+        """The verdicts of the failed clauses."""
         return [verdict for verdict in self.verdicts if verdict.result is ClauseResult.FAILED]
 
     @property
     def answer_times(self) -> AnswerTimes | None:
         """Percentiles of the response times of all torques so far; None if there are none."""
-        heard = (played[1].answer_s for played in self._played.values() if played is not None)
-        times_s = [time_s for one in heard for time_s in one]
+        per_script = (result[1].answer_s for result in self._played.values() if result is not None)
+        times_s = [time_s for script_times_s in per_script for time_s in script_times_s]
         return AnswerTimes(*percentiles(times_s, (50, 99))) if times_s else None
 
-    def time(self, within_s: float | None) -> Verdict:
-        """See whether torques come soon enough, when all has been tried."""
+    def time(self, limit_s: float | None) -> Verdict:
+        """Check the p99 response time against a limit. Call this after all other clauses."""
         times = self.answer_times
         verdict = Verdict(TIMING, ClauseResult.PASSED)
-        if within_s is None or times is None:
+        if limit_s is None or times is None:
             verdict = Verdict(
                 TIMING,
                 ClauseResult.NOT_TRIED,
                 "needs a response time limit (--within) and at least one torque response",
             )
-        elif times.slow_s > within_s:
-            why = (
+        elif times.slow_s > limit_s:
+            detail = (
                 f"p99 response time is {times.slow_s * 1e3:.2f} ms; the limit is "
-                f"{within_s * 1e3:.2f} ms"
+                f"{limit_s * 1e3:.2f} ms"
             )
-            verdict = Verdict(TIMING, ClauseResult.FAILED, why)
+            verdict = Verdict(TIMING, ClauseResult.FAILED, detail)
         self.verdicts.append(verdict)
         return verdict
 
-    def _tried(self, clause: Clause, why_not: str) -> Verdict:
-        verdict = Verdict(clause, ClauseResult.NOT_TRIED, why_not)
-        if not why_not:
+    def _tried(self, clause: Clause, skip_reason: str) -> Verdict:
+        verdict = Verdict(clause, ClauseResult.NOT_TRIED, skip_reason)
+        if not skip_reason:
             if clause.recipe not in self._played:
                 script = clause.recipe(self.robot)
                 self._played[clause.recipe] = script and (script, self._play(script))
-            played = self._played[clause.recipe]
+            result = self._played[clause.recipe]
             verdict = Verdict(
                 clause, ClauseResult.NOT_TRIED, f"not applicable to joint {self.robot.joint}"
             )
-            if played is not None:
-                verdict = judged(clause, *played, tolerance=self._tolerance)
+            if result is not None:
+                verdict = judged(clause, *result, tolerance=self._tolerance)
         self.verdicts.append(verdict)
         return verdict

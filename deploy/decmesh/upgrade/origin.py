@@ -1,4 +1,4 @@
-"""The release that wrote a recording, and what a replay must know to be compared with it."""
+"""The release that wrote a recording, and the adjustments that a replay needs for it."""
 
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
@@ -10,7 +10,7 @@ from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import EXACT
 
 RECORDED_WIRE = "recorded_wire"
-"""The fact that an upgrade adds: the wire version that frame sizes and checksums refer to."""
+"""Key of the fact added by an upgrade: the wire version of frame sizes and checksums."""
 RELEASED_CONTROLLERS = {
     "f74580ded77a2838671817cfd20d4a4f802096fb1ddd9a1fb5229c11c01885ed": "computed_torque.py",
     "9f8a1ee23c2a52a2afce831b8126d1b5d3202c4b84eab72f0919b4833262c12c": "computed_torque.py",
@@ -70,7 +70,7 @@ class Origin:
         return wire1.downgrade_link(payload) if self.upgraded else payload
 
     def actuation(self, output: Actuation) -> Actuation:
-        """Give a board's torque frame the checksums that its link frames had in the release."""
+        """Set the checksums in a torque frame to those of the release's link frames."""
         if not self.upgraded:
             return output
         torque = wire1.with_receipts_of(output.torque, [*map(wire1.downgrade_link, output.links)])

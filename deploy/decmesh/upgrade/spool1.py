@@ -26,7 +26,9 @@ def _converted(records: Records, neighbours: list[int]) -> Records:
     for record in records:
         match record:
             case [spool.TICK, *state, answers, events, walls]:
-                frames = [one and wire1.upgrade_version(TorqueFrame, one) for one in answers]
+                frames = [
+                    answer and wire1.upgrade_version(TorqueFrame, answer) for answer in answers
+                ]
                 yield [spool.TICK, *state, tuple(frames), events, walls]
             case [spool.REPORT, board, payload]:
                 yield [spool.REPORT, board, wire1.upgrade_timing(payload, neighbours[board])]

@@ -103,7 +103,9 @@ def upgrade_trace(payload: bytes) -> list[bytes]:
     numbers, size = _typed(elements[3:], list[int]), _TRACE_FIELDS + 2 * links
     if links not in (0, 1, 2) or not numbers or len(numbers) % size:
         raise ProtocolError(Reason.MALFORMED, f"trace of {len(numbers)} values, {links} links")
-    steps = tuple(_trace_entry(numbers[at : at + size]) for at in range(0, len(numbers), size))
+    steps = tuple(
+        _trace_entry(numbers[start : start + size]) for start in range(0, len(numbers), size)
+    )
     writer = TraceWriter(run_id=run_id, incarnation=incarnation, links=links)
     return list(filter(None, [*map(writer.add, summed(steps)), writer.flush()]))
 

@@ -1,6 +1,6 @@
-"""Boards with one mistake each: for every clause one that breaks it, and nothing else.
+"""Mutant boards: for each clause, one with a single defect that fails only that clause.
 
-A mistake is put around what our firmware does in memory. Some are planted bugs of the simulator.
+A mutant wraps the built-in firmware in memory. Some reuse the simulator's mutants.
 """
 
 from collections.abc import Callable
@@ -24,103 +24,107 @@ from tests.sim.mutants.mutant import Method, around, say
 Mistake = Callable[[Rehearsal], None]
 
 
-def in_firmware(spoil: Callable[[Board], None]) -> Mistake:
-    """What every board has that is let in."""
+def in_firmware(mutate: Callable[[Board], None]) -> Mistake:
+    """Return a mutant that modifies every admitted board."""
 
-    def spoiled(boot: Method, run_id: int, incarnation: int) -> Board:
+    def mutated(boot: Method, run_id: int, incarnation: int) -> Board:
         board: Board = boot(run_id, incarnation)
-        spoil(board)
+        mutate(board)
         return board
 
-    return lambda program: around(program, "boot", lambda boot: partial(spoiled, boot))
+    return lambda runner: around(runner, "boot", lambda boot: partial(mutated, boot))
 
 
-def in_elections(spoil: Callable[[Board], None]) -> Mistake:
-    return in_firmware(lambda board: None if board.election is None else spoil(board))
+def in_elections(mutate: Callable[[Board], None]) -> Mistake:
+    return in_firmware(lambda board: None if board.election is None else mutate(board))
 
 
 def in_reply(change: Callable[[Input, Reply], Reply]) -> Mistake:
-    """What it makes of something."""
-    return lambda program: around(program, "give", lambda give: lambda one: change(one, give(one)))
+    """Return a mutant that modifies the response to each input."""
+    return lambda runner: around(
+        runner, "give", lambda give: lambda given: change(given, give(given))
+    )
 
 
 def never(reaction: Reaction, instead: Reaction = Reaction.WAITS) -> Mistake:
-    return in_reply(lambda _one, due: Reply(instead) if due.reaction is reaction else due)
+    return in_reply(
+        lambda _given, expected: Reply(instead) if expected.reaction is reaction else expected
+    )
 
 
 def told(change: Callable[[TorqueFrame], TorqueFrame]) -> Mistake:
-    """What it says to the plant."""
+    """Return a mutant that modifies every torque frame."""
 
-    def changed(_one: Input, due: Reply) -> Reply:
-        if due.reaction is not Reaction.SAYS:
-            return due
-        return due._replace(frame=encode(change(decode(TorqueFrame, due.frame))))
+    def changed(_given: Input, expected: Reply) -> Reply:
+        if expected.reaction is not Reaction.SAYS:
+            return expected
+        return expected._replace(frame=encode(change(decode(TorqueFrame, expected.frame))))
 
     return in_reply(changed)
 
 
 def asked(**fields: float) -> Mistake:
-    def changed(_one: Input, due: Reply) -> Reply:
-        if due.reaction is not Reaction.ASKS:
-            return due
-        request = decode_request(due.frame)._replace(**fields)  # type: ignore[arg-type]
-        return due._replace(frame=encode_enrolment(request))
+    def changed(_given: Input, expected: Reply) -> Reply:
+        if expected.reaction is not Reaction.ASKS:
+            return expected
+        request = decode_request(expected.frame)._replace(**fields)  # type: ignore[arg-type]
+        return expected._replace(frame=encode_enrolment(request))
 
     return in_reply(changed)
 
 
 def not_counted(counter: str) -> Mistake:
-    number = COUNTERS.index(counter)
-    return told(lambda said: said._replace(counted=said.counted * (said.counter != number)))
+    index = COUNTERS.index(counter)
+    return told(lambda torque: torque._replace(counted=torque.counted * (torque.counter != index)))
 
 
 def stays_on(cue: Cue) -> Mistake:
-    def stays(one: Input, due: Reply) -> Reply:
-        leaves = one.cue is cue and due.reaction is Reaction.LEAVES
-        return Reply() if leaves else due
+    def stays(given: Input, expected: Reply) -> Reply:
+        exits = given.cue is cue and expected.reaction is Reaction.LEAVES
+        return Reply() if exits else expected
 
     return in_reply(stays)
 
 
 def stays_though(verdict: EnrolmentVerdict) -> Mistake:
-    def stays(one: Input, due: Reply) -> Reply:
-        refused = one.cue is Cue.ENROL and decode_reply(one.frame).verdict == verdict
-        return Reply() if refused else due
+    def stays(given: Input, expected: Reply) -> Reply:
+        rejected = given.cue is Cue.ENROL and decode_reply(given.frame).verdict == verdict
+        return Reply() if rejected else expected
 
     return in_reply(stays)
 
 
-def leaves_when_frozen(program: Rehearsal) -> None:
+def leaves_when_frozen(runner: Rehearsal) -> None:
     cues = [Cue.ENROL]
 
-    def spoiled(give: Method, one: Input) -> Reply:
-        cues.append(one.cue)
-        reply: Reply = give(one)
+    def mutated(give: Method, given: Input) -> Reply:
+        cues.append(given.cue)
+        reply: Reply = give(given)
         return Reply(Reaction.LEAVES) if cues[-2] is Cue.FREEZE else reply
 
-    around(program, "give", lambda give: partial(spoiled, give))
+    around(runner, "give", lambda give: partial(mutated, give))
 
 
-def forgets_what_comes_early(program: Rehearsal) -> None:
-    def spoiled(enrol: Method, answer: bytes) -> Reply:
-        program._early = b""
+def forgets_what_comes_early(runner: Rehearsal) -> None:
+    def mutated(enrol: Method, answer: bytes) -> Reply:
+        runner._early = b""
         reply: Reply = enrol(answer)
         return reply
 
-    around(program, "_enrol", lambda enrol: partial(spoiled, enrol))
+    around(runner, "_enrol", lambda enrol: partial(mutated, enrol))
 
 
 def keeps_the_newest_frame_only(board: Board) -> None:
-    def spoil(hearing: LinkReceiver, put: Method) -> Method:
-        def spoiled(payload: bytes) -> int:
+    def mutate(receiver: LinkReceiver, put: Method) -> Method:
+        def mutated(payload: bytes) -> int:
             tick: int = put(payload)
-            for old in sorted(hearing._waiting)[:-1]:
-                del hearing._waiting[old]
+            for old in sorted(receiver._waiting)[:-1]:
+                del receiver._waiting[old]
             return tick
 
-        return spoiled
+        return mutated
 
-    on_links(board, "put", spoil)
+    on_links(board, "put", mutate)
 
 
 def waits_for_nobody(board: Board) -> None:
@@ -128,51 +132,54 @@ def waits_for_nobody(board: Board) -> None:
 
 
 def rate_is_told_backwards(board: Board) -> None:
-    def spoil(bodies: Method) -> Method:
-        def spoiled(*about: object) -> list[object]:
-            told = bodies(*about)
-            return [(tick, felt, (rad, -rate, *rest)) for tick, felt, (rad, rate, *rest) in told]
+    def mutate(bodies: Method) -> Method:
+        def mutated(*args: object) -> list[object]:
+            samples_sent = bodies(*args)
+            return [
+                (tick, has_dynamics, (rad, -rate, *rest))
+                for tick, has_dynamics, (rad, rate, *rest) in samples_sent
+            ]
 
-        return spoiled
+        return mutated
 
-    around(board.writer, "bodies", spoil)
+    around(board.writer, "bodies", mutate)
 
 
 def uses_what_cannot_be(board: Board) -> None:
-    def spoil(_hearing: LinkReceiver, read: Method) -> Method:
-        def spoiled(payload: bytes) -> LinkFrame | None:
+    def mutate(_receiver: LinkReceiver, read: Method) -> Method:
+        def mutated(payload: bytes) -> LinkFrame | None:
             frame: LinkFrame | None = read(payload)
             if frame is None and len(payload) > 100:
-                said, out_of_range = receive_any(payload)
-                return said if out_of_range else None
+                parsed, out_of_range = receive_any(payload)
+                return parsed if out_of_range else None
             return frame
 
-        return spoiled
+        return mutated
 
-    on_links(board, "read", spoil)
+    on_links(board, "read", mutate)
 
 
 def receive_any(payload: bytes) -> tuple[LinkFrame | None, bool]:
     try:
-        said, error = receive(LinkFrame, payload)
-    except Exception:  # noqa: BLE001 - whatever is wrong with it, it is another mistake
+        frame, error = receive(LinkFrame, payload)
+    except Exception:  # noqa: BLE001 - any other defect belongs to another mutant
         return None, False
-    return said, error is not None and said.incarnation == 2 and said.tick == 3
+    return frame, error is not None and frame.incarnation == 2 and frame.tick == 3
 
 
 def gives_up_in_a_storm(board: Board) -> None:
-    def spoil(hearing: LinkReceiver, put: Method) -> Method:
-        return lambda payload: NO_TICK if sum(hearing.refused.values()) > 100 else put(payload)
+    def mutate(receiver: LinkReceiver, put: Method) -> Method:
+        return lambda payload: NO_TICK if sum(receiver.refused.values()) > 100 else put(payload)
 
-    on_links(board, "put", spoil)
+    on_links(board, "put", mutate)
 
 
 def enabled_a_tick_late(board: Board) -> None:
-    before: list[bool] = []
+    history: list[bool] = []
 
-    def late(now: Statement) -> Statement:
-        before.append(now.enabled)
-        return now._replace(enabled=before[-2:][0])
+    def late(statement: Statement) -> Statement:
+        history.append(statement.enabled)
+        return statement._replace(enabled=history[-2:][0])
 
     say(board, late)
 
@@ -183,50 +190,50 @@ def last_is_kept(board: Board) -> None:
 
 
 def forgets_what_the_predecessor_said(board: Board) -> None:
-    def spoil(hearing: LinkReceiver, take: Method) -> Method:
-        def spoiled(tick: int, neighbour: Neighbour) -> list[LinkFrame]:
-            if neighbour.incarnation > max(hearing.incarnation, 1):
-                hearing.newest_tick = NO_TICK
+    def mutate(receiver: LinkReceiver, take: Method) -> Method:
+        def mutated(tick: int, neighbour: Neighbour) -> list[LinkFrame]:
+            if neighbour.incarnation > max(receiver.incarnation, 1):
+                receiver.newest_tick = NO_TICK
             arrived: list[LinkFrame] = take(tick, neighbour)
             return arrived
 
-        return spoiled
+        return mutated
 
-    on_links(board, "take", spoil)
+    on_links(board, "take", mutate)
 
 
 def without(**faults: float) -> Mistake:
-    """Its links do not have these faults."""
+    """Return a mutant whose links override these fault parameters."""
 
-    def spoil(board: Board) -> None:
-        for hearing in board.hearings:
-            hearing.link.parameters = hearing.link.parameters._replace(**faults)
+    def mutate(board: Board) -> None:
+        for receiver in board.hearings:
+            receiver.link.parameters = receiver.link.parameters._replace(**faults)
 
-    return in_firmware(spoil)
+    return in_firmware(mutate)
 
 
 def own_link_stays_as_it_was(board: Board) -> None:
-    link = board.view.link
+    segment = board.view.link
 
-    def spoil(obey: Method) -> Method:
-        def spoiled(payload: bytes) -> None:
-            obey(payload)
-            board.view.link = link
+    def mutate(apply_command: Method) -> Method:
+        def mutated(payload: bytes) -> None:
+            apply_command(payload)
+            board.view.link = segment
 
-        return spoiled
+        return mutated
 
-    around(board, "obey", spoil)
+    around(board, "obey", mutate)
 
 
-def on_links(board: Board, name: str, spoil: Callable[[LinkReceiver, Method], Method]) -> None:
-    for hearing in board.hearings:
-        assert isinstance(hearing, LinkReceiver)
-        around(hearing, name, partial(spoil, hearing))
+def on_links(board: Board, name: str, mutate: Callable[[LinkReceiver, Method], Method]) -> None:
+    for receiver in board.hearings:
+        assert isinstance(receiver, LinkReceiver)
+        around(receiver, name, partial(mutate, receiver))
 
 
 MISTAKES: dict[str, Mistake] = {
     "enrolment": asked(mass_kg=1.0),
-    "frames": told(lambda said: said._replace(incarnation=said.incarnation + 1)),
+    "frames": told(lambda torque: torque._replace(incarnation=torque.incarnation + 1)),
     "end": stays_on(Cue.END),
     **{
         f"refused: {verdict.name.lower().replace('_', ' ')}": stays_though(verdict)
@@ -240,7 +247,7 @@ MISTAKES: dict[str, Mistake] = {
     "early frames": in_firmware(keeps_the_newest_frame_only),
     "missing frame": in_firmware(waits_for_nobody),
     "body": in_firmware(rate_is_told_backwards),
-    "torque": told(lambda said: said._replace(torque_nm=0.999 * said.torque_nm)),
+    "torque": told(lambda torque: torque._replace(torque_nm=0.999 * torque.torque_nm)),
     "useless frames": in_firmware(uses_what_cannot_be),
     "storm": in_firmware(gives_up_in_a_storm),
     "replaced": stays_on(Cue.OBSERVE),
@@ -253,7 +260,9 @@ MISTAKES: dict[str, Mistake] = {
     "late frame": not_counted("refused_tick"),
     "out of range": not_counted("refused_range"),
     "receipts": told(
-        lambda said: said._replace(links=tuple(use._replace(unheard_ticks=9) for use in said.links))
+        lambda torque: torque._replace(
+            links=tuple(use._replace(unheard_ticks=9) for use in torque.links)
+        )
     ),
     "election": in_firmware(links.gossip_is_of_the_epoch_before),
     "latch": in_firmware(enabled_a_tick_late),
@@ -273,4 +282,4 @@ MISTAKES: dict[str, Mistake] = {
     "reference": in_firmware(links.reference_stays_as_it_was),
     "own link": in_firmware(own_link_stays_as_it_was),
 }
-"""By the clause that each breaks."""
+"""The mutants, by the clause that each fails."""

@@ -1,4 +1,4 @@
-"""Every clause finds the mistake that it is about, and no other clause does."""
+"""Each clause detects its own mutant, and no other clause does."""
 
 from functools import cache
 
@@ -22,41 +22,43 @@ def robot() -> ScriptedRobot:
 
 
 @cache
-def once(recipe: Recipe) -> Recipe:
-    """The script of a recipe, made once for all these boards."""
-    script = recipe(robot())
+def once(builder: Recipe) -> Recipe:
+    """Build a script once and return a builder that reuses it for all mutants."""
+    script = builder(robot())
     return lambda _robot: script
 
 
-def failed(mistake: Mistake | None) -> list[str]:
-    """The clauses that a board with this mistake breaks."""
+def failed(mutant: Mistake | None) -> list[str]:
+    """Return the names of the clauses that a mutant fails."""
 
-    def play(played: Script) -> Performance:
-        program = Rehearsal(played.scenario, played.joint)
-        if mistake is not None:
-            mistake(program)
+    def run(script: Script) -> Performance:
+        runner = Rehearsal(script.scenario, script.joint)
+        if mutant is not None:
+            mutant(runner)
         replies = []
-        for given, due in played.steps:
-            replies.append(program.give(given))
-            if replies[-1].reaction is not due.reaction:
+        for given, expected in script.steps:
+            replies.append(runner.give(given))
+            if replies[-1].reaction is not expected.reaction:
                 break
         return Performance(tuple(replies))
 
     clauses = [clause._replace(recipe=once(clause.recipe)) for clause in CLAUSES]
-    exam = Examination(robot(), play)
-    return [one.clause.name for one in exam.examine(clauses, []) if one in exam.failed]
+    suite = Examination(robot(), run)
+    return [
+        verdict.clause.name for verdict in suite.examine(clauses, []) if verdict in suite.failed
+    ]
 
 
-def test_every_clause_has_a_board_that_breaks_it() -> None:
+def test_every_clause_has_a_mutant() -> None:
     assert set(MISTAKES) == {clause.name for clause in CLAUSES}
 
 
-def test_a_board_without_a_mistake_breaks_none() -> None:
+def test_unmodified_firmware_passes_all_clauses() -> None:
     assert failed(None) == []
 
 
 @pytest.mark.parametrize("name", MISTAKES)
-def test_a_mistake_breaks_its_own_clause_and_no_other(name: str) -> None:
+def test_mutant_fails_only_its_own_clause(name: str) -> None:
     assert failed(MISTAKES[name]) == [name]
 
 
@@ -64,18 +66,22 @@ def test_a_quorum_scenario_has_election_scripts_that_compare_the_votes() -> None
     scripted = ScriptedRobot("paper", ["election.protocol=quorum"], "knee")
     assert script_builders.keep_last(scripted).scenario.election.incomplete == "keep-last"
     clause = next(clause for clause in CLAUSES if clause.name == "election")
-    replies = [clause.values(due) for _, due in clause.recipe(scripted).steps if due.links]
+    replies = [
+        clause.values(expected) for _, expected in clause.recipe(scripted).steps if expected.links
+    ]
     assert any((7.0,) in reply.values() for reply in replies)
 
 
 def test_a_compact_scenario_sends_and_expects_compact_frames() -> None:
     script = script_builders.calm(ScriptedRobot("paper", ["run.link_frame=compact"], "knee"))
     edited = [
-        one._replace(frame=encode(decode(LinkFrame, one.frame))) if one.cue is Cue.HEAR else one
-        for one in script.inputs
+        given._replace(frame=encode(decode(LinkFrame, given.frame)))
+        if given.cue is Cue.HEAR
+        else given
+        for given in script.inputs
     ]
     assert written(script.scenario, "knee", edited).inputs == script.inputs
-    reply = [due for _, due in script.steps if due.links][-1]
-    full = reply._replace(links=tuple(encode(decode(LinkFrame, one)) for one in reply.links))
+    reply = [expected for _, expected in script.steps if expected.links][-1]
+    full = reply._replace(links=tuple(encode(decode(LinkFrame, frame)) for frame in reply.links))
     clause = next(clause for clause in CLAUSES if clause.links)
     assert clause.values(full) != clause.values(reply)

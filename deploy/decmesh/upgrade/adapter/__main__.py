@@ -58,8 +58,8 @@ def main() -> int:
 def _check(arguments: argparse.Namespace, scenario: Scenario) -> None:
     check_supported(scenario)
     if arguments.joint not in scenario.joints:
-        known = ", ".join(scenario.joints)
-        raise ScenarioError(f"unknown joint {arguments.joint!r}; expected one of {known}")
+        joints = ", ".join(scenario.joints)
+        raise ScenarioError(f"unknown joint {arguments.joint!r}; expected one of {joints}")
     if shutil.which(arguments.program[0]) is None:
         raise ScenarioError(f"program {arguments.program[0]!r} not found; check its path")
     port, highest = arguments.base_port, PORT_MAX - len(scenario.boards)
@@ -101,7 +101,7 @@ def _serve(arguments: argparse.Namespace, scenario: Scenario, stack: ExitStack) 
 
 
 def _free_base_port(config: BoardConfig) -> int:
-    """Pick at random, because several adapters may start at once. Raises OSError."""
+    """Pick free ports at random, as several adapters may start at once. Raises OSError."""
     offsets = [0, *(1 + board for board in (config.index, *config.neighbours))]
     for _ in range(PORT_ATTEMPTS):
         base_port = secrets.choice(BASE_PORTS[:: config.boards + 1])

@@ -34,7 +34,7 @@ PENDING_MAX = 1024
 
 
 class Bridge:
-    """Both networks of the adapter; also the inbox of its `BoardNetwork`."""
+    """Joins the adapter's two networks, and serves as the inbox of its `BoardNetwork`."""
 
     def __init__(
         self, private: zenoh.Session, robot: zenoh.Config, config: BoardConfig, *, rig: str
@@ -151,9 +151,9 @@ class Bridge:
     def _on_reply(self, reply: zenoh.Reply) -> None:
         if reply.ok is None or self._query is None or self._request is None:
             return
-        answer = decode_reply(reply.ok.payload.to_bytes())
-        self._request = self._request._replace(incarnation=answer.incarnation)
-        self._query.reply(keys.ENROL, encode_enrolment(answer._replace(version=wire1.OLD_VERSION)))
+        decoded = decode_reply(reply.ok.payload.to_bytes())
+        self._request = self._request._replace(incarnation=decoded.incarnation)
+        self._query.reply(keys.ENROL, encode_enrolment(decoded._replace(version=wire1.OLD_VERSION)))
         self._query = None  # Releasing the query completes it.
 
     def _on_matching(self, _status: object) -> None:
