@@ -1,10 +1,10 @@
-"""The boards together are the paper's control law.
+"""The boards together implement the paper's control law.
 
-Beside the boards, each of which knows one link and what its neighbours said, runs one controller
-that knows the whole body at every tick and exchanges no messages. It is written from the paper's
-equations alone: forward kinematics of all links, the lumped delay as a look back into the past,
-an election as one argmax. Both drive a body of their own. Where the network brings everything
-in time, they must be the same controller.
+Each board knows one segment and its neighbours' frames. The reference is a central controller that
+knows the whole body in every tick and exchanges no messages. It is written from the paper's
+equations alone: forward kinematics of all segments, the lumped delay as a look-up of past samples,
+and an election as one argmax. Each drives its own body. If the network delivers every frame in
+time, their outputs must agree.
 """
 
 from collections.abc import Iterator
@@ -30,33 +30,33 @@ Floats = NDArray[np.float64]
 
 
 class Sample(NamedTuple):
-    """All that can be said of the whole body at one instant, by forward kinematics."""
+    """The state of the whole body at one instant, from forward kinematics."""
 
     alpha: Floats
     """Controlled variable of each module (BS, KNEE or TS in the paper)."""
     alpha_dot: Floats
     theta: Floats
-    """Orientations of the links in space."""
+    """Orientations of the segments in space."""
     theta_dot: Floats
     alpha_com: Floats
-    """Sway about each joint of the centre of mass of all that is above it."""
+    """Sway about each joint of the centre of mass that it supports."""
     load: Floats
-    """m g h of all that is above each joint, h as it is in this posture."""
+    """m g h of the mass that each joint supports, with h of the current posture."""
 
 
 class CentralLaw:
-    """The paper's equation for tau, restoring, with the integral that its text speaks of.
+    """The paper's equation for tau, with a restoring sign and the integral from its text.
 
     tau_i = -[G_g alpha_CoM,i + G_servo (K_p eps_i + K_d d(alpha_i)/dt + K_i int eps_i)] at t - D
     """
 
     def __init__(self, scenario: Scenario) -> None:
         boards, election = scenario.boards, scenario.election
-        links, servos = [board.link for board in boards], [board.servo for board in boards]
+        segments, servos = [board.link for board in boards], [board.servo for board in boards]
         self.controls = [board.controls.value for board in boards]
-        self.mass = np.array([link.mass_kg for link in links])
-        self.length = np.array([link.length_m for link in links])
-        self.com = np.array([link.com_m for link in links])
+        self.mass = np.array([segment.mass_kg for segment in segments])
+        self.length = np.array([segment.length_m for segment in segments])
+        self.com = np.array([segment.com_m for segment in segments])
         self.kp = np.array([servo.kp_nm_rad for servo in servos])
         self.kd = np.array([servo.kd_nm_s_rad for servo in servos])
         self.ki = np.array([servo.ki_nm_rad_s for servo in servos])
@@ -76,11 +76,11 @@ class CentralLaw:
         self.w_0 = np.zeros(len(boards))
 
     def look(self, q: Floats, q_dot: Floats) -> Sample:
-        """Forward kinematics: from the foot up, over all links."""
+        """Compute the forward kinematics of all segments, from the foot up."""
         theta, theta_dot = np.cumsum(q), np.cumsum(q_dot)
         along = np.stack([np.sin(theta), np.cos(theta)])
         across = np.stack([np.cos(theta), -np.sin(theta)]) * theta_dot
-        # Places and velocities of the joints (the lower ends of the links) and of the links' CoM.
+        # Positions and velocities of the joints and of the segments' centres of mass.
         joint = np.cumsum(self.length * along, axis=1) - self.length * along
         joint_dot = np.cumsum(self.length * across, axis=1) - self.length * across
         com, com_dot = joint + self.com * along, joint_dot + self.com * across
@@ -104,26 +104,26 @@ class CentralLaw:
         return Sample(alpha, alpha_dot, theta, theta_dot, sway, load)
 
     def torques_nm(self, k: int, q: Floats, q_dot: Floats) -> Floats:
-        """The torques of tick k = 0, 1, ..., given the state at its start."""
+        """Return the torques of tick k = 0, 1, ..., given the state at its start."""
         self.past.append(self.look(q, q_dot))
-        # Before the release the body stood still in its initial posture, so sample 0 is the past.
+        # The body is at rest before the release, so sample 0 stands for all earlier ones.
         old = [self.past[max(0, k - delay)] for delay in self.delay_ticks]
-        seen = Sample(*(np.array([s[f][i] for i, s in enumerate(old)]) for f in range(6)))
-        held = seen.theta if self.holds_orientation else seen.alpha
-        self.elect(k, np.abs(seen.alpha - self.reference), held)
-        error = np.where(self.y, seen.alpha - self.reference, held - self.alpha_bar)
-        rate = seen.alpha_dot
+        delayed = Sample(*(np.array([s[f][i] for i, s in enumerate(old)]) for f in range(6)))
+        held = delayed.theta if self.holds_orientation else delayed.alpha
+        self.elect(k, np.abs(delayed.alpha - self.reference), held)
+        error = np.where(self.y, delayed.alpha - self.reference, held - self.alpha_bar)
+        rate = delayed.alpha_dot
         if self.holds_orientation:
-            rate = np.where(self.y, rate, seen.theta_dot)
+            rate = np.where(self.y, rate, delayed.theta_dot)
         self.integral = self.integral + error * self.tick_s
         servo = self.kp * error + self.kd * rate + self.ki * self.integral
-        load = np.where(self.hears, seen.load, self.kp)
+        load = np.where(self.hears, delayed.load, self.kp)
         servo = np.where(self.hears_gains, load, 1.0) * servo
-        gravity = self.gravity_weight * load * seen.alpha_com
+        gravity = self.gravity_weight * load * delayed.alpha_com
         return np.asarray(-(gravity + self.g_servo * servo))
 
     def elect(self, k: int, w: Floats, held: Floats) -> None:
-        """Freeze w at k T_e; R rounds of agreement later, y_i = 1 for the argmax alone."""
+        """Freeze w at k T_e. After R rounds, set y_i = 1 for the argmax only."""
         if self.election is None:
             return
         epoch_tick = k % self.election.period_ticks
@@ -137,7 +137,7 @@ class CentralLaw:
 
 
 class Run(NamedTuple):
-    """What the central law did to a body of its own."""
+    """The signals of a run under the central controller."""
 
     angles_rad: Floats
     torques_nm: Floats
@@ -167,12 +167,12 @@ def run_centrally(scenario: Scenario) -> Run:
 
 
 def assert_same_controller(scenario: Scenario) -> None:
-    """Every signal agrees to 1e-12 of its largest magnitude over the run.
+    """Assert that every signal agrees to 1e-12 of its largest magnitude over the run.
 
-    The two controllers do the same arithmetic in another order, so each torque differs by some
-    roundings of its largest terms: 1e-15 of it. The loop is stable and does not amplify what it is
-    fed with, and over 2000 ticks 1e-12 is a thousand times that. One sample taken a tick too
-    early or late, in one term of one board, shows as 1e-3.
+    The two controllers do the same arithmetic in a different order, so each torque differs by a few
+    roundings of its largest terms, about 1e-15 relative. The loop is stable and does not amplify
+    this, and 1e-12 leaves a factor of 1000 for 2000 ticks. One sample taken a tick too early or
+    late, in one term of one board, causes a difference of 1e-3.
     """
     boards, central = (
         trajectory(scenario, *run_twin(scenario)),
@@ -180,15 +180,15 @@ def assert_same_controller(scenario: Scenario) -> None:
     )
     assert boards.ending == "complete"
     limits = [board.servo.torque_limit_nm for board in scenario.boards]
-    assert (np.abs(central.torques_nm) < limits).all()  # Saturation is not the paper's.
+    assert (np.abs(central.torques_nm) < limits).all()  # The paper has no saturation.
     assert (boards.enabled == central.enabled).all()
-    for ours, theirs in (
+    for actual, expected in (
         (boards.angles_rad, central.angles_rad),
         (boards.torques_nm, central.torques_nm),
         (boards.controlled_rad, central.controlled_rad),
     ):
-        largest = np.abs(theirs).max(axis=0)
-        assert (np.abs(ours - theirs).max(axis=0) <= 1e-12 * largest).all()
+        largest = np.abs(expected).max(axis=0)
+        assert (np.abs(actual - expected).max(axis=0) <= 1e-12 * largest).all()
 
 
 @pytest.mark.parametrize(
@@ -203,8 +203,8 @@ def assert_same_controller(scenario: Scenario) -> None:
     ],
     ids=["original", "distributed", "figure-4", "references", "own-delays", "more-imus"],
 )
-def test_three_boards_are_the_papers_controller(overrides: list[str]) -> None:
-    """Two seconds of the paper's experiment, and of variations that tell its terms apart."""
+def test_three_boards_match_the_papers_controller(overrides: list[str]) -> None:
+    """Two seconds of the paper's experiment, and variations that separate its terms."""
     assert_same_controller(load("paper", ["run.duration_s=2", *overrides]))
 
 
@@ -230,14 +230,14 @@ FIVE_BOARDS = [
 ]
 
 
-def five_links(folder: Path, *, elections: bool, heard: bool = False) -> Scenario:
-    """A chain of five, its ankle four hops from the only IMU, with a delay of just four ticks.
+def five_links(folder: Path, *, elections: bool, derived_gains: bool = False) -> Scenario:
+    """Load a five-segment chain whose ankle has a delay of 4 ticks, 4 hops from the IMU.
 
-    Gravity compensation follows from the body that is heard of, and all gains may.
+    Gravity compensation always follows the received body data; with `derived_gains`, all gains do.
     """
     text = FIVE_LINKS.format(elections=str(elections).lower())
     for joint, controls, delay, initial, reference, mass, length, com, kp, kd in FIVE_BOARDS:
-        told = "kd_s = 0.15" if heard else f"kp_nm_rad = {kp}, kd_nm_s_rad = {kd}"
+        gains = "kd_s = 0.15" if derived_gains else f"kp_nm_rad = {kp}, kd_nm_s_rad = {kd}"
         text += f"""
 [[board]]
 joint = "{joint}"
@@ -246,7 +246,7 @@ lumped_delay_ms = {delay}.0
 initial_deg = {initial}
 reference_deg = {reference}
 imu = {str(joint == "neck").lower()}
-servo = {{ {told}, ki_per_s = 0.3, gravity_weight = 0.7 }}
+servo = {{ {gains}, ki_per_s = 0.3, gravity_weight = 0.7 }}
 link = {{ name = "l_{joint}", mass_kg = {mass}, length_m = {length}, com_m = {com} }}
 """
     path = folder / "five_links.toml"
@@ -255,36 +255,37 @@ link = {{ name = "l_{joint}", mass_kg = {mass}, length_m = {length}, com_m = {co
 
 
 @pytest.mark.parametrize("elections", [False, True])
-def test_five_boards_are_the_same_law(tmp_path: Path, *, elections: bool) -> None:
-    """Nothing in the boards knows of three links; every delay is exactly met by its hops."""
+def test_five_boards_match_the_central_controller(tmp_path: Path, *, elections: bool) -> None:
+    """The firmware is not specific to three segments, and a delay may equal its hops."""
     assert_same_controller(five_links(tmp_path, elections=elections))
 
 
 @pytest.mark.parametrize("elections", [False, True])
-def test_gains_may_follow_from_the_body_that_is_heard_of(
+def test_gains_derived_from_body_data_match_the_central_controller(
     tmp_path: Path, *, elections: bool
 ) -> None:
-    """K_p = m g h of all that a joint carries, as it is in this posture; nobody is told of it."""
-    scenario = five_links(tmp_path, elections=elections, heard=True)
+    """K_p is m g h of the supported mass in the current posture; no board is given it."""
+    scenario = five_links(tmp_path, elections=elections, derived_gains=True)
     assert {board.servo.heard for board in scenario.boards} == {"gains"}
     assert_same_controller(scenario)
 
 
 def test_a_straight_body_gives_the_gains_of_table_i() -> None:
-    """But for the knee, where the table has the trunk alone and leaves out the thigh."""
+    """The knee is the exception: the table counts only the trunk and omits the thigh."""
     boards = load("paper").boards
     ankle, knee, hip = load_stiffness_nm_rad(boards)
     assert (ankle, knee, hip) == pytest.approx((465.975, 245.25, 73.575), rel=1e-12)
-    of_trunk_nm_rad = 9.81 * boards[2].link.mass_kg * (0.5 + boards[2].link.com_m)
-    assert of_trunk_nm_rad == pytest.approx(220.725, rel=1e-12)
+    trunk_only_nm_rad = 9.81 * boards[2].link.mass_kg * (0.5 + boards[2].link.com_m)
+    assert trunk_only_nm_rad == pytest.approx(220.725, rel=1e-12)
     table_i = [board.servo.kp_nm_rad for board in boards]
-    assert table_i == pytest.approx((ankle, of_trunk_nm_rad, hip), abs=6e-3)
+    assert table_i == pytest.approx((ankle, trunk_only_nm_rad, hip), abs=6e-3)
 
 
-def test_the_elections_are_elections(tmp_path: Path) -> None:
-    """What the comparisons above go through: boards win, lose and win again.
+def test_winners_change_in_the_compared_runs(tmp_path: Path) -> None:
+    """The comparisons above include boards that win, lose and win again.
 
-    The paper's ankle never has the largest error in these two seconds; five links move more.
+    The paper's ankle never has the largest error in these two seconds; the five-segment body moves
+    more.
     """
     for scenario, winners_min in (
         (load("paper", ["run.duration_s=2"]), 2),
@@ -297,67 +298,67 @@ def test_the_elections_are_elections(tmp_path: Path) -> None:
         assert np.count_nonzero(np.diff(winners)) >= 4
 
 
-def test_a_board_knows_its_own_link_only(tmp_path: Path) -> None:
-    """Locality, as wired: neighbours are the mechanical ones, and one link is told to one board."""
+def test_board_knows_only_its_own_segment(tmp_path: Path) -> None:
+    """Locality of the wiring: a board has only its mechanical neighbours and its segment."""
     scenario = five_links(tmp_path, elections=True)
     boards = [board for board in Twin(scenario).boards if board is not None]
     wires = [board.config.neighbours for board in boards]
     assert wires == [(1,), (0, 2), (1, 3), (2, 4), (3,)]
-    for board, own in zip(boards, scenario.boards, strict=True):
-        assert board.config.link == own.link
+    for board, settings in zip(boards, scenario.boards, strict=True):
+        assert board.config.link == settings.link
         assert len(board.hearings) == len(board.config.neighbours)
 
 
-def said(scenario: Scenario, shaken: int | None) -> Iterator[list[tuple[bytes, ...]]]:
-    """Per warm-up tick all frames of each board, where in tick -5 one board's sensors are shaken.
+def said(scenario: Scenario, perturbed: int | None) -> Iterator[list[tuple[bytes, ...]]]:
+    """Yield all link frames of each warm-up tick, perturbing one board's sensors in tick -5.
 
-    The body is held, so that news of it can travel by link frames only.
+    The body is locked, so the perturbation can propagate only through link frames.
     """
     twin = Twin(scenario)
     lockstep = twin.lockstep
     boards = [board for board in twin.boards if board is not None]
     while (tick := lockstep.plant.tick) < 0:
-        said_now = []
+        sent = []
         for board, (index, payload) in zip(boards, lockstep.open(), strict=True):
             observation = decode(Observation, payload)
             assert index == board.config.index
-            if tick == -5 and index == shaken:
-                true = observation.readings
-                shaken_now = true._replace(
-                    joint_rad=true.joint_rad + 1e-6, imu_rad=true.imu_rad + 2e-6
+            if tick == -5 and index == perturbed:
+                exact = observation.readings
+                altered = exact._replace(
+                    joint_rad=exact.joint_rad + 1e-6, imu_rad=exact.imu_rad + 2e-6
                 )
-                observation = observation._replace(readings=shaken_now)
-            said_now.append(twin.answer(board, board.read(encode(observation))).links)
-        for sender, links in enumerate(said_now):
+                observation = observation._replace(readings=altered)
+            sent.append(twin.answer(board, board.read(encode(observation))).links)
+        for sender, links in enumerate(sent):
             for receiver, link in zip(boards[sender].config.neighbours, links, strict=True):
-                # Only to a neighbour, and on the wire that joins the two.
+                # Deliver only to neighbours, on their shared link.
                 twin.deliver(sender, receiver, link)
         lockstep.close()
-        yield said_now
+        yield sent
 
 
 @pytest.mark.parametrize(
-    ("shaken", "first_said"),
+    ("perturbed", "expected_ticks"),
     [
-        (4, {4: -5, 3: -4, 2: -3, 1: -2}),  # Down, from the IMU. The ankle tells nobody of it.
-        (0, {0: -5, 1: -4, 2: -3, 3: -2}),  # Up, from the foot. The neck tells nobody of it.
-        (2, {2: -3, 1: -2, 3: -2}),  # Both ways, when its sample has met that of foot and IMU.
+        (4, {4: -5, 3: -4, 2: -3, 1: -2}),  # Down from the IMU; the ankle does not forward it.
+        (0, {0: -5, 1: -4, 2: -3, 3: -2}),  # Up from the foot; the neck does not forward it.
+        (2, {2: -3, 1: -2, 3: -2}),  # Both ways, once the foot's and IMU's samples arrive.
     ],
 )
-def test_news_travels_one_link_a_tick(
-    tmp_path: Path, shaken: int, first_said: dict[int, int]
+def test_data_travels_one_hop_per_tick(
+    tmp_path: Path, perturbed: int, expected_ticks: dict[int, int]
 ) -> None:
-    """Locality, as it works: what a board senses in tick k, the n-th from it can say in k + n.
+    """Locality in time: a reading of tick k reaches the frames of a board n hops away in k + n.
 
-    Not sooner, however fast the network is (S4); and not later, or a delay of as many ticks as
-    hops would not be met. A sample is told on once it is complete, which the hip's is when
-    the neck's and the foot's of the same tick have come to it over two links each.
+    It cannot be sooner, however fast the network is (S4). It cannot be later, or a delay equal to
+    the number of hops would not be met. A sample is forwarded once it is complete. The hip's is
+    complete when the neck's and the foot's of the same tick have arrived, over two links each.
     """
     scenario = five_links(tmp_path, elections=True)
-    found: dict[int, int] = {}
-    pairs = zip(said(scenario, None), said(scenario, shaken), strict=True)
-    for tick, (calm, news) in enumerate(pairs, start=-9):
+    first_changed: dict[int, int] = {}
+    pairs = zip(said(scenario, None), said(scenario, perturbed), strict=True)
+    for tick, (baseline, changed) in enumerate(pairs, start=-9):
         for board in range(5):
-            if calm[board] != news[board]:
-                found.setdefault(board, tick)
-    assert found == first_said
+            if baseline[board] != changed[board]:
+                first_changed.setdefault(board, tick)
+    assert first_changed == expected_ticks

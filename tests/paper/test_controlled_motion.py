@@ -1,4 +1,4 @@
-"""The paper's movement does not depend on how the body is integrated."""
+"""The paper's movement does not depend on the integration method."""
 
 import numpy as np
 import pytest
@@ -11,7 +11,7 @@ from plant_server.body.body import Body
 
 
 class AccurateBody(Body):
-    """A body that an adaptive method of eighth order carries over each step."""
+    """A body that is integrated over each step by an adaptive eighth-order method."""
 
     def _runge_kutta(self, step_s: float) -> None:
         size, torques = self.chain.size, self.torques_nm
@@ -30,14 +30,13 @@ class AccurateBody(Body):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("elections", ["true", "false"])
-def test_the_fixed_step_follows_the_true_movement(elections: str) -> None:
-    """After 1 s, through ten elections, every angle is right to 1e-9 rad.
+def test_fixed_step_matches_an_adaptive_integrator(elections: str) -> None:
+    """After 1 s and ten elections, every angle is accurate to 1e-9 rad.
 
-    Two robots, each closing its own loop: torques are held over a tick in both, and only the
-    integration within the tick differs. RK4's local error at 1 ms is some (20 rad/s h)^5 = 3e-9
-    of what changes within a tick, and the controller damps what accumulates. 1e-9 rad is a ten
-    thousandth of the smallest figure of the paper's table II, and a change of any election would
-    be far larger.
+    Two robots each close their own loop. Both hold torques over a tick, so only the integration
+    within the tick differs. RK4's local error at 1 ms is about (20 rad/s h)^5 = 3e-9 of the change
+    within a tick, and the controller damps the accumulated error. 1e-9 rad is a ten thousandth of
+    the smallest value in the paper's table II, and a changed election result would be far larger.
     """
     scenario = load("paper", ["run.duration_s=1", f"election.enabled={elections}"])
     fixed, accurate = Twin(scenario), Twin(scenario)
@@ -49,15 +48,15 @@ def test_the_fixed_step_follows_the_true_movement(elections: str) -> None:
         substeps=1,
     )
     errors_rad = []
-    for ours, theirs in zip(fixed.run(), accurate.run(), strict=True):
+    for actual, reference in zip(fixed.run(), accurate.run(), strict=True):
         assert _enabled(fixed) == _enabled(accurate)
-        differences = np.subtract(ours.angles_rad, theirs.angles_rad)
+        differences = np.subtract(actual.angles_rad, reference.angles_rad)
         errors_rad.append(float(np.abs(differences).max()))
     ends = np.subtract(
         fixed.lockstep.plant.body.angles_rad, accurate.lockstep.plant.body.angles_rad
     )
     assert fixed.lockstep.plant.tick == accurate.lockstep.plant.tick == 1000
-    assert max(errors_rad) > 0.0  # They are two integrations.
+    assert max(errors_rad) > 0.0  # The two integrators do differ.
     assert max(*errors_rad, float(np.abs(ends).max())) < 1e-9
 
 

@@ -1,7 +1,7 @@
-"""One board with estimators on a support that tilts, against the published DEC equations.
+"""One board with estimators on a tilting support, compared with the published DEC equations.
 
-The equations, of one inverted pendulum whose controller is continuous and knows no ticks, are
-integrated on their own (`tests.decmesh.studies.posture.theory`).
+The equations describe a single inverted pendulum with a continuous-time controller. They are
+integrated independently (`tests.decmesh.studies.posture.theory`).
 """
 
 from functools import cache
@@ -28,41 +28,41 @@ CYCLE_S, CYCLES = 20.0, 2
 
 
 class Sway(NamedTuple):
-    """Support and body in space before each tick, in degrees."""
+    """Angles in space of the support and the body before each tick, in degrees."""
 
     tilt_deg: Floats
     ours_deg: Floats
     theirs_deg: Floats
 
     def response(self, sway_deg: Floats) -> FrequencyResponse:
-        """Of the cycle that counts."""
+        """Return the frequency response of the evaluated cycle."""
         return frequency_response(self.tilt_deg[:-1], sway_deg[:-1], cycle_s=CYCLE_S, cycles=CYCLES)
 
 
 @cache
 def sway(peak_to_peak_deg: float) -> Sway:
-    """The scenario that comes with it, on a tilt of so much."""
+    """Run the built-in `dec-pendulum` scenario with this tilt amplitude."""
     size = f"event.0.peak_to_peak_deg={peak_to_peak_deg}"
     longer = f"event.0.stimulus.cycles={CYCLES}", f"run.duration_s={CYCLES * CYCLE_S}"
     scenario = load("dec-pendulum", [size, *longer, "run.tick_ms=2"])
     run = trajectory(scenario, *run_twin(scenario))
     assert run.ending == COMPLETE
-    moved = support_motion(run.events, ticks=run.ticks, tick_s=run.tick_s)
-    assert moved is not None
-    tilt_deg = np.degrees(moved[:, 0])
-    ours_deg = np.degrees(run.angles_rad[:, 0]) + tilt_deg
-    return Sway(tilt_deg, ours_deg, pendulum_sway_deg(tilt_deg, run.tick_s))
+    motion = support_motion(run.events, ticks=run.ticks, tick_s=run.tick_s)
+    assert motion is not None
+    tilt_deg = np.degrees(motion[:, 0])
+    simulated_deg = np.degrees(run.angles_rad[:, 0]) + tilt_deg
+    return Sway(tilt_deg, simulated_deg, pendulum_sway_deg(tilt_deg, run.tick_s))
 
 
 def test_the_scenario_has_the_published_parameters() -> None:
     (board,) = load("dec-pendulum").boards
-    link, sheet = board.link, board.estimators
-    assert (link.mass_kg, link.com_m) == (theory.MASS_KG, theory.HEIGHT_M)
-    about_ankle_kg_m2 = link.inertia_kg_m2 + link.mass_kg * link.com_m**2
-    assert about_ankle_kg_m2 == pytest.approx(theory.INERTIA_KG_M2, rel=1e-6)
+    segment, spec = board.link, board.estimators
+    assert (segment.mass_kg, segment.com_m) == (theory.MASS_KG, theory.HEIGHT_M)
+    ankle_inertia_kg_m2 = segment.inertia_kg_m2 + segment.mass_kg * segment.com_m**2
+    assert ankle_inertia_kg_m2 == pytest.approx(theory.INERTIA_KG_M2, rel=1e-6)
     assert board.servo.heard == "gains"
     assert board.servo.kd_nm_s_rad == theory.DAMPING_S
-    assert sheet == EstimatorSpec(
+    assert spec == EstimatorSpec(
         servo_gain=theory.SERVO_GAIN,
         gravity_gain=theory.GRAVITY_WEIGHT,
         tilt_gain=theory.TILT_WEIGHT,
@@ -75,19 +75,19 @@ def test_the_scenario_has_the_published_parameters() -> None:
 
 
 @pytest.mark.parametrize("peak_to_peak_deg", [0.5, 4.0])
-def test_gains_and_phases_are_those_of_the_equations_within_1_percent(
+def test_gains_and_phases_match_the_equations_within_1_percent(
     peak_to_peak_deg: float,
 ) -> None:
-    """At the eleven frequencies of COMTEST."""
-    found = sway(peak_to_peak_deg)
-    ours, theirs = found.response(found.ours_deg), found.response(found.theirs_deg)
-    assert ours.gain == pytest.approx(theirs.gain, rel=0.01)
-    apart_deg = np.degrees(np.angle(ours.response / theirs.response))
-    assert np.abs(apart_deg).max() < degrees(0.01)
+    """Compared at the eleven COMTEST frequencies."""
+    result = sway(peak_to_peak_deg)
+    simulated, published = result.response(result.ours_deg), result.response(result.theirs_deg)
+    assert simulated.gain == pytest.approx(published.gain, rel=0.01)
+    phase_error_deg = np.degrees(np.angle(simulated.response / published.response))
+    assert np.abs(phase_error_deg).max() < degrees(0.01)
 
 
 def test_larger_tilts_are_compensated_better() -> None:
-    """The dead band takes less of a faster tilt: gains fall, at the low frequencies above all."""
-    small, large = (found.response(found.ours_deg) for found in (sway(0.5), sway(4.0)))
+    """The dead band removes less of a faster tilt, so gains fall, most at low frequencies."""
+    small, large = (result.response(result.ours_deg) for result in (sway(0.5), sway(4.0)))
     assert np.all(large.gain < small.gain)
     assert large.gain[0] < 0.85 * small.gain[0]

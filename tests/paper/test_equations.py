@@ -1,8 +1,8 @@
 """One test per claim of the paper, named after the label of its equation.
 
-In the twin a board's y, round and urgency are what its torque frames say, tick by tick. The
-epoch k of the paper begins at tick k T_e; its w are frozen there, its two iterations are the two
-ticks that follow, and its y is latched in the second of them.
+A board's y, round and urgency are read from its torque frames in an in-process run. The paper's
+epoch k begins at tick k T_e, where its w are frozen. Its two iterations are the next two ticks, and
+y is latched in the second.
 """
 
 from functools import cache
@@ -25,7 +25,7 @@ from tests.module_agent.player import Player
 
 Floats = NDArray[np.float64]
 Graph = tuple[tuple[int, ...], ...]
-"""Per node, the nodes that it hears: the paper's N_i."""
+"""Neighbours of each node: the paper's N_i."""
 
 LINE: Graph = ((1,), (0, 2), (1,))
 ROUNDS, PERIOD_TICKS, DELAY_TICKS = 2, 100, 10
@@ -37,31 +37,31 @@ def run(*overrides: str) -> Trajectory:
 
 
 def latch_ticks() -> range:
-    """Ticks in which epochs 0 to 19 latch their y."""
+    """Return the ticks in which epochs 0 to 19 latch their y."""
     return range(ROUNDS, EPOCHS * PERIOD_TICKS, PERIOD_TICKS)
 
 
-def errors_rad(moved: Trajectory) -> Floats:
-    """w of each module at each tick, from the whole body: |BS|, |KNEE|, |TS| (reference upright).
+def errors_rad(result: Trajectory) -> Floats:
+    """Return each module's w in each tick: |BS|, |KNEE| and |TS| for an upright reference.
 
-    Uniform links, so each centre of mass is half way up.
+    The segments are uniform, so each centre of mass is half way up.
     """
-    theta = moved.orientations_rad
+    theta = result.orientations_rad
     mass, length = np.array([10.0, 10.0, 30.0]), 0.5
     above = np.array([mass[i] / 2.0 + mass[i + 1 :].sum() for i in range(3)])
     sway = np.arctan2(np.sin(theta) @ (above * length), np.cos(theta) @ (above * length))
-    alpha = np.stack([sway, moved.angles_rad[:, 1], theta[:, 2]], axis=1)
+    alpha = np.stack([sway, result.angles_rad[:, 1], theta[:, 2]], axis=1)
     return np.asarray(np.abs(alpha), dtype=np.float64)
 
 
 def consensus(urgencies: tuple[float, ...], graph: Graph, rounds: int) -> list[list[Candidate]]:
-    """Play an epoch; per iteration kappa = 0 ... rounds, what every node holds for the maximum."""
+    """Run one epoch and return each node's best candidate for kappa = 0 ... rounds."""
     nodes = [elect(board, urgency, rounds) for board, urgency in enumerate(urgencies)]
     history = [[node.best for node in nodes]]
     for _ in range(rounds):
         gossips = [node.gossip for node in nodes]
-        for node, hears in zip(nodes, graph, strict=True):
-            for neighbour in hears:
+        for node, neighbours in zip(nodes, graph, strict=True):
+            for neighbour in neighbours:
                 node.hear(gossips[neighbour])
             node.advance()
         history.append([node.best for node in nodes])
@@ -69,41 +69,41 @@ def consensus(urgencies: tuple[float, ...], graph: Graph, rounds: int) -> list[l
 
 
 def elect(board: int, urgency: float, rounds: int) -> Player:
-    """One board at the beginning of epoch 3."""
+    """Return one board's election state at the start of epoch 3."""
     node = Player(board=board, period_ticks=PERIOD_TICKS, rounds=rounds)
     node.begin(3 * PERIOD_TICKS, urgency)
     return node
 
 
 def elected(urgencies: tuple[float, ...], graph: Graph, rounds: int) -> list[int]:
-    """Boards with y = 1 after an epoch of so many rounds."""
-    own = [Candidate(urgency, board) for board, urgency in enumerate(urgencies)]
+    """Return the boards with y = 1 after an epoch of `rounds` rounds."""
+    candidates = [Candidate(urgency, board) for board, urgency in enumerate(urgencies)]
     last = consensus(urgencies, graph, rounds)[-1]
-    return [board for board, best in enumerate(last) if best == own[board]]
+    return [board for board, best in enumerate(last) if best == candidates[board]]
 
 
 def connected_graphs(size: int) -> list[tuple[Graph, int]]:
-    """All connected undirected graphs of so many labelled nodes, and their diameters."""
+    """Return all connected undirected graphs on `size` labelled nodes, with diameters."""
     edges = list(combinations(range(size), 2))
-    found = []
+    graphs = []
     for chosen in product([False, True], repeat=len(edges)):
         hops = np.where(np.eye(size, dtype=bool), 0.0, np.inf)
-        for (i, j), there in zip(edges, chosen, strict=True):
-            if there:
+        for (i, j), present in zip(edges, chosen, strict=True):
+            if present:
                 hops[i, j] = hops[j, i] = 1.0
         graph = tuple(tuple(np.flatnonzero(row == 1.0).tolist()) for row in hops)
         for via in range(size):
             hops = np.minimum(hops, hops[:, via : via + 1] + hops[via : via + 1, :])
         if np.isfinite(hops).all():
-            found.append((graph, int(hops.max())))
-    return found
+            graphs.append((graph, int(hops.max())))
+    return graphs
 
 
 @pytest.mark.slow
 def test_auth_var() -> None:
-    """eq. 2: y_i(k) is 0 or 1, and one value for all of I_k.
+    """eq. 2: y_i(k) is 0 or 1, and constant over I_k.
 
-    The interval is (k T_e, (k+1) T_e]; the protocol's two iterations are played at its beginning,
+    The interval is (k T_e, (k+1) T_e]. The protocol's two iterations take place at its beginning,
     so here it runs from one latch to the next.
     """
     enabled = run().enabled
@@ -130,71 +130,69 @@ def test_y_is_one_for_all_before_the_first_election() -> None:
 
 @pytest.mark.slow
 def test_without_elections_all_stay_enabled() -> None:
-    """The original DEC, to which the paper compares."""
+    """This is the original DEC, the paper's baseline."""
     assert (run("election.enabled=false").enabled == 1).all()
 
 
 def test_choose_y() -> None:
-    """eq. 4: enabled is the module whose controlled variable has the largest error.
+    """eq. 4: the module whose controlled variable has the largest error is enabled.
 
-    Reckoned from the whole body at k T_e, as known then: one lumped delay old, and during the
-    first delay that is the initial posture. Also for the references of the figure: upright.
+    The errors are computed from the whole body as sampled one lumped delay before k T_e, or from
+    the initial posture during the first delay. The references are upright, as in the figure.
     """
-    moved = run()
-    errors = errors_rad(moved)
+    result = run()
+    errors = errors_rad(result)
     for tick in latch_ticks():
         w_0 = errors[max(0, tick - ROUNDS - DELAY_TICKS)]
-        assert moved.enabled[tick].tolist() == [int(i == w_0.argmax()) for i in range(3)]
-    assert (
-        len(set(moved.enabled[ROUNDS:].argmax(axis=1).tolist())) > 1
-    )  # It is not always the same.
+        assert result.enabled[tick].tolist() == [int(i == w_0.argmax()) for i in range(3)]
+    assert len(set(result.enabled[ROUNDS:].argmax(axis=1).tolist())) > 1  # The winner changes.
 
 
 def test_w_is_the_error_of_the_controlled_variable() -> None:
-    """w_i0 is what eq. 4 says it is, in numbers: BS, KNEE and TS up to rounding.
+    """w_i0 equals the errors of eq. 4, BS, KNEE and TS, up to rounding.
 
-    Each board sums angles in its own order; angles are below 1 rad, so 1e-14 is some 50 roundings.
+    Each board sums angles in its own order. Angles are below 1 rad, so 1e-14 is about 50 roundings.
     """
-    moved = run()
-    errors = errors_rad(moved)
+    result = run()
+    errors = errors_rad(result)
     for epoch in range(EPOCHS):
         begin = epoch * PERIOD_TICKS
-        assert moved.round[begin].tolist() == [0, 0, 0]
+        assert result.round[begin].tolist() == [0, 0, 0]
         w_0 = errors[max(0, begin - DELAY_TICKS)]
-        assert np.abs(moved.urgency[begin] - w_0).max() < 1e-14
+        assert np.abs(result.urgency[begin] - w_0).max() < 1e-14
 
 
 def test_cons_prot() -> None:
-    """eq. 5: w_i(kappa+1) is the maximum of w_j(kappa) over i and whom it hears.
+    """eq. 5: w_i(kappa+1) is the maximum of w_j(kappa) over i and its neighbours.
 
-    In every epoch of the twin, iteration by iteration, one a tick, to the bit.
+    This holds exactly in every iteration of every epoch, at one iteration per tick.
     """
-    moved = run()
+    result = run()
     for epoch in range(EPOCHS):
         for kappa in range(ROUNDS):
             tick = epoch * PERIOD_TICKS + kappa
-            before, after = moved.urgency[tick], moved.urgency[tick + 1]
-            assert moved.epoch[tick + 1].tolist() == [epoch] * 3
-            assert moved.round[tick + 1].tolist() == [kappa + 1] * 3
-            heard = [max(before[j] for j in (i, *LINE[i])) for i in range(3)]
-            assert after.tolist() == heard
+            before, after = result.urgency[tick], result.urgency[tick + 1]
+            assert result.epoch[tick + 1].tolist() == [epoch] * 3
+            assert result.round[tick + 1].tolist() == [kappa + 1] * 3
+            maxima = [max(before[j] for j in (i, *LINE[i])) for i in range(3)]
+            assert after.tolist() == maxima
 
 
 def test_achieved_max_cons() -> None:
     """eq. 6: after two iterations every module of the paper's chain knows w*.
 
-    And stays with it: nothing is played on until the next epoch.
+    The value then stays constant until the next epoch.
     """
-    moved = run()
+    result = run()
     for epoch in range(EPOCHS):
         begin, end = epoch * PERIOD_TICKS, (epoch + 1) * PERIOD_TICKS
-        largest = moved.urgency[begin].max()
-        assert (moved.urgency[begin + ROUNDS : end] == largest).all()
+        largest = result.urgency[begin].max()
+        assert (result.urgency[begin + ROUNDS : end] == largest).all()
 
 
 @pytest.mark.parametrize("order", list(permutations((0.1, 0.2, 0.3))))
 def test_proposition_1_kappa_bar_is_two(order: tuple[float, ...]) -> None:
-    """Prop. 1, for the given topology: two iterations suffice, and one only for the middle."""
+    """Prop. 1 for the chain: two iterations suffice, and one only if the middle wins."""
     history = consensus(order, LINE, rounds=ROUNDS)
     largest = Candidate(0.3, order.index(0.3))
     assert history[2] == [largest] * 3
@@ -205,8 +203,8 @@ def test_proposition_1_kappa_bar_is_two(order: tuple[float, ...]) -> None:
 def test_proposition_1_holds_for_every_connected_topology(size: int) -> None:
     """Prop. 1: consensus after a number of steps that depends on the topology alone.
 
-    It is the diameter: enough in all connected graphs of up to four modules, and one step less is
-    not, for some place of the maximum.
+    That number is the diameter. It suffices in all connected graphs of up to four modules, and one
+    step fewer fails for some position of the maximum.
     """
     for graph, diameter in connected_graphs(size):
         late = 0
@@ -226,7 +224,7 @@ urgencies_st = st.tuples(*[st.floats(0.0, 4.0)] * 3)
 def test_compute_y(urgencies: tuple[float, ...]) -> None:
     """eq. 7: y_i = 1 if and only if w_i0 = w*.
 
-    Of several that are equal, which the paper excludes, it is the last in the chain alone.
+    In a tie, which the paper excludes, only the highest of the tied boards wins.
     """
     largest = max(urgencies)
     winner = max(board for board, urgency in enumerate(urgencies) if urgency == largest)
@@ -245,13 +243,13 @@ def test_proposition_2(urgencies: list[float]) -> None:
 
 
 def test_exclusive_y_does_not_need_assumption_2() -> None:
-    """Equal errors, also all zero: still one module, and all agree on which."""
+    """With equal errors, even all zero, exactly one module is enabled."""
     for urgencies in ((0.0, 0.0, 0.0), (0.5, 0.5, 0.5), (0.5, 0.1, 0.5), (0.5, 0.5, 0.1)):
         assert len(elected(urgencies, LINE, ROUNDS)) == 1
 
 
-def test_an_epoch_hears_nothing_of_another() -> None:
-    """w^(k) is of epoch k (eq. 5's superscript): gossip that comes late does not elect."""
+def test_gossip_of_another_epoch_is_ignored() -> None:
+    """w^(k) belongs to epoch k (eq. 5's superscript), so late gossip has no effect."""
     node = elect(0, 0.1, ROUNDS)
     for epoch in (2, 4, -1):
         node.hear(Gossip(epoch, 0, Candidate(9.9, 1)))
@@ -264,10 +262,10 @@ def test_an_epoch_hears_nothing_of_another() -> None:
 
 @cache
 def run_with_bare_servos() -> Trajectory:
-    """With K_d, K_i and G_g at 0 a torque is -K_p epsilon, so epsilon shows, to the bit.
+    """Run with K_d, K_i and G_g at 0, so that each torque is exactly -K_p epsilon.
 
-    The body does not balance like this, but it takes its time to fall. These references are near
-    where it starts, so that errors overtake each other and every board wins and loses elections.
+    The body does not balance, but it falls slowly. The references are close to the initial posture,
+    so the errors overtake each other and every board wins and loses elections.
     """
     bare = [
         f"board.{board}.{setting}"
@@ -275,20 +273,22 @@ def run_with_bare_servos() -> Trajectory:
         for setting in ("servo.kd_nm_s_rad=0", "servo.ki_per_s=0", "servo.gravity_weight=0")
     ]
     references = [f"board.{board}.reference_deg={deg}" for board, deg in enumerate((2, -6, 35))]
-    moved = run("run.duration_s=0.6", "election.period_s=0.01", *bare, *references)
-    assert moved.ending == "complete"
-    return moved
+    result = run("run.duration_s=0.6", "election.period_s=0.01", *bare, *references)
+    assert result.ending == "complete"
+    return result
 
 
 def test_epsilon() -> None:
-    """The paper's equation for epsilon: alpha - alpha_ref while y = 1, alpha - alpha_bar while
-    y = 0, where alpha_bar is the alpha of the moment in which y went from 1 to 0."""
-    moved = run_with_bare_servos()
-    for i, board in enumerate(moved.scenario.boards):
+    """epsilon is alpha - alpha_ref while y = 1, and alpha - alpha_bar while y = 0.
+
+    alpha_bar is the value of alpha when y changed from 1 to 0.
+    """
+    result = run_with_bare_servos()
+    for i, board in enumerate(result.scenario.boards):
         alpha_bar, was_enabled = np.nan, 1
         switched_off = 0
         for alpha, y, tau in zip(
-            moved.controlled_rad[:, i], moved.enabled[:, i], moved.torques_nm[:, i], strict=True
+            result.controlled_rad[:, i], result.enabled[:, i], result.torques_nm[:, i], strict=True
         ):
             if was_enabled and not y:
                 alpha_bar = alpha
@@ -300,9 +300,9 @@ def test_epsilon() -> None:
 
 
 def test_epsilon_is_zero_at_the_moment_of_deactivation() -> None:
-    """Where a board is switched off it holds on: its servo asks for nothing in that tick."""
-    moved = run_with_bare_servos()
-    ticks, boards = np.nonzero((moved.enabled[:-1] == 1) & (moved.enabled[1:] == 0))
+    """A disabled board holds its current value, so its torque is 0 in that tick."""
+    result = run_with_bare_servos()
+    ticks, boards = np.nonzero((result.enabled[:-1] == 1) & (result.enabled[1:] == 0))
     assert set(boards.tolist()) == {0, 1, 2}
-    assert (moved.torques_nm[ticks + 1, boards] == 0.0).all()
-    assert (moved.torques_nm[ticks, boards] != 0.0).all()
+    assert (result.torques_nm[ticks + 1, boards] == 0.0).all()
+    assert (result.torques_nm[ticks, boards] != 0.0).all()

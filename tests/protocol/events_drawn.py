@@ -1,4 +1,4 @@
-"""Events at random, drawn from their types: whoever reads events is shown every member."""
+"""Hypothesis strategies for events, derived from their types so that all are covered."""
 
 from typing import Any, get_args, get_type_hints
 
@@ -66,13 +66,13 @@ MODULES = st.builds(
 
 
 def annotated_fields(kind: type[Event]) -> dict[str, Any]:
-    """The fields of an event, with all that stands beside their types."""
+    """Return the annotated type of each field of an event."""
     hints = get_type_hints(kind, include_extras=True)
     return {name: hints[name] for name in kind.__struct_fields__}
 
 
 def of_type(hint: Any, boards: int = BOARDS_MAX) -> st.SearchStrategy[Any]:
-    """Values of an annotated type within its bounds, for a robot of so many boards."""
+    """Return a strategy for in-range values of an annotated type, given the board count."""
     ge, end = None, None
     for meta in getattr(hint, "__metadata__", ()):
         ge = meta.ge if meta.ge is not None else ge
@@ -93,21 +93,21 @@ def of_type(hint: Any, boards: int = BOARDS_MAX) -> st.SearchStrategy[Any]:
 
 
 def of_kind(kind: type[Event], boards: int = BOARDS_MAX) -> st.SearchStrategy[Event]:
-    """Events of one kind; those of a robot that is not the largest can happen to it."""
-    drawn = {
+    """Return a strategy for one event type. Below `BOARDS_MAX`, links are those of a chain."""
+    strategies = {
         name: STIMULI if name == "stimulus" else of_type(hint, boards)
         for name, hint in annotated_fields(kind).items()
     }
-    if "pairs" in drawn and boards < BOARDS_MAX:
+    if "pairs" in strategies and boards < BOARDS_MAX:
         links = [(a, b) for a in range(boards) for b in (a - 1, a + 1) if 0 <= b < boards]
-        drawn["pairs"] = st.lists(st.sampled_from(links), max_size=4, unique=True).map(tuple)
+        strategies["pairs"] = st.lists(st.sampled_from(links), max_size=4, unique=True).map(tuple)
     if kind is LinkChange:
-        drawn["changes"] = st.fixed_dictionaries({}, optional=PARAMETERS).filter(bool)
+        strategies["changes"] = st.fixed_dictionaries({}, optional=PARAMETERS).filter(bool)
     if kind is Attach:
-        drawn["module"] = MODULES
+        strategies["module"] = MODULES
     if kind is SensorFault:
         return st.sampled_from(sensors.FAULTS).flatmap(lambda fault: _sensor_fault(fault, boards))
-    return st.builds(kind, **drawn)
+    return st.builds(kind, **strategies)
 
 
 def _sensor_fault(fault: sensors.FaultKind, boards: int) -> st.SearchStrategy[SensorFault]:

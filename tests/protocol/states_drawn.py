@@ -1,4 +1,4 @@
-"""`python -m tests.protocol.states_drawn`: the firmware's states, drawn from their table."""
+"""Print the README's state table and diagram: `python -m tests.protocol.states_drawn`."""
 
 from collections.abc import Iterator
 
@@ -8,7 +8,7 @@ GROUP = "driving"
 
 
 def table() -> str:
-    """Every transition, its number being that of its arrow."""
+    """Return the table of transitions, numbered like the diagram's arrows."""
     rows = [
         f"| {number} | {', '.join(map(_name, row.before))} | {_name(row.after)} | {row.cause} |"
         for number, row in enumerate(TRANSITIONS, 1)
@@ -17,7 +17,7 @@ def table() -> str:
 
 
 def diagram() -> str:
-    """A Mermaid state diagram; what all driving states have in common is drawn once."""
+    """Return a Mermaid state diagram in which the driving states form one group."""
     within = [line for arrow in _arrows() if (line := _drawn(arrow, inside=True))]
     around = [line for arrow in _arrows() if (line := _drawn(arrow, inside=False))]
     return "\n".join(
@@ -47,7 +47,7 @@ def _arrows() -> Iterator[Arrow]:
 
 
 def _drawn(arrow: Arrow, *, inside: bool) -> str:
-    """One arrow of the diagram; none, where it lies on the other side of the group's border."""
+    """Format one arrow, or return "" if it belongs on the other side of the group's border."""
     number, before, after = arrow
     both = before in DRIVING and after in DRIVING
     if both is not inside:
@@ -55,11 +55,11 @@ def _drawn(arrow: Arrow, *, inside: bool) -> str:
     if both:
         return f"{_name(before)} --> {_name(after)} : {number}"
     if before in DRIVING:
-        assert set(DRIVING) <= set(_row(number).before), "from any of them, or not from the group"
+        assert set(DRIVING) <= set(_row(number).before), "must start in all driving states"
         return f"{GROUP} --> {_name(after)} : {number}"
     if after in DRIVING:
         numbers = [n for n, b, a in _arrows() if b is before and a in DRIVING]
-        assert len(numbers) == len(DRIVING), "to any of them, or not to the group"
+        assert len(numbers) == len(DRIVING), "must lead to all driving states"
         return f"{_name(before)} --> {GROUP} : {numbers[0]} to {numbers[-1]}"
     return f"{_name(before)} --> {_name(after)} : {number}"
 

@@ -1,8 +1,8 @@
-"""One epoch of three boards, to be read: `election*.txt` beside this file.
+"""Readable transcripts of one epoch of three boards: `election*.txt` beside this file.
 
-Made from what the boards tell the plant: each torque frame holds the gossip of its tick, and a
-receipt for each frame that was used. `pytest tests/transcripts --rewrite-transcripts` writes them
-anew; whoever changes the election reads in the difference what has changed.
+They are built from the torque frames, each of which holds its tick's gossip and a receipt for every
+consumed frame. After a change to the election, run `pytest tests/transcripts --rewrite-transcripts`
+and review the diff.
 """
 
 from collections.abc import Iterator
@@ -18,7 +18,7 @@ from protocol.wire.frames import TorqueFrame, decode
 
 JOINTS = ("ankle", "knee", "hip")
 LEANING = ["board.0.initial_deg=4", "board.1.initial_deg=4", "board.2.initial_deg=8"]
-"""Leaning forward, the trunk most: the hip is the most urgent, the ankle comes next."""
+"""The body leans forward, the trunk most, so the hip is most urgent and the ankle next."""
 BEGINS, ROUNDS = 0, 2
 LOST = """
 [[event]]
@@ -35,7 +35,7 @@ CASES = {
 
 
 def played(events: str, folder: Path) -> list[list[TorqueFrame]]:
-    """Ticks of that epoch, from its first to the one in which y is latched."""
+    """Return the torque frames of each tick of the epoch, up to the latch."""
     source = folder / "scenario.toml"
     text = f'extends = "paper"\n[run]\nduration_s = 0.01\n{events}'
     source.write_text(text, encoding="utf-8")
@@ -52,14 +52,14 @@ def best(frame: TorqueFrame) -> str:
 
 
 def hears(board: int, frame: TorqueFrame, before: list[TorqueFrame]) -> str:
-    """What a board used of its neighbours' frames of the tick before, by its own receipts."""
-    told = [
-        f"{JOINTS[near]}: {best(before[near])}"
-        if use.heard_mask & 1
-        else f"{JOINTS[near]}: nothing"
-        for near, use in zip(in_line(len(JOINTS)).near[board], frame.links, strict=True)
+    """Describe the neighbours' frames that a board consumed, according to its receipts."""
+    entries = [
+        f"{JOINTS[neighbour]}: {best(before[neighbour])}"
+        if receipt.heard_mask & 1
+        else f"{JOINTS[neighbour]}: nothing"
+        for neighbour, receipt in zip(in_line(len(JOINTS)).near[board], frame.links, strict=True)
     ]
-    return ", ".join(told)
+    return ", ".join(entries)
 
 
 def transcript(title: str, ticks: list[list[TorqueFrame]]) -> Iterator[str]:
@@ -76,8 +76,8 @@ def transcript(title: str, ticks: list[list[TorqueFrame]]) -> Iterator[str]:
                 assert frame.candidate == board
                 yield f"  {JOINTS[board]:6} says {best(frame)}"
             continue
-        what = "round {0}, the last: each board decides" if number == ROUNDS else "round {0}"
-        yield f"tick {tick}   {what.format(number)}"
+        heading = "round {0}, the last: each board decides" if number == ROUNDS else "round {0}"
+        yield f"tick {tick}   {heading.format(number)}"
         for board, frame in enumerate(frames):
             assert frame.round == number
             yield f"  {JOINTS[board]:6} hears {hears(board, frame, ticks[number - 1])}"
@@ -89,12 +89,12 @@ def transcript(title: str, ticks: list[list[TorqueFrame]]) -> Iterator[str]:
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_an_epoch_goes_as_its_transcript_says(
+def test_epoch_matches_its_transcript(
     name: str, tmp_path: Path, pytestconfig: pytest.Config
 ) -> None:
     title, events = CASES[name]
     text = "\n".join(transcript(title, played(events, tmp_path))) + "\n"
-    kept = Path(__file__).with_name(name)
+    stored = Path(__file__).with_name(name)
     if pytestconfig.getoption("--rewrite-transcripts"):
-        kept.write_text(text, encoding="utf-8")
-    assert text == kept.read_text(encoding="utf-8")
+        stored.write_text(text, encoding="utf-8")
+    assert text == stored.read_text(encoding="utf-8")

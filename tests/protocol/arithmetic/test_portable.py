@@ -34,18 +34,18 @@ def arguments(name, rounds):
         return math.ldexp(rng.choice((-1, 1)) * rng.uniform(0.5, 1.0), rng.randint(low, high))
 
     for _ in range(rounds):
-        near = rng.uniform(-4.0, 4.0)
+        moderate = rng.uniform(-4.0, 4.0)
         if name in ("sin", "cos"):
-            yield from zip((near, wide(-40, 30), round(wide(1, 29)) * math.pi / 2))
+            yield from zip((moderate, wide(-40, 30), round(wide(1, 29)) * math.pi / 2))
         elif name in ("exp", "expm1"):
-            yield from zip((near, wide(-60, 6), rng.uniform(-746.0, 709.78)))
+            yield from zip((moderate, wide(-60, 6), rng.uniform(-746.0, 709.78)))
         elif name in ("log", "fourth_root"):
-            yield from zip((abs(near), 1.0 + wide(-50, -1), abs(wide(-1072, 1023))))
+            yield from zip((abs(moderate), 1.0 + wide(-50, -1), abs(wide(-1072, 1023))))
         elif name == "square":
-            yield from zip((near, wide(-490, 490)))
+            yield from zip((moderate, wide(-490, 490)))
         else:
-            yield near, rng.uniform(-4.0, 4.0)
-            yield wide(-3, 0), abs(near)
+            yield moderate, rng.uniform(-4.0, 4.0)
+            yield wide(-3, 0), abs(moderate)
             yield wide(-490, 490), wide(-490, 490)
 
 
@@ -87,13 +87,13 @@ def test_c_is_bit_identical_to_python(name):
 def test_special_values_and_exceptions_match_math(name):
     special = {"ValueError", "OverflowError", "nan", "inf", "0x0.0p+0", "-0x0.0p+0"}
     for given in edges(name):
-        expected, found = outcome(math, name, given), outcome(portable, name, given)
-        if special & {expected, found}:
-            assert found == expected, given
+        expected, actual = outcome(math, name, given), outcome(portable, name, given)
+        if special & {expected, actual}:
+            assert actual == expected, given
         elif name in ("sin", "cos"):
-            assert abs(float.fromhex(found)) <= 1.0
+            assert abs(float.fromhex(actual)) <= 1.0
         else:
-            assert math.isclose(float.fromhex(found), float.fromhex(expected), rel_tol=1e-15)
+            assert math.isclose(float.fromhex(actual), float.fromhex(expected), rel_tol=1e-15)
 
 
 @pytest.mark.parametrize("functions", [portable, PORTABLE], ids=["python", "installed"])

@@ -16,7 +16,7 @@ from tests.test_extensions import EXTENSIONS, ROOT
 pytestmark = pytest.mark.slow
 
 HASHES = json.loads(Path(__file__).with_name("hashes.json").read_text())
-WITHOUT_C = f"sys.modules.update(dict.fromkeys({[one['name'] for one in EXTENSIONS]}))"
+WITHOUT_C = f"sys.modules.update(dict.fromkeys({[extension['name'] for extension in EXTENSIONS]}))"
 WITHOUT_LIBM = """
 from protocol.arithmetic.functions import LIBM
 from protocol.process.fingerprint import ALL_FUNCTIONS

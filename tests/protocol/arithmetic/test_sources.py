@@ -67,7 +67,7 @@ def unportable(source):
             ):
                 yield name
             case ast.ImportFrom(module="math", names=names):
-                yield from (one.name for one in names if not REPRODUCIBLE.fullmatch(one.name))
+                yield from (alias.name for alias in names if not REPRODUCIBLE.fullmatch(alias.name))
             case ast.Attribute(value=ast.Name(id="math"), attr=name) if not REPRODUCIBLE.fullmatch(
                 name
             ):
@@ -80,8 +80,10 @@ def unportable(source):
 
 
 def test_python_uses_the_selected_arithmetic():
-    found = {name: uses for name, source in sources("*.py") if (uses := list(unportable(source)))}
-    assert found == {name: ["sum"] * count for name, count in INTEGER_SUMS.items()}
+    uses_by_file = {
+        name: uses for name, source in sources("*.py") if (uses := list(unportable(source)))
+    }
+    assert uses_by_file == {name: ["sum"] * count for name, count in INTEGER_SUMS.items()}
 
 
 def test_c_uses_the_selected_arithmetic():
@@ -93,5 +95,5 @@ def test_c_uses_the_selected_arithmetic():
     "code",
     ["sum(xs)", "x**2", "x **= 2", "2.0**x", "math.exp(x)", "from math import sin", "import numpy"],
 )
-def test_the_check_detects(code):
+def test_check_detects_unportable_code(code):
     assert list(unportable(code))

@@ -1,4 +1,4 @@
-"""The secret of a run: the same for all of its processes, and for nobody else."""
+"""The secret of a run is shared by its processes and private to them."""
 
 import json
 import stat
@@ -23,13 +23,13 @@ RIG = Rig("robot", "127.0.0.1", 17_700, 3, security=Security.SECRET)
 
 @pytest.fixture(autouse=True)
 def runtime_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A runtime folder of the test's own."""
+    """Use a temporary runtime folder, and return the rig folder in it."""
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
     return tmp_path / "decmesh"
 
 
 def plants(rig: Rig = RIG) -> dict[str, Any]:
-    """The session of a plant, with what its run demands."""
+    """Return the plant's session configuration with credentials."""
     return with_credentials(plant_session(rig), rig, plant_access(rig.name, ["knee"]))
 
 
@@ -40,27 +40,30 @@ def terminals(rig: Rig = RIG) -> dict[str, Any]:
 
 
 def password(session: dict[str, Any]) -> str:
-    known = session["transport"]["auth"]["usrpwd"]
-    assert Path(known["dictionary_file"]).read_text() == f"{known['user']}:{known['password']}"
-    return str(known["password"])
+    credentials = session["transport"]["auth"]["usrpwd"]
+    assert (
+        Path(credentials["dictionary_file"]).read_text()
+        == f"{credentials['user']}:{credentials['password']}"
+    )
+    return str(credentials["password"])
 
 
-def test_all_processes_of_a_run_have_one_secret_whoever_comes_first() -> None:
+def test_concurrent_processes_get_the_same_secret() -> None:
     with ThreadPoolExecutor(16) as processes:
         sessions = list(processes.map(lambda _: plants(), range(64)))
     assert len(set(map(password, sessions))) == 1
     assert password(terminals()) == password(sessions[0])
 
 
-def test_the_next_run_and_the_robot_beside_it_have_others() -> None:
+def test_next_run_and_other_robots_get_different_secrets() -> None:
     first = password(plants())
-    beside = RIG._replace(base_port=17_732)
-    assert password(plants(beside)) != first
+    other_rig = RIG._replace(base_port=17_732)
+    assert password(plants(other_rig)) != first
     forget_credentials(RIG)
     assert password(plants()) != first
 
 
-def test_nobody_else_can_read_it(runtime_folder: Path) -> None:
+def test_secret_is_readable_only_by_its_owner(runtime_folder: Path) -> None:
     runtime_folder.mkdir(mode=0o755)
     plants()
     (file,) = runtime_folder.iterdir()
@@ -68,29 +71,26 @@ def test_nobody_else_can_read_it(runtime_folder: Path) -> None:
     assert stat.S_IMODE(runtime_folder.stat().st_mode) == 0o700
 
 
-def test_a_folder_that_somebody_else_put_there_is_not_used(
-    runtime_folder: Path, tmp_path: Path
-) -> None:
+def test_symlinked_rig_folder_is_rejected(runtime_folder: Path, tmp_path: Path) -> None:
     (tmp_path / "elsewhere").mkdir()
     runtime_folder.symlink_to(tmp_path / "elsewhere")
     with pytest.raises(PermissionError, match="symbolic link"):
         plants()
 
 
-def test_an_open_robot_has_none() -> None:
+def test_open_robot_has_no_secret() -> None:
     open_rig = RIG._replace(security=Security.OPEN)
     assert plants(open_rig) == plant_session(open_rig)
     assert terminals(open_rig) == terminal_session(open_rig)
     assert not list(rig_folder().iterdir())
 
 
-def test_a_terminal_asks_for_a_secret_and_makes_none() -> None:
+def test_client_does_not_create_a_secret() -> None:
     assert terminals() == terminal_session(RIG)
     assert not list(rig_folder().iterdir())
 
 
-def test_a_secret_is_no_part_of_what_a_robot_does() -> None:
-    """All but the credentials is as without them."""
+def test_secret_changes_only_the_auth_section() -> None:
     session = json.loads(json.dumps(plants()))
     del session["transport"]["auth"]
     assert session == plant_session(RIG)

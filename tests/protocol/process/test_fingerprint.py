@@ -1,4 +1,4 @@
-"""The numeric fingerprint tells machines apart that round differently, be it in one last bit."""
+"""The numeric fingerprint distinguishes machines that differ in a single rounding."""
 
 import ctypes
 import math
@@ -25,46 +25,46 @@ from tests.module_agent.c_board import SOURCES, needs_compiler
 
 
 def off_by_one_bit(
-    function: Callable[[float, float], float], where: int
+    function: Callable[[float, float], float], call_number: int
 ) -> Callable[[float, float], float]:
-    """The same function, with another last bit in one of its results."""
+    """Wrap a function so that the result of one call differs in its last bit."""
     calls = 0
 
-    def off(a: float, b: float) -> float:
+    def perturbed(a: float, b: float) -> float:
         nonlocal calls
         calls += 1
         value = function(a, b)
-        return math.nextafter(value, math.inf) if calls == where else value
+        return math.nextafter(value, math.inf) if calls == call_number else value
 
-    return off
+    return perturbed
 
 
-def test_it_is_the_same_each_time() -> None:
+def test_fingerprint_is_deterministic() -> None:
     assert fingerprint() == fingerprint()
     assert len(fingerprint()) == DIGITS
 
 
 @pytest.mark.parametrize("n", range(len(FUNCTIONS)))
-@pytest.mark.parametrize("where", [1, SAMPLES // 2, SAMPLES])
-def test_one_bit_of_one_result_shows(n: int, where: int) -> None:
-    others = list(FUNCTIONS)
-    others[n] = off_by_one_bit(FUNCTIONS[n], where)
-    assert fingerprint(others) != fingerprint()
+@pytest.mark.parametrize("call_number", [1, SAMPLES // 2, SAMPLES])
+def test_one_bit_in_one_result_changes_the_fingerprint(n: int, call_number: int) -> None:
+    functions = list(FUNCTIONS)
+    functions[n] = off_by_one_bit(FUNCTIONS[n], call_number)
+    assert fingerprint(functions) != fingerprint()
 
 
-def test_the_functions_see_what_a_body_has() -> None:
-    """Angles from a thousandth of a degree to some turns, of both signs, and no two alike."""
-    seen: list[float] = []
+def test_arguments_cover_the_range_of_body_angles() -> None:
+    """The angles are distinct, of both signs, and from 0.001 degrees to over a turn."""
+    arguments: list[float] = []
 
-    def look(a: float, _b: float) -> float:
-        seen.append(a)
+    def record(a: float, _b: float) -> float:
+        arguments.append(a)
         return a
 
-    fingerprint([look])
-    assert len(set(seen)) == SAMPLES
-    assert min(map(abs, seen)) < math.radians(1e-3)
-    assert max(seen) > 2.0 * math.pi
-    assert min(seen) < -2.0 * math.pi
+    fingerprint([record])
+    assert len(set(arguments)) == SAMPLES
+    assert min(map(abs, arguments)) < math.radians(1e-3)
+    assert max(arguments) > 2.0 * math.pi
+    assert min(arguments) < -2.0 * math.pi
 
 
 def test_every_function_is_covered():
@@ -73,12 +73,12 @@ def test_every_function_is_covered():
 
 @pytest.mark.parametrize("name", ALL_FUNCTIONS)
 def test_plant_and_boards_are_compared_separately(name):
-    here = facts("twin", load("paper"))
+    local_facts = facts("twin", load("paper"))
     other = libm_fingerprint().replace(libm_fingerprint([name]), f"{name}=00000000")
-    assert other_arithmetic(here) == []
-    assert other_arithmetic(here | {"plant_fingerprint": other}) == ["plant"]
-    here["board_fingerprints"][other] = ["knee"]
-    assert other_arithmetic(here) == ["knee"]
+    assert other_arithmetic(local_facts) == []
+    assert other_arithmetic(local_facts | {"plant_fingerprint": other}) == ["plant"]
+    local_facts["board_fingerprints"][other] = ["knee"]
+    assert other_arithmetic(local_facts) == ["knee"]
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""What a process says of its machine is what the system says of it."""
+"""The clock identifier and resource usage that a process reports."""
 
 import subprocess
 import sys
@@ -10,27 +10,27 @@ from protocol.process import machine
 from protocol.process.machine import EffortMeter, clock_id
 
 
-def test_the_clock_has_one_name_in_all_processes_of_a_machine() -> None:
+def test_processes_on_one_machine_share_the_clock_id() -> None:
     code = "from protocol.process.machine import clock_id; print(clock_id())"
     other = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert int(other.stdout) == clock_id()
     assert 0 <= clock_id() < 2**32
 
 
-def test_another_boot_has_another_clock_and_none_is_unknown(
+def test_clock_id_depends_on_the_boot_and_is_0_if_unknown(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    names = set()
+    ids = set()
     for boot in ("one", "two"):
         (tmp_path / "boot_id").write_text(boot)
         monkeypatch.setattr(machine, "BOOT_ID", tmp_path / "boot_id")
-        names.add(clock_id())
-    assert len(names) == 2
+        ids.add(clock_id())
+    assert len(ids) == 2
     monkeypatch.setattr(machine, "BOOT_ID", tmp_path / "none")
     assert clock_id() == 0
 
 
-def test_effort_only_grows() -> None:
+def test_resource_usage_is_monotonic() -> None:
     before = EffortMeter().read()
     waste = [bytes(1 << 20) for _ in range(8)]
     number = 3**400_000
@@ -42,8 +42,8 @@ def test_effort_only_grows() -> None:
 
 
 @pytest.mark.skipif(not machine.STATUS.exists(), reason="needs Linux")
-def test_memory_is_that_of_the_program_and_not_of_the_one_that_started_it() -> None:
-    """`ru_maxrss` of a child begins with what its parent had resident."""
+def test_peak_memory_excludes_the_parent_process() -> None:
+    """A child's `ru_maxrss` starts at its parent's resident size."""
     waste = bytes(1 << 28)
     code = "from protocol.process.machine import *; print(EffortMeter().read().memory_kb)"
     child = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
@@ -59,8 +59,8 @@ print(before, *[meter.read().memory_kb for _ in range(MEMORY_EVERY)])
 """
 
 
-def test_memory_is_looked_up_now_and_then() -> None:
-    """In a process of its own: the tests before this one may have had more than is wasted here."""
+def test_memory_is_sampled_periodically() -> None:
+    """Uses a subprocess, because earlier tests may have raised this one's peak memory."""
     child = subprocess.run(
         [sys.executable, "-c", LOOKS], capture_output=True, text=True, check=True
     )

@@ -1,4 +1,4 @@
-"""The outer edge: whatever the system refuses is one line and a code, for every call to it."""
+"""Every operating system error becomes one line and an exit code."""
 
 import errno
 import os
@@ -32,11 +32,11 @@ def command(body: str, *, code: int = 3, result: bool = True) -> list[str]:
     return [sys.executable, "-c", PROCESS.format(body=body, code=code, result=result)]
 
 
-def shell(words: str, body: str, *, result: bool = True) -> subprocess.CompletedProcess[str]:
-    """Run a process of ours, `"$@"`, as these words of a shell say."""
+def shell(script: str, body: str, *, result: bool = True) -> subprocess.CompletedProcess[str]:
+    """Run a shell script in which `"$@"` starts a process that executes `body`."""
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     return subprocess.run(
-        ["/bin/bash", "-o", "pipefail", "-c", words, "-", *command(body, result=result)],
+        ["/bin/bash", "-o", "pipefail", "-c", script, "-", *command(body, result=result)],
         capture_output=True,
         encoding="utf-8",
         env=environment,
@@ -45,7 +45,7 @@ def shell(words: str, body: str, *, result: bool = True) -> subprocess.Completed
 
 
 @pytest.mark.parametrize(
-    ("error", "code", "says"),
+    ("error", "code", "message"),
     [
         (OSError(errno.EMFILE, "Too many open files"), ExitCode.UNFIT, "ulimit -n"),
         (OSError(errno.ENFILE, "File table overflow"), ExitCode.UNFIT, "open files"),
@@ -71,23 +71,23 @@ def shell(words: str, body: str, *, result: bool = True) -> subprocess.Completed
         (ConnectionRefusedError(errno.ECONNREFUSED, "refused"), ExitCode.NO_NETWORK, "refused"),
     ],
 )
-def test_what_the_system_refuses_is_a_line_and_a_code(
-    error: BaseException, code: ExitCode, says: str
+def test_system_error_maps_to_one_line_and_an_exit_code(
+    error: BaseException, code: ExitCode, message: str
 ) -> None:
-    found = system_trouble(error)
-    assert found is not None
-    assert found[0] == code
-    assert says in found[1]
-    assert len(found[1].splitlines()) == 1
+    classified = system_trouble(error)
+    assert classified is not None
+    assert classified[0] == code
+    assert message in classified[1]
+    assert len(classified[1].splitlines()) == 1
 
 
 @pytest.mark.parametrize("error", [RuntimeError("of ours"), ValueError(), AssertionError()])
-def test_what_the_system_did_not_refuse_keeps_its_traceback(error: Exception) -> None:
+def test_other_errors_keep_their_traceback(error: Exception) -> None:
     assert system_trouble(error) is None
 
 
 @pytest.mark.parametrize(
-    ("words", "body", "code", "says"),
+    ("script", "body", "code", "message"),
     [
         ('"$@" >/dev/full', "print('result')", 6, "cannot write to standard output: No space left"),
         ('"$@" 2>/dev/full', "print('way', file=sys.stderr)", 3, ""),
@@ -101,22 +101,22 @@ def test_what_the_system_did_not_refuse_keeps_its_traceback(error: Exception) ->
     ],
 )
 def test_a_process_ends_with_its_code_and_at_most_one_line(
-    words: str, body: str, code: int, says: str
+    script: str, body: str, code: int, message: str
 ) -> None:
-    ended = shell(words, body)
-    assert ended.returncode == code
-    assert says in ended.stderr
-    assert len(ended.stderr.splitlines()) == bool(says)
-    assert ended.stdout == ""
+    finished = shell(script, body)
+    assert finished.returncode == code
+    assert message in finished.stderr
+    assert len(finished.stderr.splitlines()) == bool(message)
+    assert finished.stdout == ""
 
 
-def test_what_boards_and_plant_print_is_no_result_and_ends_nothing() -> None:
-    ended = shell('"$@" >/dev/full', "print('said by a controller')", result=False)
-    assert (ended.returncode, ended.stderr) == (3, "")
+def test_write_error_is_ignored_if_output_is_not_the_result() -> None:
+    finished = shell('"$@" >/dev/full', "print('said by a controller')", result=False)
+    assert (finished.returncode, finished.stderr) == (3, "")
 
 
 @pytest.mark.parametrize(
-    ("encoding", "shown"),
+    ("encoding", "expected"),
     [
         ("ascii", "a ? ?\n"),
         ("latin-1", "a ? ?\n"),
@@ -124,32 +124,32 @@ def test_what_boards_and_plant_print_is_no_result_and_ends_nothing() -> None:
         ("ascii:backslashreplace", "a \\u2014 \\udcff\n"),
     ],
 )
-def test_a_character_that_the_encoding_lacks_is_shown_as_another(encoding: str, shown: str) -> None:
-    """Also half of one, as in a file name that is not UTF-8."""
-    ended = shell(f'PYTHONIOENCODING={encoding} "$@"', "print('a \\u2014 \\udcff')")
-    assert (ended.returncode, ended.stdout, ended.stderr) == (3, shown, "")
+def test_unencodable_character_is_replaced(encoding: str, expected: str) -> None:
+    """This includes a lone surrogate, as in a file name that is not UTF-8."""
+    finished = shell(f'PYTHONIOENCODING={encoding} "$@"', "print('a \\u2014 \\udcff')")
+    assert (finished.returncode, finished.stdout, finished.stderr) == (3, expected, "")
 
 
-def test_json_is_utf8_whatever_the_terminal_is() -> None:
-    ended = shell('PYTHONIOENCODING=ascii "$@"', "write_utf8(); print('\\u2014')")
-    assert (ended.returncode, ended.stdout) == (3, "\u2014\n")
+def test_json_is_utf8_in_any_terminal_encoding() -> None:
+    finished = shell('PYTHONIOENCODING=ascii "$@"', "write_utf8(); print('\\u2014')")
+    assert (finished.returncode, finished.stdout) == (3, "\u2014\n")
 
 
-def test_a_child_writes_utf8_whatever_its_parent_was_told(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_child_writes_utf8_regardless_of_parent_encoding(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONIOENCODING", "ascii")
-    ended = subprocess.run(
+    finished = subprocess.run(
         command("print('\\u2014')"),
         env=child_environment(PYTHONPATH=str(ROOT)),
         capture_output=True,
         check=False,
     )
-    assert ended.stdout == "\u2014\n".encode()
+    assert finished.stdout == "\u2014\n".encode()
 
 
-def test_a_closed_descriptor_is_given_to_no_other_file() -> None:
-    """Else what a library writes to standard output would be written into a recording."""
-    ended = shell('"$@" >&- 2>&-', "open('/dev/null').fileno() > 2 or sys.exit(1)")
-    assert ended.returncode == 3
+def test_closed_standard_descriptor_is_not_reused() -> None:
+    """Otherwise a library's standard output could end up in a recording."""
+    finished = shell('"$@" >&- 2>&-', "open('/dev/null').fileno() > 2 or sys.exit(1)")
+    assert finished.returncode == 3
 
 
 RUDE = """
@@ -169,16 +169,16 @@ RUN_AMONG = (
 
 
 @pytest.mark.parametrize(
-    ("more", "code", "error"),
+    ("extra_code", "code", "error"),
     [("pass", 3, "on the way\n"), ("raise ValueError('of ours')", 1, "ValueError: of ours\n")],
 )
-def test_what_a_controller_does_to_its_process_does_not_keep_it_from_ending(
-    more: str, code: int, error: str
+def test_misbehaving_controller_does_not_block_the_exit(
+    extra_code: str, code: int, error: str
 ) -> None:
-    """Neither its threads, nor what it has registered for the end, nor a stream that it closes."""
-    process = command(RUDE.format(more=more), result=False)
+    """The controller starts a thread, registers an exit handler and closes a stream."""
+    process = command(RUDE.format(more=extra_code), result=False)
     process[-1] = process[-1].replace("run_at_edge(main, output_is_result=False)", RUN_AMONG)
-    ended = subprocess.run(
+    finished = subprocess.run(
         process,
         env={**os.environ, "PYTHONPATH": str(ROOT)},
         capture_output=True,
@@ -186,19 +186,19 @@ def test_what_a_controller_does_to_its_process_does_not_keep_it_from_ending(
         timeout=60,
         check=False,
     )
-    assert (ended.returncode, ended.stdout) == (code, "still here\n")
-    assert ended.stderr.endswith(error)
-    assert "ZeroDivisionError" not in ended.stderr
+    assert (finished.returncode, finished.stdout) == (code, "still here\n")
+    assert finished.stderr.endswith(error)
+    assert "ZeroDivisionError" not in finished.stderr
 
 
-def test_what_is_printed_beside_a_process_own_words_goes_to_standard_error() -> None:
+def test_reserving_stdout_redirects_other_output_to_stderr() -> None:
     body = "from protocol.process.streams import output_apart\n    own = output_apart()\n"
     body += "    print('theirs'); import os; os.system('echo program'); print('ours', file=own)"
-    ended = shell('"$@"', body)
-    assert (ended.stdout, sorted(ended.stderr.split())) == ("ours\n", ["program", "theirs"])
+    finished = shell('"$@"', body)
+    assert (finished.stdout, sorted(finished.stderr.split())) == ("ours\n", ["program", "theirs"])
 
 
-def test_descriptors_are_allowed_as_far_as_the_system_lets_us() -> None:
+def test_descriptor_limit_is_raised_up_to_the_hard_limit() -> None:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     try:
         resource.setrlimit(resource.RLIMIT_NOFILE, (64, hard))

@@ -1,4 +1,4 @@
-"""What comes from elsewhere is shown with its control characters as numbers, on every stream."""
+"""Control characters in untrusted text are escaped on every stream."""
 
 import json
 import subprocess
@@ -33,7 +33,7 @@ HOSTILE = "a\x1b]0;owned\x07\x9b31m\r\u202eb\x7f"
 
 
 @pytest.mark.parametrize(
-    ("text", "shown"),
+    ("text", "expected"),
     [
         ("a\x1b[31m", r"a\x1b[31m"),
         ("\x9b\x00\r", r"\x9b\x00\r"),
@@ -41,20 +41,20 @@ HOSTILE = "a\x1b]0;owned\x07\x9b31m\r\u202eb\x7f"
         ("β, ½ 漢字 🤖\n\t", "β, ½ 漢字 🤖\n\t"),
     ],
 )
-def test_only_control_characters_are_replaced(text: str, shown: str) -> None:
-    assert printable(text) == shown
-    assert printable(shown) == shown
-    assert one_line(text) == shown.replace("\n", "\\n").replace("\t", "\\t")
+def test_only_control_characters_are_replaced(text: str, expected: str) -> None:
+    assert printable(text) == expected
+    assert printable(expected) == expected
+    assert one_line(text) == expected.replace("\n", "\\n").replace("\t", "\\t")
     assert json.loads(printable_json(json.dumps([text], ensure_ascii=False))) == [text]
 
 
-@pytest.mark.parametrize("more", ["", RICH.format(text=HOSTILE)])
-def test_whatever_writes_to_a_stream(more: str) -> None:
-    script = SAYS.format(text=HOSTILE, more=more)
-    done = subprocess.run([sys.executable, "-c", script], capture_output=True, check=True)
-    told = (done.stdout + done.stderr).decode()
+@pytest.mark.parametrize("extra_code", ["", RICH.format(text=HOSTILE)])
+def test_every_way_of_writing_escapes_control_characters(extra_code: str) -> None:
+    script = SAYS.format(text=HOSTILE, more=extra_code)
+    process = subprocess.run([sys.executable, "-c", script], capture_output=True, check=True)
+    output = (process.stdout + process.stderr).decode()
     for character in "\x07\x9b\r\u202e\x7f":
-        assert character not in told
-    assert "\x1b]" not in told
-    assert ("\x1b[1m" in told) == bool(more), "a console keeps its own colours"
-    assert told.count("owned") == 4 + 4 * bool(more)
+        assert character not in output
+    assert "\x1b]" not in output
+    assert ("\x1b[1m" in output) == bool(extra_code), "a console keeps its own colours"
+    assert output.count("owned") == 4 + 4 * bool(extra_code)

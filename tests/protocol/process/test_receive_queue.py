@@ -1,4 +1,4 @@
-"""The queue between network and thread: bounded, and what is waited for comes through."""
+"""The receive queue is bounded and never drops an awaited sample."""
 
 import time
 from collections.abc import Hashable
@@ -21,7 +21,7 @@ FLOOD = 50_000
 
 
 def could_use(sample: Any) -> Hashable | None:
-    """Samples are words such as "knee 7"; rubbish is nobody's."""
+    """Return the board of a sample such as "knee 7", or None for "rubbish"."""
     board, _, _ = sample.partition(" ")
     return None if board == "rubbish" else board
 
@@ -30,17 +30,17 @@ def intake() -> ReceiveQueue:
     return ReceiveQueue(could_use)
 
 
-def rest(of: ReceiveQueue) -> list[Any]:
-    found = []
-    while not of.empty():
-        found.append(of.get(timeout=0.0))
-    return found
+def rest(queue: ReceiveQueue) -> list[Any]:
+    items = []
+    while not queue.empty():
+        items.append(queue.get(timeout=0.0))
+    return items
 
 
-def test_a_wait_ends_whose_time_runs_out_while_it_begins() -> None:
-    """Else a board misses its neighbour's frame, and a plant that keeps a pace stands still."""
+def test_very_short_timeout_does_not_hang() -> None:
+    """A hang would make a board miss its neighbour's frame, or stall a paced plant."""
     queue = intake()
-    rescue = Timer(60.0, queue.put, ["it would have waited for ever"])
+    rescue = Timer(60.0, queue.put, ["get hung"])
     rescue.start()
     try:
         for attempt in range(20_000):
@@ -53,7 +53,7 @@ def test_a_wait_ends_whose_time_runs_out_while_it_begins() -> None:
         rescue.join()
 
 
-def test_everything_comes_in_the_order_in_which_it_was_left() -> None:
+def test_items_are_returned_in_arrival_order() -> None:
     queue = intake()
     queue.put("knee 1")
     queue.leave("hip", (1, "fault"))
@@ -64,7 +64,7 @@ def test_everything_comes_in_the_order_in_which_it_was_left() -> None:
         queue.get(timeout=0.0)
 
 
-def test_who_leaves_too_much_crowds_out_nobody_else() -> None:
+def test_event_limit_applies_per_origin() -> None:
     queue = intake()
     for i in range(FLOOD):
         queue.leave("hip", (1, i))
@@ -75,11 +75,11 @@ def test_who_leaves_too_much_crowds_out_nobody_else() -> None:
     assert queue.left_out == {"hip": FLOOD - EVENTS_MAX, "joint": 6}
     assert (1, "died") in rest(queue)
     queue.leave("hip", (1, "again"))
-    assert rest(queue) == [(1, "again")], "what has been taken makes room"
+    assert rest(queue) == [(1, "again")], "consumed events free the origin's quota"
 
 
-def test_a_flood_displaces_no_sample_that_is_waited_for() -> None:
-    """Rubbish before and after it, on its own key too; and events keep their places."""
+def test_flood_does_not_displace_a_usable_sample() -> None:
+    """Invalid samples surround it, and events keep their order."""
     queue = intake()
     for i in range(FLOOD):
         queue.put("rubbish")
@@ -91,23 +91,23 @@ def test_a_flood_displaces_no_sample_that_is_waited_for() -> None:
             queue.put("ankle 7")
     first = queue.get()
     assert len(queue) < 3 + SAMPLES_MAX
-    found = [first, *rest(queue)]
-    at = found.index("knee 7")
-    assert found[at : at + 3] == ["knee 7", (1, "fault"), "ankle 7"]
-    hips = [one for one in found if str(one).startswith("hip")]
+    items = [first, *rest(queue)]
+    index = items.index("knee 7")
+    assert items[index : index + 3] == ["knee 7", (1, "fault"), "ankle 7"]
+    hips = [item for item in items if str(item).startswith("hip")]
     assert hips == [f"hip {i}" for i in range(0, FLOOD, 1000)][-SAMPLES_MAX:]
     assert queue.left_out["samples"] == FLOOD + FLOOD // 1000 - SAMPLES_MAX
 
 
-def test_few_samples_are_not_looked_at() -> None:
+def test_short_backlog_is_not_filtered() -> None:
     queue = intake()
     for _ in range(BACKLOG_MAX):
         queue.put("rubbish")
     assert len(rest(queue)) == BACKLOG_MAX
 
 
-def test_ticks_go_on_however_many_queries_there_are() -> None:
-    """One in each tick, and those that are left when nothing else comes."""
+def test_queries_do_not_starve_ticks() -> None:
+    """One query is served per tick, and the rest when the queue is idle."""
     queue = intake()
     for i in range(10):
         queue.leave(i, (2, i), query=True)
@@ -119,15 +119,15 @@ def test_ticks_go_on_however_many_queries_there_are() -> None:
         assert set(taken) == {f"knee {tick}", f"hip {tick}", (2, tick)}
         with pytest.raises(Empty):
             queue.get(timeout=0.0)
-    assert queue.get(timeout=1.0) == (2, 3), "nothing else has come for a while"
+    assert queue.get(timeout=1.0) == (2, 3), "an idle queue serves another query"
     queue.close_tick()
     assert rest(queue) == [(2, i) for i in range(4, 10)]
 
 
 @pytest.mark.slow
-def test_a_queue_of_which_nobody_takes_stays_small() -> None:
-    """Its thread hangs, and the network does not."""
-    queue, over = intake(), Event()
+def test_unread_queue_stays_bounded() -> None:
+    """The main thread is blocked while samples keep arriving."""
+    queue, timer = intake(), Event()
     with queue.watched():
         deadline_s = time.monotonic() + 30.0
         for round_ in range(20):
@@ -135,6 +135,8 @@ def test_a_queue_of_which_nobody_takes_stays_small() -> None:
                 queue.put("rubbish")
             queue.put(f"knee {round_}")
             while len(queue) > BACKLOG_MAX:
-                assert time.monotonic() < deadline_s, "nobody looks after it"
-                over.wait(LOOK_S / 4)
+                assert time.monotonic() < deadline_s, (
+                    "the background thread did not filter the queue"
+                )
+                timer.wait(LOOK_S / 4)
     assert f"knee {round_}" in rest(queue)

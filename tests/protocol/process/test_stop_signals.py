@@ -1,4 +1,4 @@
-"""Stops: one exception for any number of signals, and never in the middle of what must be whole."""
+"""Any number of stop signals raises one exception, never inside a deferred block."""
 
 import os
 import signal
@@ -44,7 +44,7 @@ except StoppedError:
 @pytest.fixture(autouse=True)
 def handlers() -> Iterator[None]:
     before, hook = [signal.getsignal(number) for number in STOPS], sys.unraisablehook
-    signal.signal(signal.SIGHUP, signal.SIG_DFL)  # Whatever the tests themselves were started by.
+    signal.signal(signal.SIGHUP, signal.SIG_DFL)  # The test run may have inherited SIG_IGN.
     stop_on_signals()
     yield
     for number, handler in zip(STOPS, before, strict=True):
@@ -60,8 +60,8 @@ def test_the_first_signal_stops_and_later_ones_do_nothing(number: signal.Signals
     signal.raise_signal(signal.SIGTERM)
 
 
-def test_what_was_started_to_outlive_its_terminal_does() -> None:
-    """As `nohup` starts it: the end of the terminal is ignored from the beginning."""
+def test_sighup_stays_ignored_under_nohup() -> None:
+    """`nohup` starts a process with SIGHUP ignored."""
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     stop_on_signals()
     signal.raise_signal(signal.SIGHUP)
@@ -69,43 +69,43 @@ def test_what_was_started_to_outlive_its_terminal_does() -> None:
         signal.raise_signal(signal.SIGTERM)
 
 
-def test_a_stop_waits_for_what_must_not_be_left_half_done() -> None:
-    done = []
-    with pytest.raises(StoppedError), signals_deferred:  # noqa: PT012 - what comes after is the point
+def test_stop_is_deferred_to_the_end_of_the_block() -> None:
+    completed = []
+    with pytest.raises(StoppedError), signals_deferred:  # noqa: PT012 - checks that the block finishes
         os.kill(os.getpid(), signal.SIGINT)
-        done.append("whole")
-    assert done == ["whole"]
+        completed.append("whole")
+    assert completed == ["whole"]
     with signals_deferred:
-        done.append("and once is enough")
+        completed.append("the stop is not raised again")
 
 
-def test_without_a_stop_nothing_happens_and_the_next_one_is_at_once() -> None:
+def test_stop_after_a_deferred_block_is_immediate() -> None:
     with signals_deferred:
         pass
     with pytest.raises(StoppedError):
         signal.raise_signal(signal.SIGTERM)
 
 
-def test_what_fails_within_is_told_rather_than_the_stop() -> None:
+def test_exception_in_the_block_takes_precedence_over_the_stop() -> None:
     with pytest.raises(ZeroDivisionError), signals_deferred:  # noqa: PT012 - as above
         signal.raise_signal(signal.SIGINT)
         _ = 1 / 0
 
 
-def test_a_process_that_is_stuck_at_its_start_begins_again(tmp_path: Path) -> None:
-    """With the same arguments, as the same process."""
+def test_process_stuck_at_start_up_restarts(tmp_path: Path) -> None:
+    """It restarts in the same process with the same arguments."""
     program = tmp_path / "program.py"
     program.write_text(STUCK_ONCE)
     command = [sys.executable, str(program), str(tmp_path / "begun"), "an", "argument"]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60.0)
-    assert done.returncode == 0, done.stderr
-    assert done.stdout == "joined an argument\n"
-    assert "restarting" in done.stderr
+    process = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60.0)
+    assert process.returncode == 0, process.stderr
+    assert process.stdout == "joined an argument\n"
+    assert "restarting" in process.stderr
 
 
-def test_a_stop_in_what_python_calls_by_itself_is_neither_lost_nor_printed() -> None:
-    """As in the callback of a weak reference, which lets no exception out."""
-    done = subprocess.run(
+def test_stop_in_a_callback_is_neither_lost_nor_printed() -> None:
+    """A weak reference's callback cannot propagate exceptions."""
+    process = subprocess.run(
         [sys.executable, "-c", LOST_ONCE], capture_output=True, text=True, timeout=50, check=True
     )
-    assert (done.stdout, done.stderr) == ("stopped\n", "")
+    assert (process.stdout, process.stderr) == ("stopped\n", "")

@@ -1,4 +1,4 @@
-"""Clocks that are not the plant's: ages of readings, late ticks, start-up."""
+"""Imperfect board clocks: age of readings, late ticks and start-up time."""
 
 from itertools import pairwise
 
@@ -11,15 +11,15 @@ TICK_S = 1e-3
 SEEDS = range(20)
 
 
-def clock(seed: int = 1, board: int = 0, **sheet: object) -> Clock:
-    return Clock(ClockSpec(**sheet), seed=seed, board=board, tick_s=TICK_S)  # type: ignore[arg-type]
+def clock(seed: int = 1, board: int = 0, **spec: object) -> Clock:
+    return Clock(ClockSpec(**spec), seed=seed, board=board, tick_s=TICK_S)  # type: ignore[arg-type]
 
 
-def late(one: Clock, ticks: int) -> list[int]:
-    return [tick for tick in range(-50, ticks) if one.late(tick)]
+def late(board_clock: Clock, ticks: int) -> list[int]:
+    return [tick for tick in range(-50, ticks) if board_clock.late(tick)]
 
 
-def test_a_steady_clock_is_the_plants() -> None:
+def test_steady_clock_matches_the_plant() -> None:
     steady = clock()
     assert ClockSpec() == STEADY
     assert late(steady, 5000) == []
@@ -28,13 +28,13 @@ def test_a_steady_clock_is_the_plants() -> None:
 
 
 @pytest.mark.parametrize("ppm", [-500.0, -1000.0, -10_000.0])
-def test_a_slow_clock_loses_one_tick_in_so_many(ppm: float) -> None:
-    """Evenly, from a phase that the seed decides; never in the warm-up."""
-    every = round(-1e6 / ppm)
+def test_slow_clock_loses_ticks_at_its_skew_rate(ppm: float) -> None:
+    """Late ticks are evenly spaced, with a seeded phase, and never in the warm-up."""
+    interval = round(-1e6 / ppm)
     firsts = set()
     for seed in SEEDS:
-        lost = late(clock(seed, skew_ppm=ppm), 10 * every)
-        assert all(abs(b - a - every) <= 1 for a, b in pairwise(lost))
+        lost = late(clock(seed, skew_ppm=ppm), 10 * interval)
+        assert all(abs(b - a - interval) <= 1 for a, b in pairwise(lost))
         assert len(lost) in {9, 10, 11}
         assert lost[0] >= 0
         firsts.add(lost[0])
@@ -53,32 +53,32 @@ def test_readings_drift_through_a_whole_tick(ppm: float) -> None:
     steps = [b - a for a, b in pairwise(ages)]
     slow = [step for step in steps if abs(step) < 0.5]
     assert all(abs(step - ppm * 1e-6) < 1e-9 for step in slow)
-    assert len(steps) - len(slow) in {4, 5, 6}, "and then jump back"
+    assert len(steps) - len(slow) in {4, 5, 6}, "the age wraps around"
     assert max(ages) - min(ages) > 0.99
 
 
-def test_jitter_is_even_and_below_what_it_is_given() -> None:
+def test_jitter_is_uniform_and_bounded() -> None:
     ages = [clock(jitter_s=0.3 * TICK_S).age_ticks(tick) for tick in range(4000)]
     assert all(0.0 <= age < 0.3 for age in ages)
     assert abs(sum(ages) / len(ages) - 0.15) < 0.005
     assert len(set(ages)) == len(ages)
 
 
-def test_overruns_are_where_they_are_put() -> None:
+def test_board_is_late_in_its_overrun_ticks() -> None:
     assert late(clock(overrun_ticks=(3, 100)), 200) == [3, 100]
 
 
-def test_start_up_takes_its_time_and_up_to_its_jitter_more() -> None:
+def test_start_up_time_covers_its_jitter_range() -> None:
     board = clock(start_up_ticks=100, start_up_jitter_ticks=10)
-    taken = {board.start_up_ticks(tick) for tick in range(1000)}
-    assert taken == set(range(100, 111))
+    durations = {board.start_up_ticks(tick) for tick in range(1000)}
+    assert durations == set(range(100, 111))
 
 
-def test_what_a_clock_does_follows_from_seed_and_board() -> None:
-    def told(seed: int, board: int) -> list[float]:
-        one = clock(seed, board, skew_ppm=-700.0, jitter_s=1e-4)
-        return [one.age_ticks(tick) for tick in range(50)]
+def test_clock_is_determined_by_seed_and_board() -> None:
+    def ages(seed: int, board: int) -> list[float]:
+        board_clock = clock(seed, board, skew_ppm=-700.0, jitter_s=1e-4)
+        return [board_clock.age_ticks(tick) for tick in range(50)]
 
-    assert told(1, 0) == told(1, 0)
-    assert told(1, 0) != told(2, 0)
-    assert told(1, 0) != told(1, 1)
+    assert ages(1, 0) == ages(1, 0)
+    assert ages(1, 0) != ages(2, 0)
+    assert ages(1, 0) != ages(1, 1)

@@ -1,6 +1,6 @@
-"""Events: one vocabulary, read back as it was written; what is not in it is refused, and says why.
+"""Events round-trip through every encoding, and invalid ones are rejected with a reason.
 
-Values are drawn from the types themselves, so a new member is under all of these laws at once.
+Values are drawn from the event types, so these invariants cover a new type automatically.
 """
 
 from contextlib import suppress
@@ -63,19 +63,19 @@ NEAR = in_line(len(JOINTS)).near
 
 @LAW
 @given(ALL)
-def test_every_event_is_read_back_as_it_was_written(event: Event) -> None:
-    """As values, as JSON and as msgpack."""
+def test_every_event_round_trips(event: Event) -> None:
+    """Covers plain values, JSON and msgpack."""
     assert event_of(values_of(event)) == event
     for codec in (msgspec.json, msgspec.msgpack):
-        written = codec.encode(event)
-        assert event_of(codec.decode(written)) == event
+        encoded = codec.encode(event)
+        assert event_of(codec.decode(encoded)) == event
     assert msgpack.unpackb(msgpack.packb(event, default=values_of))[0] == tag_of(event)
 
 
-def test_every_event_says_when_it_comes_and_of_each_field_what_it_means() -> None:
+def test_every_event_has_one_phase_and_documented_fields() -> None:
     assert set(WHEN) == set(EVENTS.values())
     members = [*get_args(BetweenTicks), *get_args(Midway), *get_args(Consequence)]
-    assert len(members) == len(set(members)) == len(EVENTS), "tags and times are of one event each"
+    assert len(members) == len(set(members)) == len(EVENTS), "each event has one tag and one phase"
     assert set(COMMANDS.values()) == set(get_args(Command))
     for kind in members:
         assert kind.__doc__, kind
@@ -85,24 +85,24 @@ def test_every_event_says_when_it_comes_and_of_each_field_what_it_means() -> Non
 
 @LAW
 @given(ALL)
-def test_no_value_beyond_its_bounds_is_read(event: Event) -> None:
-    """Of each number one less than the least and one more than the most; neither NaN."""
+def test_out_of_range_value_is_rejected(event: Event) -> None:
+    """Tries each number just below its minimum, just above its maximum, and non-finite."""
     tag, *values = values_of(event)
-    for at, hint in enumerate(annotated_fields(type(event)).values()):
+    for index, hint in enumerate(annotated_fields(type(event)).values()):
         for meta in hint.__metadata__:
-            beyond = [meta.ge - 1] if meta.ge is not None else []
-            beyond += [meta.le + 1] if meta.le is not None else []
-            beyond += [meta.lt] if meta.lt is not None else []
-            beyond += [nan, inf] if beyond and isinstance(values[at], float) else []
-            for value in beyond:
-                other = [*values]
-                other[at] = value
+            invalid = [meta.ge - 1] if meta.ge is not None else []
+            invalid += [meta.le + 1] if meta.le is not None else []
+            invalid += [meta.lt] if meta.lt is not None else []
+            invalid += [nan, inf] if invalid and isinstance(values[index], float) else []
+            for value in invalid:
+                modified = [*values]
+                modified[index] = value
                 with pytest.raises(EventError, match=tag):
-                    event_of([tag, *other])
+                    event_of([tag, *modified])
 
 
 @pytest.mark.parametrize("tag", EVENTS)
-def test_an_event_with_a_field_too_few_or_too_many_is_refused(tag: str) -> None:
+def test_wrong_field_count_is_rejected(tag: str) -> None:
     fields = EVENTS[tag].__struct_fields__
     for values in ([0] * (len(fields) - 1), [0] * (len(fields) + 1)):
         with pytest.raises(EventError, match=tag):
@@ -110,7 +110,7 @@ def test_an_event_with_a_field_too_few_or_too_many_is_refused(tag: str) -> None:
 
 
 @pytest.mark.parametrize("tag", [tag for tag in EVENTS if tag not in COMMANDS])
-def test_what_only_the_plant_says_is_no_command(tag: str) -> None:
+def test_plant_only_event_is_rejected_as_a_command(tag: str) -> None:
     with pytest.raises(EventError, match=f"'{tag}'; expected one of link, heal"):
         command_of([tag, 1])
 
@@ -203,17 +203,17 @@ IMPOSSIBLE: list[tuple[Any, str]] = [
 
 
 @pytest.mark.parametrize("values", GOOD, ids=str)
-def test_what_can_be_done_is_accepted(values: list[Any]) -> None:
+def test_valid_command_is_accepted(values: list[Any]) -> None:
     check_event(command_of(values), JOINTS, NEAR)
 
 
-@pytest.mark.parametrize(("values", "why"), IMPOSSIBLE, ids=str)
-def test_what_cannot_be_done_is_refused_with_its_reason(values: Any, why: str) -> None:
-    with pytest.raises(EventError) as refused:
+@pytest.mark.parametrize(("values", "message"), IMPOSSIBLE, ids=str)
+def test_invalid_command_is_rejected_with_its_reason(values: Any, message: str) -> None:
+    with pytest.raises(EventError) as rejected:
         check_event(command_of(values), JOINTS, NEAR)
-    assert why in str(refused.value)
-    assert len(str(refused.value)) < 200
-    assert "\n" not in str(refused.value)
+    assert message in str(rejected.value)
+    assert len(str(rejected.value)) < 200
+    assert "\n" not in str(rejected.value)
 
 
 JSON = st.recursive(
@@ -228,7 +228,7 @@ JSON = st.recursive(
 
 @LAW
 @given(st.builds(lambda t, rest: [t, *rest], st.sampled_from([*EVENTS]), st.lists(JSON)) | JSON)
-def test_whatever_comes_is_accepted_or_refused_and_nothing_else_happens(values: Any) -> None:
+def test_arbitrary_json_raises_only_event_error(values: Any) -> None:
     with suppress(EventError):
         check_event(event_of(values), JOINTS, NEAR)
     with suppress(EventError):
@@ -237,14 +237,14 @@ def test_whatever_comes_is_accepted_or_refused_and_nothing_else_happens(values: 
 
 @LAW
 @given(BOARD_COMMANDS)
-def test_what_a_board_is_to_obey_reaches_it_as_it_was(command: BoardCommand) -> None:
+def test_board_command_round_trips(command: BoardCommand) -> None:
     assert decode_board_command(encode_board_command(command)) == command
 
 
 @LAW
 @given(st.dictionaries(st.sampled_from(LinkParameters._fields), st.sampled_from([0, 1, 1.0])))
-def test_what_is_accepted_a_board_can_read(changes: dict[str, float]) -> None:
-    """Whole numbers of a JSON command become floats on the way."""
+def test_accepted_link_change_is_a_valid_board_command(changes: dict[str, float]) -> None:
+    """Integers in a JSON command are converted to floats."""
     if changes:
         check_event(LinkChange((), changes), JOINTS, NEAR)
     command = LinkOrder(0, changed(PERFECT, changes))
@@ -253,7 +253,7 @@ def test_what_is_accepted_a_board_can_read(changes: dict[str, float]) -> None:
 
 @LAW
 @given(st.binary(max_size=120))
-def test_random_bytes_are_no_command(payload: bytes) -> None:
+def test_random_bytes_do_not_crash_the_command_decoder(payload: bytes) -> None:
     decoded = decode_board_command(payload)
     assert decoded is None or isinstance(decoded, BoardCommand)
 
@@ -290,7 +290,7 @@ def _link(**changes: Any) -> list[Any]:
         _link(loss=-0.1),
         _link(loss=1.1),
         _link(cut=0.5),
-        _link(delay_ticks=32.0),  # What a tick heard would not fit into one number.
+        _link(delay_ticks=32.0),  # The mask of consumed frames would overflow.
         _link(delay_ticks=1e9),
         _link(jitter_ticks=0.5),
         _link(jitter_ticks=inf),
@@ -298,7 +298,7 @@ def _link(**changes: Any) -> list[Any]:
     ],
     ids=str,
 )
-def test_what_no_board_can_obey_is_no_command(fields: Any) -> None:
+def test_invalid_board_command_decodes_to_none(fields: Any) -> None:
     assert decode_board_command(msgpack.packb(fields)) is None
 
 
@@ -313,7 +313,7 @@ def test_what_no_board_can_obey_is_no_command(fields: Any) -> None:
     ],
     ids=bytes.hex,
 )
-def test_hostile_bytes_are_no_command(payload: bytes) -> None:
+def test_malformed_msgpack_decodes_to_none(payload: bytes) -> None:
     assert decode_board_command(payload) is None
 
 
@@ -331,7 +331,7 @@ def test_an_observation_with_the_longest_command_fits_a_frame() -> None:
     assert len(encode(ordinary)) < len(payload)
 
 
-def test_a_command_concerns_the_links_it_names_or_all() -> None:
+def test_link_command_applies_to_the_listed_links_or_to_all() -> None:
     assert concerns(LinkRepair(()), 0, 1)
     assert concerns(LinkChange(((0, 1),), {"cut": 1.0}), 0, 1)
     assert not concerns(LinkChange(((0, 1),), {"cut": 1.0}), 1, 0)

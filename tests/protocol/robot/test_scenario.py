@@ -1,4 +1,4 @@
-"""The digest is of what a scenario means; the run is named by it."""
+"""The resolved scenario's digest, decoding and run ID."""
 
 import json
 from collections.abc import Iterator
@@ -22,47 +22,47 @@ SETTINGS = [
     "link=[{link = 'ankle-knee', loss = 0.1}]",
 ]
 EVERYTHING = scenario_file.load("hardware", SETTINGS)
-"""A scenario that says something in every one of its tables."""
+"""A scenario with values in all its tables."""
 CHOICES = {"body-sway", "joint-angle", "link-orientation", "controlled-variable", "each-side"}
 CHOICES |= {"limp", "skip", "secret"}
-"""Texts that are one of a few: another text is refused."""
+"""Enumerated strings, which cannot be altered without becoming invalid."""
 
 
 def tables() -> dict[str, Any]:
-    """Of `EVERYTHING`, as they are written."""
-    found: dict[str, Any] = json.loads(canonical(EVERYTHING))
-    return found
+    """Return `EVERYTHING` as parsed JSON."""
+    parsed: dict[str, Any] = json.loads(canonical(EVERYTHING))
+    return parsed
 
 
 def leaves(tree: Any, path: tuple[Any, ...] = ()) -> Iterator[tuple[Any, ...]]:
     if isinstance(tree, dict | list):
-        places = tree.items() if isinstance(tree, dict) else enumerate(tree)
-        for key, value in places:
+        children = tree.items() if isinstance(tree, dict) else enumerate(tree)
+        for key, value in children:
             yield from leaves(value, (*path, key))
     else:
         yield path
 
 
 def set_at(path: tuple[Any, ...], value: Any) -> bytes:
-    """The scenario as it is written, with another value at one place."""
-    whole = tables()
+    """Return the scenario's JSON with the value at one path replaced."""
+    root = tables()
     *parents, last = path
-    place: Any = whole
+    node: Any = root
     for key in parents:
-        place = place[key]
-    place[last] = value
-    return canonical_json(whole)
+        node = node[key]
+    node[last] = value
+    return canonical_json(root)
 
 
 def value_at(path: tuple[Any, ...]) -> Any:
-    place: Any = tables()
+    node: Any = tables()
     for key in path:
-        place = place[key]
-    return place
+        node = node[key]
+    return node
 
 
 def another(value: Any) -> Any:
-    """A value that may stand in its place as well."""
+    """Return a different value that is still valid."""
     match value:
         case bool():
             return not value
@@ -81,12 +81,11 @@ MEANT = [
     if value_at(path) is not None and value_at(path) not in CHOICES
     if path[:-1] not in {("link", 0), ("link", 1), ("event", 0, 1)}
 ]
-"""Places of the values that can be changed a little."""
+"""Paths of the values that can be changed slightly."""
 
 
 @pytest.mark.parametrize("path", MEANT, ids=lambda path: ".".join(map(str, path)))
 def test_the_digest_changes_with_everything_but_the_rig(path: tuple[Any, ...]) -> None:
-    """Where a robot lives is not what it is; everything else is."""
     same = decode(set_at(path, another(value_at(path)))).digest == EVERYTHING.digest
     assert same == (path[0] == "rig")
 
@@ -98,12 +97,12 @@ def test_the_digest_ignores_the_order_of_keys() -> None:
 
 
 def test_the_digest_depends_on_the_order_of_boards() -> None:
-    turned = replace(EVERYTHING, boards=EVERYTHING.boards[::-1])
-    assert turned.digest != EVERYTHING.digest
+    reordered = replace(EVERYTHING, boards=EVERYTHING.boards[::-1])
+    assert reordered.digest != EVERYTHING.digest
 
 
-def test_the_paper_is_written_as_it_always_was() -> None:
-    """What others may have computed from the specification, and recorded: a digest is for good."""
+def test_digests_and_canonical_form_are_stable() -> None:
+    """Digests are permanent, because recordings and external programs depend on them."""
     paper = scenario_file.load("paper")
     assert paper.digest.hex().startswith("0355d000bf068bfe85b8f8fe")
     assert EVERYTHING.digest.hex().startswith("c8db0edf1a51df0d9dd85bf5")
@@ -111,7 +110,7 @@ def test_the_paper_is_written_as_it_always_was() -> None:
     assert b'"imu_noise_rad_per_sqrt_hz":3.490658503988659e-05' in canonical(EVERYTHING)
 
 
-def test_values_that_are_no_numbers_cannot_be_written() -> None:
+def test_nan_cannot_be_serialised() -> None:
     with pytest.raises(ValueError, match="not JSON compliant"):
         canonical_json({"mass_kg": float("nan")})
 
@@ -119,14 +118,14 @@ def test_values_that_are_no_numbers_cannot_be_written() -> None:
 # --- Reading -------------------------------------------------------------------------------------
 
 
-def test_what_is_written_is_read_back_as_it_was() -> None:
+def test_scenario_round_trips() -> None:
     assert decode(canonical(EVERYTHING)) == EVERYTHING
     assert EVERYTHING.boards[0].controls is Controls.BODY_SWAY
     assert type(EVERYTHING) is Scenario
 
 
 @pytest.mark.parametrize(
-    ("path", "value", "complaint"),
+    ("path", "value", "message"),
     [
         (("run", "ticks"), 0, "run.ticks: expected int >= 1"),
         (("run", "seed"), 2**63, "run.seed: expected int <= 9223372036854775807"),
@@ -150,15 +149,15 @@ def test_what_is_written_is_read_back_as_it_was() -> None:
         ),
     ],
 )
-def test_what_cannot_be_is_refused_with_its_path(
-    path: tuple[Any, ...], value: object, complaint: str
+def test_invalid_value_is_rejected_with_its_path(
+    path: tuple[Any, ...], value: object, message: str
 ) -> None:
     with pytest.raises(ScenarioError) as caught:
         decode(set_at(path, value))
-    assert str(caught.value).startswith(complaint)
+    assert str(caught.value).startswith(message)
 
 
-def test_a_scenario_in_hand_cannot_become_one_that_does_not_go_together() -> None:
+def test_replace_rejects_conflicting_values() -> None:
     with pytest.raises(ValueError, match="link_names: 3 names for 2 boards"):
         replace(EVERYTHING, boards=EVERYTHING.boards[:2])
 
@@ -166,7 +165,7 @@ def test_a_scenario_in_hand_cannot_become_one_that_does_not_go_together() -> Non
 @settings(deadline=None, derandomize=True)
 @given(st.binary(min_size=32, max_size=32))
 def test_a_run_id_has_a_fixed_width_and_follows_from_the_digest(digest: bytes) -> None:
-    """S1: five bytes in msgpack, whatever the scenario, so no frame changes its size."""
+    """S1: the ID takes five bytes in msgpack for any scenario, so frame sizes are fixed."""
     assert len(msgpack.packb(run_id(digest))) == 5
     assert run_id(digest) == run_id(digest) != 0
     assert run_id(digest) & 0x7FFF_FFFF == int.from_bytes(digest[:4], "little") & 0x7FFF_FFFF
@@ -181,9 +180,7 @@ def test_a_resolved_scenario_is_read_back_with_its_digest(tmp_path: Path) -> Non
 
 
 @pytest.mark.parametrize("text", [None, "", "{", "\xff", "{}", "[]", "3"])
-def test_a_file_that_cannot_be_read_is_one_line_for_the_user(
-    tmp_path: Path, text: str | None
-) -> None:
+def test_unreadable_file_gives_an_error_that_names_it(tmp_path: Path, text: str | None) -> None:
     file = tmp_path / "broken.json"
     if text is not None:
         file.write_bytes(text.encode("latin-1"))

@@ -23,6 +23,6 @@ def test_the_height_is_that_of_the_upright_centre_of_mass(name):
 
 @pytest.mark.parametrize("stature_m", [0.5, 1.8])
 def test_a_human_gets_the_foot_length_of_the_tables(stature_m):
-    (whole,) = body(70.0, stature_m, ["ankle"], "winter")
-    sole = sole_for_height(whole.com_m)
+    (segment,) = body(70.0, stature_m, ["ankle"], "winter")
+    sole = sole_for_height(segment.com_m)
     assert sole.ahead_m + sole.behind_m == pytest.approx(0.152 * stature_m, rel=0.02)

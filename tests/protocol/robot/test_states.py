@@ -1,4 +1,4 @@
-"""States, transitions, fault codes and counters: one table, and pages that say the same."""
+"""States, transitions, fault codes and counters, and their agreement with the README."""
 
 import re
 from itertools import product
@@ -23,19 +23,19 @@ README = Path(frames.__file__).parents[1].joinpath("README.md").read_text(encodi
 LEGAL = {(before, row.after) for row in TRANSITIONS for before in row.before}
 
 
-@pytest.mark.parametrize("drawn", [states_drawn.table, states_drawn.diagram])
-def test_the_page_draws_the_table(drawn: object) -> None:
-    """If not: `python -m tests.protocol.states_drawn` prints what the page should have."""
-    assert callable(drawn)
-    assert drawn() in README
+@pytest.mark.parametrize("render", [states_drawn.table, states_drawn.diagram])
+def test_readme_shows_the_current_transitions(render: object) -> None:
+    """To update the README, paste the output of `python -m tests.protocol.states_drawn`."""
+    assert callable(render)
+    assert render() in README
 
 
-def test_the_page_lists_every_fault_code() -> None:
+def test_readme_lists_every_fault_code() -> None:
     assert states_drawn.fault_codes() in README
 
 
 def test_numbers_on_the_wire_keep_their_meaning() -> None:
-    """Those of the first version, and what has come behind them since."""
+    """Covers the numbers of the first version and those appended since."""
     assert [(int(state), state.name) for state in ON_WIRE] == [
         (1, "SYNCING"),
         (2, "RUNNING"),
@@ -54,9 +54,7 @@ def test_numbers_on_the_wire_keep_their_meaning() -> None:
 
 
 @pytest.mark.parametrize(("before", "after"), list(product(State, State)))
-def test_what_the_table_does_not_have_is_an_error_of_the_firmware(
-    before: State, after: State
-) -> None:
+def test_only_listed_transitions_are_allowed(before: State, after: State) -> None:
     if (before, after) in LEGAL:
         assert entered(before, after) is after
     else:
@@ -64,10 +62,10 @@ def test_what_the_table_does_not_have_is_an_error_of_the_firmware(
             entered(before, after)
 
 
-def test_no_transition_is_told_twice() -> None:
-    told = [(before, row.after) for row in TRANSITIONS for before in row.before]
-    assert len(told) == len(set(told))
-    assert all(before is not after for before, after in told)
+def test_no_transition_is_listed_twice() -> None:
+    pairs = [(before, row.after) for row in TRANSITIONS for before in row.before]
+    assert len(pairs) == len(set(pairs))
+    assert all(before is not after for before, after in pairs)
 
 
 def test_every_state_can_be_reached_and_left() -> None:
@@ -75,11 +73,11 @@ def test_every_state_can_be_reached_and_left() -> None:
     assert {before for before, _ in LEGAL} == set(State)
 
 
-def test_a_failed_board_is_only_left_behind() -> None:
+def test_fault_state_leads_only_to_enrolling() -> None:
     assert [after for before, after in LEGAL if before is State.FAULT] == [State.ENROLLING]
 
 
-def test_there_is_a_counter_for_each_reason_of_refusal() -> None:
+def test_every_rejection_reason_has_a_counter() -> None:
     assert {name for name in COUNTERS if name.startswith("refused_")} == {
         f"refused_{reason}" for reason in Reason
     }

@@ -1,4 +1,4 @@
-"""Stimuli: the published sequences, and what all of them promise."""
+"""Stimuli: the published sequences, and the properties common to all waveforms."""
 
 from itertools import pairwise
 from math import pi, sin
@@ -47,7 +47,7 @@ every = pytest.mark.parametrize("stimulus", STIMULI, ids=lambda stimulus: str(st
 def test_the_sequences_have_the_published_properties(
     length: int, stages: int, counts: tuple[int, int, int], extent: int
 ) -> None:
-    """Every state of the register but zero comes once, so each digit as often as it can."""
+    """Every non-zero register state occurs once, so the digits are balanced."""
     states = prts_states(length)
     assert len(states) == length == 3**stages - 1
     assert tuple(states.count(digit) for digit in (1, 0, -1)) == counts
@@ -60,7 +60,7 @@ def test_the_sequences_have_the_published_properties(
 
 @pytest.mark.parametrize("length", [80, 242])
 def test_the_second_half_is_the_first_one_inverted(length: int) -> None:
-    """So the spectrum has odd harmonics alone, and they all have power."""
+    """The spectrum therefore has only odd harmonics, and all of them have power."""
     states = prts_states(length)
     half = length // 2
     assert [-state for state in states[:half]] == list(states[half:])
@@ -73,36 +73,36 @@ def test_the_second_half_is_the_first_one_inverted(length: int) -> None:
 def test_a_degree_peak_to_peak_has_the_printed_velocity(stimulus: Prts, deg_s: float) -> None:
     assert stimulus.speed_per_s == pytest.approx(deg_s, rel=2e-4)
     assert stimulus.period_s == {80: 20.0, 242: 60.5}[stimulus.states]
-    places = [stimulus.at(0.005 * i).value for i in range(round(stimulus.period_s * 200))]
-    assert max(places) - min(places) == pytest.approx(1.0, abs=0.0025)
+    positions = [stimulus.at(0.005 * i).value for i in range(round(stimulus.period_s * 200))]
+    assert max(positions) - min(positions) == pytest.approx(1.0, abs=0.0025)
 
 
-def test_a_seed_begins_the_sequence_elsewhere() -> None:
+def test_seed_rotates_the_sequence() -> None:
     assert prts_states(80, 7) == prts_states(80)[7:] + prts_states(80)[:7]
     assert prts_states(80, 80) == prts_states(80)
     assert prts_states(242)[:6] == (0, 1, 0, 1, -1, -1)
 
 
-def test_a_prts_is_the_sequence_half_a_rise_time_late() -> None:
-    """Between the steps of its velocity, to rounding."""
-    for number, (state, place) in enumerate(
+def test_prts_lags_the_sequence_by_half_a_rise_time() -> None:
+    """Checked between the velocity steps, up to rounding."""
+    for index, (state, position) in enumerate(
         zip(prts_states(80), prts_places(80)[:-1], strict=True)
     ):
         for since_s in (RISE_S, 0.1, 0.249):
-            moment = COMTEST.at(number * 0.25 + since_s)
-            ideal = place * 0.25 + state * (since_s - 0.5 * RISE_S)
+            moment = COMTEST.at(index * 0.25 + since_s)
+            ideal = position * 0.25 + state * (since_s - 0.5 * RISE_S)
             assert moment.value * 2.25 == pytest.approx(ideal, abs=1e-12)
             assert moment.rate_per_s * 2.25 == pytest.approx(state, abs=1e-12)
 
 
-def test_cycles_are_alike() -> None:
-    """All but the very first step, which starts from rest."""
+def test_prts_is_periodic() -> None:
+    """The first step is excluded, because it starts from rest."""
     for i in range(20, 2000, 7):
         assert COMTEST.at(0.01 * i) == pytest.approx(COMTEST.at(0.01 * i + 20.0), abs=1e-9)
 
 
 @every
-def test_it_begins_at_zero_and_ends_at_rest(stimulus: Stimulus) -> None:
+def test_stimulus_starts_at_zero_and_ends_at_rest(stimulus: Stimulus) -> None:
     assert stimulus.at(-1.0) == stimulus.at(0.0)._replace(acceleration_per_s2=0.0) == (0, 0, 0)
     end = stimulus.at(stimulus.duration_s)
     assert end[1:] == (0.0, 0.0)
@@ -114,7 +114,7 @@ def test_it_begins_at_zero_and_ends_at_rest(stimulus: Stimulus) -> None:
 
 @every
 def test_rate_and_acceleration_are_derivatives(stimulus: Stimulus) -> None:
-    """By central differences, away from where the acceleration steps."""
+    """Checked by central differences, away from steps in the acceleration."""
     step_s = 1e-5
     for i in range(1, 400):
         time_s = stimulus.duration_s * (i - 0.37) / 400.0
@@ -123,26 +123,26 @@ def test_rate_and_acceleration_are_derivatives(stimulus: Stimulus) -> None:
         scale = 1.0 + abs(now.acceleration_per_s2)
         assert now.rate_per_s == pytest.approx(slope, abs=1e-4 * scale)
         if before.acceleration_per_s2 == pytest.approx(after.acceleration_per_s2, rel=1e-2):
-            bend = (after.rate_per_s - before.rate_per_s) / (2.0 * step_s)
-            assert now.acceleration_per_s2 == pytest.approx(bend, abs=2e-2 * scale)
+            curvature = (after.rate_per_s - before.rate_per_s) / (2.0 * step_s)
+            assert now.acceleration_per_s2 == pytest.approx(curvature, abs=2e-2 * scale)
 
 
 @pytest.mark.slow
 @every
 def test_value_and_rate_are_continuous(stimulus: Stimulus) -> None:
-    """From one moment to the next they change by no more than a finite acceleration can do."""
+    """The change between samples is bounded by the largest acceleration."""
     count = 20_000
     moments = [stimulus.at(stimulus.duration_s * i / count) for i in range(count + 1)]
     step_s = stimulus.duration_s / count
-    most = max(abs(moment.acceleration_per_s2) for moment in moments)
-    for one, other in pairwise(moments):
-        assert abs(other.rate_per_s - one.rate_per_s) <= 1.2 * most * step_s + 1e-12
-        moved = 0.5 * (one.rate_per_s + other.rate_per_s) * step_s
-        assert other.value - one.value == pytest.approx(moved, abs=most * step_s**2 + 1e-12)
+    peak = max(abs(moment.acceleration_per_s2) for moment in moments)
+    for before, after in pairwise(moments):
+        assert abs(after.rate_per_s - before.rate_per_s) <= 1.2 * peak * step_s + 1e-12
+        moved = 0.5 * (before.rate_per_s + after.rate_per_s) * step_s
+        assert after.value - before.value == pytest.approx(moved, abs=peak * step_s**2 + 1e-12)
 
 
 @every
-def test_it_is_read_as_it_was_written(stimulus: Stimulus) -> None:
+def test_stimulus_round_trips(stimulus: Stimulus) -> None:
     assert msgspec.json.decode(msgspec.json.encode(stimulus), type=Stimulus) == stimulus
 
 
@@ -156,7 +156,7 @@ def test_a_raised_cosine_and_a_ramp_go_out_by_one_and_come_back() -> None:
     assert Ramp(0.6, 0.1, None).at(0.3).rate_per_s == pytest.approx(1.0 / 0.6)
 
 
-def test_sines_are_themselves_between_their_fades() -> None:
+def test_sines_have_full_amplitude_between_the_fades() -> None:
     stimulus = Sines((0.5, 1.3), (1.0, 0.5), 10.0, 1.0, 0)
     for time_s in (1.0, 4.321, 8.9):
         waves = 0.5 * sin(pi * time_s) + 0.25 * sin(2.6 * pi * time_s)
@@ -164,15 +164,15 @@ def test_sines_are_themselves_between_their_fades() -> None:
     assert Sines((0.5,), (), 10.0, 1.0, 1).at(5.0) != Sines((0.5,), (), 10.0, 1.0, 2).at(5.0)
 
 
-def test_points_are_gone_through() -> None:
+def test_curve_passes_through_its_points() -> None:
     values = (0.5, 0.6, 0.9, 0.2, 0.5)
     stimulus = Points(0.1, values)
-    for number, value in enumerate(values):
-        assert stimulus.at(0.1 * number).value == pytest.approx(value - 0.5)
+    for index, value in enumerate(values):
+        assert stimulus.at(0.1 * index).value == pytest.approx(value - 0.5)
 
 
 @pytest.mark.parametrize(
-    "written",
+    "values",
     [
         ["prts", 81, 0.25, 1, 0.01, 0],
         ["prts", 80, 0.25, 0, 0.01, 0],
@@ -186,6 +186,6 @@ def test_points_are_gone_through() -> None:
         ["square", 1.0],
     ],
 )
-def test_what_cannot_be_is_refused(written: object) -> None:
+def test_invalid_stimulus_is_rejected(values: object) -> None:
     with pytest.raises(msgspec.ValidationError):
-        msgspec.convert(written, Stimulus)
+        msgspec.convert(values, Stimulus)

@@ -1,4 +1,4 @@
-"""Who may use which key: all that a process declares, and nothing that is another's."""
+"""Access control: each process may use its own keys and no others."""
 
 from protocol.wire import keys
 from protocol.wire.access import access_control, board_access, plant_access, terminal_access
@@ -6,42 +6,42 @@ from protocol.wire.access import access_control, board_access, plant_access, ter
 JOINTS = ("ankle", "knee", "hip")
 
 
-def test_a_board_says_nothing_in_another_name() -> None:
-    for joint, near in (("ankle", ["knee"]), ("knee", ["ankle", "hip"]), ("hip", ["knee"])):
-        said = board_access("robot", joint, near).grants["put"]
-        assert said
+def test_board_publishes_only_under_its_own_joint() -> None:
+    for joint, neighbours in (("ankle", ["knee"]), ("knee", ["ankle", "hip"]), ("hip", ["knee"])):
+        published = board_access("robot", joint, neighbours).grants["put"]
+        assert published
         assert all(
-            key.startswith(keys.torque("robot", joint).removesuffix("torque")) for key in said
+            key.startswith(keys.torque("robot", joint).removesuffix("torque")) for key in published
         )
 
 
-def test_a_board_hears_the_plant_and_its_neighbours_only() -> None:
+def test_board_receives_only_from_plant_and_neighbours() -> None:
     access = board_access("robot", "ankle", ["knee"])
     assert set(access.others) == {"plant", "knee"}
     assert keys.link("robot", "knee", "ankle") in access.others["knee"]["put"]
     assert keys.link("robot", "knee", "hip") not in access.others["knee"]["put"]
 
 
-def test_commands_are_an_operators() -> None:
+def test_only_the_operator_may_send_commands() -> None:
     commanding = [
-        who
-        for who, grants in plant_access("robot", JOINTS).others.items()
+        role
+        for role, grants in plant_access("robot", JOINTS).others.items()
         if keys.control("robot") in grants["query"]
     ]
     assert commanding == ["operator"]
 
 
-def test_what_is_not_granted_is_denied_and_every_rule_is_somebodys() -> None:
+def test_default_is_deny_and_every_rule_has_one_policy() -> None:
     for access in (
         plant_access("robot", JOINTS),
         board_access("robot", "knee", ["ankle", "hip"]),
         terminal_access("robot", "onlooker"),
     ):
-        written = access_control(access)
-        assert written["default_permission"] == "deny"
-        rules = [rule["id"] for rule in written["rules"]]
+        config = access_control(access)
+        assert config["default_permission"] == "deny"
+        rules = [rule["id"] for rule in config["rules"]]
         assert sorted(rules) == sorted(
-            rule for policy in written["policies"] for rule in policy["rules"]
+            rule for policy in config["policies"] for rule in policy["rules"]
         )
         assert len(set(rules)) == len(rules)
-        assert {rule["permission"] for rule in written["rules"]} == {"allow"}
+        assert {rule["permission"] for rule in config["rules"]} == {"allow"}

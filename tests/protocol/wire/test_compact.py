@@ -44,9 +44,9 @@ def test_the_vectors_of_the_specification(vector):
 
 
 def test_body_values_round_as_numpy_does_and_saturate():
-    chance = Random(1)
+    rng = Random(1)
     for _ in range(300):
-        value = chance.uniform(-1, 1) * 2.0 ** chance.randint(-28, 15)
+        value = rng.uniform(-1, 1) * 2.0 ** rng.randint(-28, 15)
         assert received(moment_nm=value).moment_nm == float(np.float16(value))
     for value in (65504.0, 65520.0, 1e300, inf):
         assert received(moment_nm=value, force_x_n=-value)[20:23:2] == (-65504.0, 65504.0)

@@ -1,4 +1,4 @@
-"""Enrolment messages: the prefix that never changes, other versions, and refusals (S2)."""
+"""Enrolment messages: the stable prefix, other versions and invalid messages (S2)."""
 
 from typing import Any
 
@@ -49,7 +49,7 @@ REPLY = EnrolmentReply(VERSION, EnrolmentVerdict.ACCEPTED, "", 2**31, 1)
 
 @LAW
 @given(REQUESTS, REPLIES)
-def test_what_is_written_is_read_back(request: EnrolmentRequest, reply: EnrolmentReply) -> None:
+def test_request_and_reply_round_trip(request: EnrolmentRequest, reply: EnrolmentReply) -> None:
     assert decode_request(encode_enrolment(request)) == request
     assert decode_reply(encode_enrolment(reply)) == reply
 
@@ -60,17 +60,17 @@ def test_what_is_written_is_read_back(request: EnrolmentRequest, reply: Enrolmen
     INTS.filter(lambda version: version != VERSION),
     st.lists(st.none() | INTS | st.text(max_size=3) | st.lists(INTS, max_size=2), max_size=6),
 )
-def test_of_another_version_the_first_five_fields_are_read(
+def test_first_five_fields_of_another_version_are_read(
     request: EnrolmentRequest, version: int, rest: list[Any]
 ) -> None:
-    """Whatever that version put behind them, so that the plant can say what does not fit."""
+    """Later fields are ignored, so that the plant can report the mismatch."""
     prefix = (version, *request[1:5])
     decoded = decode_request(seal(msgpack.packb([*prefix, *rest])))
     assert decoded[:5] == prefix
     assert decoded[5:] == (0, 0, 0, 0.0, 0.0, 0.0, 0.0, 0)
 
 
-def test_the_five_fields_that_never_change() -> None:
+def test_stable_fields_and_verdicts_are_unchanged() -> None:
     """A change here breaks every board that was ever flashed."""
     assert EnrolmentRequest._fields[:5] == (
         "version",
@@ -92,7 +92,7 @@ def test_the_five_fields_that_never_change() -> None:
     ]
 
 
-def test_a_reply_of_a_later_version_is_read_as_far_as_it_is_known() -> None:
+def test_extra_fields_in_a_later_versions_reply_are_ignored() -> None:
     payload = seal(msgpack.packb([9, 1, "too old", 2**31, 0, "more", [1, 2]]))
     assert decode_reply(payload) == EnrolmentReply(
         9, EnrolmentVerdict.WRONG_VERSION, "too old", 2**31, 0
@@ -100,18 +100,18 @@ def test_a_reply_of_a_later_version_is_read_as_far_as_it_is_known() -> None:
 
 
 @pytest.mark.parametrize("length", range(11))
-def test_a_request_of_this_version_has_all_its_fields(length: int) -> None:
+def test_request_with_missing_fields_is_malformed(length: int) -> None:
     payload = seal(msgpack.packb(list(REQUEST[:length])))
-    with pytest.raises(ProtocolError) as refused:
+    with pytest.raises(ProtocolError) as rejected:
         decode_request(payload)
-    assert refused.value.reason is Reason.MALFORMED
+    assert rejected.value.reason is Reason.MALFORMED
 
 
 @pytest.mark.parametrize("length", range(5))
-def test_a_reply_has_all_its_fields(length: int) -> None:
-    with pytest.raises(ProtocolError) as refused:
+def test_reply_with_missing_fields_is_malformed(length: int) -> None:
+    with pytest.raises(ProtocolError) as rejected:
         decode_reply(seal(msgpack.packb(list(REPLY[:length]))))
-    assert refused.value.reason is Reason.MALFORMED
+    assert rejected.value.reason is Reason.MALFORMED
 
 
 @pytest.mark.parametrize("wrong", [None, True, "1", b"1", [1], {}, 1, 1.0])
@@ -120,15 +120,15 @@ def test_every_field_has_one_type(wrong: Any) -> None:
         for i, value in enumerate(message):
             fits = isinstance(value, type(wrong)) and not isinstance(wrong, bool)
             if fits or (isinstance(value, float) and wrong == 1):
-                continue  # An int stands for the float that it is.
+                continue  # An int is accepted for a float.
             fields = [*message[:i], wrong, *message[i + 1 :]]
-            with pytest.raises(ProtocolError) as refused:
+            with pytest.raises(ProtocolError) as rejected:
                 decode(seal(msgpack.packb(fields)))
-            assert refused.value.reason is Reason.MALFORMED, f"field {i}: {wrong!r}"
+            assert rejected.value.reason is Reason.MALFORMED, f"field {i}: {wrong!r}"
 
 
 def test_the_longest_request_of_a_scenario_fits() -> None:
-    """Names have at most 16 characters; every int as long as can be."""
+    """Names have at most 16 characters, and every int has its longest encoding."""
     longest = 2**64 - 1
     request = EnrolmentRequest(
         longest, "r" * 16, "j" * 16, longest, bytes(32), longest, longest, longest, *[1e-300] * 4

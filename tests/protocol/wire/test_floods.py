@@ -1,4 +1,4 @@
-"""Storms: what is one, what is none, and how often it is told."""
+"""Flood detection: thresholds and the rate of reports."""
 
 from protocol.wire.floods import LOOK_EVERY_S, PER_S_MAX, PER_TICK_MAX, TELL_EVERY_S, FloodDetector
 from protocol.wire.frames import Reason
@@ -6,63 +6,65 @@ from protocol.wire.frames import Reason
 KNEE = "frames of knee"
 
 
-def after(seconds: float, ticks: int, **refused: int) -> FloodDetector:
-    """Two looks, so much later; what was refused in between, by reason."""
-    storms = FloodDetector()
-    assert storms.look(100.0, 5000, {KNEE: {}}) == []
-    counts = {Reason(name): count for name, count in refused.items()}
-    storms.look(100.0 + seconds, 5000 + ticks, {KNEE: counts})
-    return storms
+def after(seconds: float, ticks: int, **rejected: int) -> FloodDetector:
+    """Return a detector after two checks, with these rejection counts in between."""
+    detector = FloodDetector()
+    assert detector.look(100.0, 5000, {KNEE: {}}) == []
+    counts = {Reason(name): count for name, count in rejected.items()}
+    detector.look(100.0 + seconds, 5000 + ticks, {KNEE: counts})
+    return detector
 
 
-def test_a_storm_is_named_by_origin_and_main_reason() -> None:
-    (storm,) = after(2.0, 100, corrupt=9000, size=200, tick=1000).raging
-    assert storm == (KNEE, 5100.0, Reason.CORRUPT)
-    assert str(storm) == ("flood: rejecting 5,100 frames of knee per second, mostly as corrupt")
+def test_flood_reports_its_origin_and_main_reason() -> None:
+    (flood,) = after(2.0, 100, corrupt=9000, size=200, tick=1000).raging
+    assert flood == (KNEE, 5100.0, Reason.CORRUPT)
+    assert str(flood) == ("flood: rejecting 5,100 frames of knee per second, mostly as corrupt")
 
 
-def test_what_comes_at_the_pace_of_the_ticks_is_a_bad_link_and_no_storm() -> None:
-    """A link brings one frame a tick, and a twin of 8,000 ticks a second may damage each."""
+def test_rejections_at_the_tick_rate_are_not_a_flood() -> None:
+    """A link carries one frame per tick, and at 8,000 ticks a second all may be corrupt."""
     ticks = 8000
     assert after(1.0, ticks, corrupt=ticks).raging == []
     assert after(1.0, ticks, corrupt=int(PER_TICK_MAX * ticks)).raging == []
     assert after(1.0, ticks, corrupt=int(PER_TICK_MAX * ticks) + 1).raging
 
 
-def test_a_clock_that_stands_still_makes_no_storm_of_a_few() -> None:
-    """Slow ticks, as of a plant in a debugger: the rate counts, not the share."""
+def test_few_rejections_during_slow_ticks_are_not_a_flood() -> None:
+    """With slow ticks, as under a debugger, the rate per second decides."""
     assert after(1.0, 0, tick=int(PER_S_MAX)).raging == []
     assert after(1.0, 0, tick=int(PER_S_MAX) + 1).raging
     assert after(60.0, 1, tick=int(PER_S_MAX) * 60).raging == []
 
 
-def test_what_was_refused_before_the_first_look_is_not_judged() -> None:
-    storms = FloodDetector()
-    assert storms.look(7.0, 0, {KNEE: {Reason.SIZE: 10**9}}) == []
-    assert storms.raging == []
+def test_rejections_before_the_first_check_are_ignored() -> None:
+    detector = FloodDetector()
+    assert detector.look(7.0, 0, {KNEE: {Reason.SIZE: 10**9}}) == []
+    assert detector.raging == []
 
 
-def test_a_storm_is_told_once_in_a_while_but_rages_on() -> None:
-    storms, told = FloodDetector(), []
+def test_ongoing_flood_is_reported_at_a_limited_rate() -> None:
+    detector, reported = FloodDetector(), []
     for second in range(25):
         now_s = 10.0 + second
-        assert now_s >= storms.due_s
-        told += [now_s] * len(storms.look(now_s, second, {KNEE: {Reason.RANGE: 5000 * second}}))
-        assert storms.due_s == now_s + LOOK_EVERY_S
-        assert bool(storms.raging) == (second > 0)
-    assert told == [11.0, 11.0 + TELL_EVERY_S, 11.0 + 2 * TELL_EVERY_S]
-    assert storms.look(40.0, 25, {KNEE: {Reason.RANGE: 5000 * 24}}) == []
-    assert storms.raging == [], "it is over"
+        assert now_s >= detector.due_s
+        reported += [now_s] * len(
+            detector.look(now_s, second, {KNEE: {Reason.RANGE: 5000 * second}})
+        )
+        assert detector.due_s == now_s + LOOK_EVERY_S
+        assert bool(detector.raging) == (second > 0)
+    assert reported == [11.0, 11.0 + TELL_EVERY_S, 11.0 + 2 * TELL_EVERY_S]
+    assert detector.look(40.0, 25, {KNEE: {Reason.RANGE: 5000 * 24}}) == []
+    assert detector.raging == [], "the flood has ended"
 
 
-def test_origins_are_told_apart() -> None:
-    storms = FloodDetector()
-    storms.look(0.0, 0, {KNEE: {}, "observations": {}})
-    refused = {KNEE: {Reason.SIZE: 10}, "observations": {Reason.RUN: 5000}}
-    assert [storm.origin for storm in storms.look(1.0, 0, refused)] == ["observations"]
+def test_origins_are_counted_separately() -> None:
+    detector = FloodDetector()
+    detector.look(0.0, 0, {KNEE: {}, "observations": {}})
+    rejected = {KNEE: {Reason.SIZE: 10}, "observations": {Reason.RUN: 5000}}
+    assert [flood.origin for flood in detector.look(1.0, 0, rejected)] == ["observations"]
 
 
-def test_a_board_that_begins_anew_counts_from_nothing() -> None:
-    storms = FloodDetector()
-    storms.look(0.0, 0, {KNEE: {Reason.SIZE: 10**6}})
-    assert storms.look(1.0, 0, {KNEE: {Reason.SIZE: 3}}) == []
+def test_counter_reset_is_not_a_flood() -> None:
+    detector = FloodDetector()
+    detector.look(0.0, 0, {KNEE: {Reason.SIZE: 10**6}})
+    assert detector.look(1.0, 0, {KNEE: {Reason.SIZE: 3}}) == []

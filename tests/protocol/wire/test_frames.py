@@ -1,4 +1,4 @@
-"""Frames: what is written is read back, and nothing else is ever taken for a frame."""
+"""Valid frames round-trip, and all other input is rejected with the right reason."""
 
 import struct
 from math import inf, nan, nextafter
@@ -78,43 +78,46 @@ ENROLMENTS: list[Any] = [
 
 
 def _strategy(message: Any) -> st.SearchStrategy[Any]:
-    """Any message of a kind, with every value that its fields allow."""
+    """Return a strategy for a message type that covers all values its fields allow."""
     return st.builds(message, *map(_values, fields_of(message)))
 
 
-def _values(of: Field) -> st.SearchStrategy[Any]:
-    if of.repeats:
-        return st.lists(_values(of._replace(repeats=False)), max_size=2).map(tuple)
-    if of.type is int:
-        least, most = -(2**63) if of.ge is None else of.ge, 2**64 - 1 if of.le is None else of.le
-        return st.integers(int(least), int(most))
-    if of.type is float:
-        return st.floats(of.ge, of.le)
+def _values(field: Field) -> st.SearchStrategy[Any]:
+    if field.repeats:
+        return st.lists(_values(field._replace(repeats=False)), max_size=2).map(tuple)
+    if field.type is int:
+        minimum, maximum = (
+            -(2**63) if field.ge is None else field.ge,
+            2**64 - 1 if field.le is None else field.le,
+        )
+        return st.integers(int(minimum), int(maximum))
+    if field.type is float:
+        return st.floats(field.ge, field.le)
     plain = {str: st.text(max_size=40), bytes: st.binary(max_size=LONGEST_COMMAND)}
-    return plain[of.type] if of.type in plain else _strategy(of.type)
+    return plain[field.type] if field.type in plain else _strategy(field.type)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
-def test_what_is_written_is_read_back(kind: Any) -> None:
-    """To the bit: `repr` tells NaN, -0.0 and int from float apart."""
+def test_frame_round_trips(kind: Any) -> None:
+    """Compares `repr`, which distinguishes -0.0 from 0.0 and int from float, and matches NaN."""
 
     @LAW
     @given(_strategy(kind))
-    def law(frame: Any) -> None:
+    def check(frame: Any) -> None:
         decoded = decode(kind, encode(frame))
         assert repr(decoded) == repr(frame)
         assert type(decoded) is kind
 
-    law()
+    check()
 
 
-def _decode_any(payload: bytes, like: Any) -> Any:
-    if isinstance(like, EnrolmentRequest):
+def _decode_any(payload: bytes, example: Any) -> Any:
+    if isinstance(example, EnrolmentRequest):
         return decode_request(payload)
-    if isinstance(like, EnrolmentReply):
+    if isinstance(example, EnrolmentReply):
         return decode_reply(payload)
-    return decode(type(like), payload)
+    return decode(type(example), payload)
 
 
 def _encode_any(message: Any) -> bytes:
@@ -123,15 +126,15 @@ def _encode_any(message: Any) -> bytes:
     return encode(message)
 
 
-def _refusal(payload: bytes, like: Any = LINK) -> Reason:
-    with pytest.raises(ProtocolError) as refused:
-        _decode_any(payload, like)
-    return refused.value.reason
+def _refusal(payload: bytes, example: Any = LINK) -> Reason:
+    with pytest.raises(ProtocolError) as rejected:
+        _decode_any(payload, example)
+    return rejected.value.reason
 
 
 @pytest.mark.parametrize("frame", SAMPLES + ENROLMENTS, ids=lambda frame: type(frame).__name__)
-def test_every_single_bit_flip_is_noticed(frame: Any) -> None:
-    """S1: all bits of all kinds, the CRC's own included."""
+def test_every_single_bit_flip_is_detected(frame: Any) -> None:
+    """S1: covers every bit of every kind, including the CRC."""
     payload = _encode_any(frame)
     for bit in range(8 * len(payload)):
         flipped = bytearray(payload)
@@ -140,7 +143,7 @@ def test_every_single_bit_flip_is_noticed(frame: Any) -> None:
 
 
 @pytest.mark.parametrize("frame", SAMPLES + ENROLMENTS, ids=lambda frame: type(frame).__name__)
-def test_every_truncation_is_noticed(frame: Any) -> None:
+def test_every_truncation_is_detected(frame: Any) -> None:
     payload = _encode_any(frame)
     for length in range(len(payload)):
         reason = Reason.SIZE if length < 5 else Reason.CORRUPT
@@ -156,29 +159,29 @@ def test_size_is_checked_first() -> None:
 
 @LAW
 @given(st.binary(max_size=300), st.sampled_from(SAMPLES + ENROLMENTS))
-def test_random_bytes_are_refused_and_nothing_else_happens(payload: bytes, like: Any) -> None:
-    assert _refusal(payload, like) in (Reason.SIZE, Reason.CORRUPT)
+def test_random_bytes_are_rejected(payload: bytes, example: Any) -> None:
+    assert _refusal(payload, example) in (Reason.SIZE, Reason.CORRUPT)
 
 
 @LAW
 @given(st.binary(min_size=1, max_size=252), st.sampled_from(SAMPLES + ENROLMENTS))
-def test_random_bytes_with_a_right_crc_are_refused(body: bytes, like: Any) -> None:
-    assert _refusal(seal(body), like) in (Reason.MALFORMED, Reason.VERSION)
+def test_random_bytes_with_a_valid_crc_are_rejected(body: bytes, example: Any) -> None:
+    assert _refusal(seal(body), example) in (Reason.MALFORMED, Reason.VERSION)
 
 
 @LAW
 @given(st.lists(JUNK, max_size=20), st.sampled_from(SAMPLES + ENROLMENTS))
-def test_well_formed_msgpack_that_is_no_frame_is_refused(fields: list[Any], like: Any) -> None:
+def test_arbitrary_msgpack_is_rejected(fields: list[Any], example: Any) -> None:
     payload = seal(msgpack.packb([VERSION, *fields]))
-    assert _refusal(payload, like) in (Reason.MALFORMED, Reason.SIZE)
+    assert _refusal(payload, example) in (Reason.MALFORMED, Reason.SIZE)
 
 
 @pytest.mark.parametrize(
     "body",
     [
-        b"\x91" * 251 + b"\x01",  # as deep as fits
+        b"\x91" * 251 + b"\x01",  # deepest nesting that fits
         b"\x81\x01" * 125 + b"\x01",
-        b"\x01",  # no array
+        b"\x01",  # not an array
         b"\x80",
         b"\x90",  # no version
         b"\xdd\xff\xff\xff\xff",  # 4 billion elements announced
@@ -187,18 +190,18 @@ def test_well_formed_msgpack_that_is_no_frame_is_refused(fields: list[Any], like
         b"\x92\x02\xa2\xff\xfe",  # not UTF-8
         b"\x92\x02\xc7\x0c\xff" + b"\xff" * 12,  # a time stamp out of range
         b"\x92\x02\xd4\x05\x00",  # an extension
-        b"\x92\x02\x81\x90\x01",  # a list for a key
+        b"\x92\x02\x81\x90\x01",  # a list as a map key
     ],
     ids=bytes.hex,
 )
-@pytest.mark.parametrize("like", SAMPLES + ENROLMENTS, ids=lambda frame: type(frame).__name__)
-def test_hostile_msgpack_is_malformed(body: bytes, like: Any) -> None:
-    refusals = (Reason.MALFORMED, Reason.VERSION)  # A nested array is no version.
-    assert _refusal(seal(body), like) in refusals
+@pytest.mark.parametrize("example", SAMPLES + ENROLMENTS, ids=lambda frame: type(frame).__name__)
+def test_hostile_msgpack_is_malformed(body: bytes, example: Any) -> None:
+    reasons = (Reason.MALFORMED, Reason.VERSION)  # A nested array is an invalid version.
+    assert _refusal(seal(body), example) in reasons
 
 
 def _array(frame: Any) -> list[Any]:
-    """Version, kind, and the array of fields."""
+    """Return a frame as a plain array of version, kind and fields."""
     elements: list[Any] = msgpack.unpackb(encode(frame)[:-4])
     return elements
 
@@ -210,17 +213,17 @@ def _refused_fields(frame: Any, fields: list[Any]) -> Reason:
 
 @pytest.mark.parametrize("frame", SAMPLES, ids=lambda frame: type(frame).__name__)
 def test_every_field_has_one_type(frame: Any) -> None:
-    """A bool is no int, a float is none, and nothing stands in for a number."""
+    """Neither a bool nor a float is accepted for an int, and no other type for a number."""
     fields = _array(frame)[2]
     others: list[Any] = [True, None, "1", b"1", [1], {}, 1.0]
     for i in range(len(fields)):
         for wrong in others:
             if type(wrong) is not type(fields[i]):
-                told = [*fields[:i], wrong, *fields[i + 1 :]]
-                assert _refused_fields(frame, told) is Reason.MALFORMED, f"field {i}: {wrong!r}"
+                modified = [*fields[:i], wrong, *fields[i + 1 :]]
+                assert _refused_fields(frame, modified) is Reason.MALFORMED, f"field {i}: {wrong!r}"
 
 
-def test_an_int_stands_for_the_float_that_it_is() -> None:
+def test_int_is_accepted_for_a_float() -> None:
     version, kind, fields = _array(LINK._replace(urgency=2.0))
     assert fields[6] == 2.0
     fields[6] = 2
@@ -229,18 +232,18 @@ def test_an_int_stands_for_the_float_that_it_is() -> None:
 
 
 @pytest.mark.parametrize("frame", SAMPLES, ids=lambda frame: type(frame).__name__)
-def test_every_entry_has_its_number_of_ints(frame: Any) -> None:
+def test_entry_with_wrong_length_or_type_is_malformed(frame: Any) -> None:
     fields = _array(frame)[2]
     if isinstance(fields[-1], list) and isinstance(fields[-1][0], list):
         entry = fields[-1][0]
         long = [*entry, 1, 1] if isinstance(frame, TorqueFrame) else [*entry, 1]  # sent_bytes
         for wrong in ([], entry[:-1], long, [*entry[:-1], 1.0], [*entry[:-1], ["1"]], None):
-            told = [*fields[:-1], [entry, wrong]]
-            assert _refused_fields(frame, told) is Reason.MALFORMED, f"entry {wrong!r}"
+            modified = [*fields[:-1], [entry, wrong]]
+            assert _refused_fields(frame, modified) is Reason.MALFORMED, f"entry {wrong!r}"
 
 
 @pytest.mark.parametrize("frame", SAMPLES, ids=lambda frame: type(frame).__name__)
-def test_every_frame_has_its_number_of_fields(frame: Any) -> None:
+def test_wrong_field_count_is_malformed(frame: Any) -> None:
     version, kind, fields = _array(frame)
     for length in range(len(fields)):
         assert _refused_fields(frame, fields[:length]) is Reason.MALFORMED
@@ -251,26 +254,26 @@ def test_every_frame_has_its_number_of_fields(frame: Any) -> None:
 
 
 @pytest.mark.parametrize("frame", SAMPLES, ids=lambda frame: type(frame).__name__)
-def test_one_kind_is_never_taken_for_another(frame: Any) -> None:
+def test_frame_of_another_kind_is_malformed(frame: Any) -> None:
     for other in SAMPLES:
         if type(other) is not type(frame):
             assert _refusal(encode(frame), other) is Reason.MALFORMED
 
 
 @pytest.mark.parametrize("version", [0, 1, 2, VERSION + 1, -1, 2**64 - 1, 1.5, "1", None, [1]])
-def test_another_version_is_refused_before_its_fields_are_looked_at(version: Any) -> None:
+def test_version_is_checked_before_the_fields(version: Any) -> None:
     assert _refusal(seal(msgpack.packb([version, "what", "ever"]))) is Reason.VERSION
 
 
 @pytest.mark.parametrize("element", [0, 1], ids=["version", "kind"])
 @pytest.mark.parametrize("wrong", [True, "float"])
-def test_version_and_kind_are_ints_too(element: int, wrong: Any) -> None:
-    """Python takes True and 1.0 for 1; a board in C does not."""
+def test_version_and_kind_must_be_ints(element: int, wrong: Any) -> None:
+    """Python treats True and 1.0 as 1, but a board in C does not."""
     for frame in SAMPLES:
         fields = _array(frame)
         fields[element] = True if wrong is True else float(fields[element])
-        refusal = _refusal(seal(msgpack.packb(fields)), frame)
-        assert refusal is (Reason.VERSION if fields[0] is True else Reason.MALFORMED)
+        reason = _refusal(seal(msgpack.packb(fields)), frame)
+        assert reason is (Reason.VERSION if fields[0] is True else Reason.MALFORMED)
 
 
 @pytest.mark.parametrize(
@@ -284,41 +287,41 @@ def test_any_int_encoding_is_accepted(tick: bytes) -> None:
     assert decode(LinkFrame, seal(body[:start] + tick + body[start + 1 :])) == frame
 
 
-def test_a_float_is_sent_as_float_64_whatever_its_value() -> None:
+def test_float_is_always_sent_as_float64() -> None:
     for value in (0.0, 1.0, 0.1, -0.0):
         assert b"\xcb" + struct.pack(">d", value) in encode(LINK._replace(urgency=value))
 
 
 def _worst(message: Any) -> Any:
-    """Every int as long as can be, and as many neighbours as a chain has."""
+    """Build the largest message: every int at its longest, and two neighbours as in a chain."""
     text_bytes = {Fault: FAULT_TEXT_BYTES_MAX, FunctionShare: NAME_LENGTH_MAX}.get(
         message, TEXT_BYTES_MAX
     )
     plain: dict[type, Any] = {str: "x" * text_bytes, bytes: bytes(LONGEST_COMMAND)}
     values: list[Any] = []
-    for of in fields_of(message):
-        if of.repeats and of.type in (int, float):
-            values.append((of.le,) * 2)
-        elif of.repeats:
-            values.append((_worst(of.type),) * 2)
-        elif of.type is int:
-            values.append(2**64 - 1 if of.le is None else int(of.le))
-        elif of.type is float:
+    for field in fields_of(message):
+        if field.repeats and field.type in (int, float):
+            values.append((field.le,) * 2)
+        elif field.repeats:
+            values.append((_worst(field.type),) * 2)
+        elif field.type is int:
+            values.append(2**64 - 1 if field.le is None else int(field.le))
+        elif field.type is float:
             values.append(1e-300)
         else:
-            values.append(plain[of.type] if of.type in plain else _worst(of.type))
+            values.append(plain[field.type] if field.type in plain else _worst(field.type))
     return message(*values)
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_the_worst_frame_of_every_kind_fits(kind: Any) -> None:
+def test_largest_frame_of_every_kind_fits(kind: Any) -> None:
     frame = _worst(kind)
     payload = encode(frame)
     assert len(payload) <= FRAME_BYTES_MAX
     assert decode(kind, payload) == frame
 
 
-def test_an_oversized_frame_of_ours_is_our_mistake() -> None:
+def test_encoding_an_oversized_frame_fails_an_assertion() -> None:
     with pytest.raises(AssertionError, match="End of 316 bytes"):
         encode(End(2**31, "x" * 300))
 
@@ -328,46 +331,50 @@ def test_an_oversized_frame_of_ours_is_our_mistake() -> None:
 def test_size_does_not_depend_on_values(
     numbers: tuple[float, ...], incarnation: int, run_id: int
 ) -> None:
-    """Nor on the run or on how often a board has booted: the network has one load."""
+    """Nor does it depend on the run ID or incarnation, so the network load is constant."""
     urgency, *body = numbers
     frame = LinkFrame(run_id, incarnation, 9, 8, 0, 1, urgency, 2, 5, 1, *body)
     assert len(encode(frame)) == len(encode(LINK))
 
 
-def _beyond(of: Field) -> list[Any]:
-    """Numbers next to those that a field may be; where they repeat, beside a good one."""
-    if of.repeats:
-        return [(of.ge, number) for number in _beyond(of._replace(repeats=False))]
-    if of.type is float:
-        ends = [(of.ge, -inf), (of.le, inf)]
+def _beyond(field: Field) -> list[Any]:
+    """Return values just outside a field's range; in an array, after a valid element."""
+    if field.repeats:
+        return [(field.ge, number) for number in _beyond(field._replace(repeats=False))]
+    if field.type is float:
+        ends = [(field.ge, -inf), (field.le, inf)]
         return [nextafter(end, out) for end, out in ends if end is not None] + [nan, inf, -inf]
-    return [end + out for end, out in ((of.ge, -1), (of.le, 1)) if end is not None]
+    return [end + out for end, out in ((field.ge, -1), (field.le, 1)) if end is not None]
 
 
 def _bounded(message: type) -> list[tuple[int, Field]]:
-    return [(i, of) for i, of in enumerate(fields_of(message)) if (of.ge, of.le) != (None, None)]
+    return [
+        (i, field)
+        for i, field in enumerate(fields_of(message))
+        if (field.ge, field.le) != (None, None)
+    ]
 
 
 @pytest.mark.parametrize("frame", SAMPLES, ids=lambda frame: type(frame).__name__)
-def test_a_number_out_of_range_is_the_last_reason(frame: Any) -> None:
-    """Whoever has other reasons gets the frame to look for them."""
+def test_range_is_checked_last(frame: Any) -> None:
+    """`receive` returns the frame, so that the receiver can check the other reasons first."""
     kind: Any = type(frame)
     entries = fields_of(kind)[-1]
     wrong = [
-        frame._replace(**{of.name: value})
-        for _, of in _bounded(type(frame))
-        for value in _beyond(of)
+        frame._replace(**{field.name: value})
+        for _, field in _bounded(type(frame))
+        for value in _beyond(field)
     ]
     if entries.repeats:
         entry = frame[-1][0]
         wrong += [
-            frame._replace(**{entries.name: (entry, entry._replace(**{of.name: value}))})
-            for _, of in _bounded(entries.type)
-            for value in _beyond(of)
+            frame._replace(**{entries.name: (entry, entry._replace(**{field.name: value}))})
+            for _, field in _bounded(entries.type)
+            for value in _beyond(field)
         ]
-    for told in wrong:
-        payload = encode(told)
-        assert _refusal(payload, frame) is Reason.RANGE, told
+    for modified in wrong:
+        payload = encode(modified)
+        assert _refusal(payload, frame) is Reason.RANGE, modified
         read, out_of_range = receive(type(frame), payload)
         assert out_of_range is not None
         assert out_of_range.reason is Reason.RANGE
@@ -375,8 +382,8 @@ def test_a_number_out_of_range_is_the_last_reason(frame: Any) -> None:
     assert receive(type(frame), encode(frame)) == (frame, None)
 
 
-def test_bounds_are_where_the_specification_needs_them() -> None:
-    bounded = {kind.__name__: [of.name for _, of in _bounded(kind)] for kind in KINDS}
+def test_bounded_fields_match_the_specification() -> None:
+    bounded = {kind.__name__: [field.name for _, field in _bounded(kind)] for kind in KINDS}
     assert bounded["LinkFrame"] == ["urgency", "candidate", *LinkFrame._fields[9:]]
     assert bounded["TorqueFrame"] == [
         "state", "enabled", "epoch", "round", "candidate", "counter", "counted",
@@ -386,25 +393,25 @@ def test_bounds_are_where_the_specification_needs_them() -> None:
     assert bounded["Observation"] == []
 
 
-def test_a_command_of_any_bytes_passes_the_frame() -> None:
-    """What it means is up to the board (`protocol.robot.events`)."""
+def test_observation_carries_any_command_bytes() -> None:
+    """The board interprets the command (`protocol.robot.events`)."""
     for command in (b"", b"\xc1", bytes(LONGEST_COMMAND)):
         observation = SAMPLES[0]._replace(command=command)
         assert decode(Observation, encode(observation)).command == command
 
 
 @pytest.mark.parametrize("reason", Reason)
-def test_a_refusal_says_why(reason: Reason) -> None:
-    """Its reason, for whoever counts, and both that and the detail for whoever reads."""
-    refusal = ProtocolError(reason, "tick 7 is past")
-    assert refusal.reason is reason
-    assert str(refusal) == f"{reason}: tick 7 is past"
+def test_protocol_error_has_reason_and_detail(reason: Reason) -> None:
+    """The reason serves the counters; the message gives reason and detail."""
+    error = ProtocolError(reason, "tick 7 is past")
+    assert error.reason is reason
+    assert str(error) == f"{reason}: tick 7 is past"
 
 
 @pytest.mark.parametrize("letter", ["a", "\u00e9", "\u20ac", "\U0001f9bf"])
 @pytest.mark.parametrize("ahead", range(4))
-def test_a_text_is_shortened_to_its_limit_and_no_further(letter: str, ahead: int) -> None:
-    """Letters of 1 to 4 bytes, at every offset from the limit; none is cut in two."""
+def test_text_is_truncated_at_a_character_boundary(letter: str, ahead: int) -> None:
+    """Uses characters of 1 to 4 bytes at every offset from the limit; none is split."""
     width = len(letter.encode())
     for count in range((TEXT_BYTES_MAX - 8) // width, TEXT_BYTES_MAX // width + 8):
         text = "x" * ahead + letter * count

@@ -1,4 +1,4 @@
-"""Keys: exact, distinct, of the design's shape, and readable on the way back."""
+"""Zenoh keys are exact, distinct, as specified, and can be parsed back."""
 
 import re
 from itertools import permutations
@@ -15,7 +15,7 @@ NAMES = st.from_regex(r"[a-z][a-z0-9_]{0,15}", fullmatch=True)
 JOINTS = ("ankle", "knee", "hip", "neck")
 
 
-def test_keys_are_those_of_the_specification() -> None:
+def test_keys_match_the_specification() -> None:
     assert keys.observation("robot", "knee") == "dec/v3/robot/plant/knee/observation"
     assert keys.torque("robot", "knee") == "dec/v3/robot/knee/torque"
     assert keys.link("robot", "knee", "hip") == "dec/v3/robot/knee/link/hip"
@@ -26,7 +26,7 @@ def test_keys_are_those_of_the_specification() -> None:
 
 
 def _all_keys(rig: str) -> list[str]:
-    each = [
+    per_joint = [
         f(rig, joint)
         for f in (
             keys.observation,
@@ -39,7 +39,7 @@ def _all_keys(rig: str) -> list[str]:
         for joint in JOINTS
     ]
     links = [keys.link(rig, *pair) for pair in permutations(JOINTS, 2)]
-    return [*each, *links, keys.end(rig), keys.control(rig), keys.plant_alive(rig)]
+    return [*per_joint, *links, keys.end(rig), keys.control(rig), keys.plant_alive(rig)]
 
 
 def test_no_two_purposes_share_a_key_and_no_two_rigs_share_any() -> None:
@@ -48,30 +48,30 @@ def test_no_two_purposes_share_a_key_and_no_two_rigs_share_any() -> None:
 
 
 def test_keys_carry_the_version_and_no_wildcard() -> None:
-    """Locality is a property of the wiring only while nobody declares `*`."""
+    """The wiring enforces locality only if no board declares a wildcard."""
     for key in _all_keys("robot"):
         assert key.startswith(f"dec/v{VERSION}/robot/")
         assert "*" not in key
 
 
 def test_enrolment_is_outside_version_and_rig() -> None:
-    """S2: what does not fit must still be answered."""
+    """S2: an incompatible board must still get a reply."""
     assert keys.ENROL == "dec/@enrol"
 
 
 def _matches(expression: str, key: str) -> bool:
-    """Zenoh's `*`: exactly one chunk, which does not start with `@`."""
+    """Match like Zenoh's `*`: exactly one chunk, which does not start with `@`."""
     return re.fullmatch(expression.replace("*", "[^/@][^/]*"), key) is not None
 
 
-def test_the_plant_sees_every_board_alive_and_nothing_else() -> None:
+def test_any_alive_matches_only_the_rigs_board_tokens() -> None:
     expression = keys.any_alive("robot")
-    seen = [key for key in _all_keys("robot") + _all_keys("other") if _matches(expression, key)]
-    assert seen == [keys.alive("robot", joint, 1) for joint in JOINTS]
+    matched = [key for key in _all_keys("robot") + _all_keys("other") if _matches(expression, key)]
+    assert matched == [keys.alive("robot", joint, 1) for joint in JOINTS]
 
 
 @pytest.mark.parametrize("joint", JOINTS)
-def test_who_sent_it_is_read_back_from_a_key(joint: str) -> None:
+def test_sender_is_parsed_from_a_key(joint: str) -> None:
     for boot in (0, 1, 0xBEEF, 2**64 - 1):
         assert keys.board_of(keys.alive("robot", joint, boot)) == (joint, boot)
     for key in (keys.stalled, keys.fault, keys.trace):
@@ -79,8 +79,8 @@ def test_who_sent_it_is_read_back_from_a_key(joint: str) -> None:
 
 
 @pytest.mark.parametrize("boot", ["", "zz", "0x", "-", "g000000000000000"])
-def test_a_strangers_token_is_of_no_boot(boot: str) -> None:
-    """No board draws 0, so nobody is let in by it or taken for gone."""
+def test_malformed_token_has_boot_id_0(boot: str) -> None:
+    """No board has boot ID 0, so such a token neither admits nor evicts a board."""
     assert keys.board_of(f"dec/v{VERSION}/robot/knee/@alive/{boot}") == ("knee", 0)
 
 
@@ -89,7 +89,7 @@ def test_a_strangers_token_is_of_no_boot(boot: str) -> None:
 def test_a_token_names_its_board(rig: str, joint: str, boot: int) -> None:
     key = keys.alive(rig, joint, boot)
     assert keys.board_of(key) == (joint, boot)
-    assert len(key) == len(keys.alive(rig, joint, 0)), "of fixed width"
+    assert len(key) == len(keys.alive(rig, joint, 0)), "the boot ID has a fixed width"
     assert _matches(keys.any_alive(rig), key)
 
 

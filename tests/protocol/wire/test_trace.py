@@ -1,4 +1,4 @@
-"""Traces: what is told of a board's ticks is read back, in frames that always fit."""
+"""Traces round-trip, and their frames never exceed the size limit."""
 
 import json
 import re
@@ -50,13 +50,13 @@ def lived(links: int) -> st.SearchStrategy[TickTrace]:
 def told(ticks: list[TickTrace], links: int) -> list[bytes]:
     writer = TraceWriter(run_id=RUN, incarnation=3, links=links)
     frames = [writer.add(tick) for tick in ticks] + [writer.flush()]
-    assert writer.flush() is None, "nothing is told twice"
+    assert writer.flush() is None, "no iteration is sent twice"
     return [frame for frame in frames if frame is not None]
 
 
 @given(st.data())
 @pytest.mark.parametrize("links", [0, 1, 2, 4])
-def test_what_was_lived_through_is_read_back(links: int, data: st.DataObject) -> None:
+def test_trace_round_trips(links: int, data: st.DataObject) -> None:
     ticks = data.draw(st.lists(lived(links), max_size=20))
     frames = told(ticks, links)
     assert all(len(frame) <= FRAME_BYTES_MAX for frame in frames)
@@ -66,30 +66,30 @@ def test_what_was_lived_through_is_read_back(links: int, data: st.DataObject) ->
 
 
 def steady(ticks: int) -> list[TickTrace]:
-    """A board at 500 Hz as it usually is."""
+    """Return typical iterations of a board at 500 Hz."""
     return [
         TickTrace(n, 10**12 + 2000 * n, 80, 310, 700, 2 * n, 0, 0, (TakenFrames(2 * n - 2, 0),) * 2)
         for n in range(ticks)
     ]
 
 
-def test_a_frame_has_room_for_many_usual_ticks() -> None:
+def test_frame_holds_at_least_nine_typical_iterations() -> None:
     frames = told(steady(500), 2)
     assert len(frames) <= 500 / 9
 
 
-def test_a_lost_frame_costs_its_own_ticks_only() -> None:
+def test_each_frame_decodes_independently() -> None:
     ticks = steady(100)
     first, second, *_ = told(ticks, 2)
     count = len(decode_trace(first).lived)
-    found = decode_trace(second)
-    assert found == Trace(RUN, 3, tuple(ticks[count : count + len(found.lived)]))
+    trace = decode_trace(second)
+    assert trace == Trace(RUN, 3, tuple(ticks[count : count + len(trace.lived)]))
 
 
-def test_nothing_new_is_the_same_tick_again() -> None:
+def test_unchanged_neighbour_ticks_round_trip() -> None:
     tick = TickTrace(1, 5, 0, 0, 0, 2, 0, 0, (TakenFrames(NO_TICK, 0), TakenFrames(4, 1)))
     (frame,) = told([tick, tick], 2)
-    assert [one.taken for one in decode_trace(frame).lived] == [tick.taken] * 2
+    assert [iteration.taken for iteration in decode_trace(frame).lived] == [tick.taken] * 2
 
 
 def sealed(*fields: Any) -> bytes:
@@ -120,13 +120,13 @@ def a_slot(slot: int = 0, woke_us: int = 0, *links: list[int]) -> list[Any]:
         (sealed(VERSION, TRACE, [RUN, 1, [a_slot(0, 0, [-(2**31) - 1, 0])]]), Reason.RANGE),
     ],
 )
-def test_what_is_no_trace_is_refused(payload: bytes, reason: Reason) -> None:
-    with pytest.raises(ProtocolError) as refused:
+def test_invalid_trace_is_rejected(payload: bytes, reason: Reason) -> None:
+    with pytest.raises(ProtocolError) as rejected:
         decode_trace(payload)
-    assert refused.value.reason is reason
+    assert rejected.value.reason is reason
 
 
-def test_a_trace_is_no_other_frame() -> None:
+def test_trace_does_not_decode_as_a_torque_frame() -> None:
     (frame,) = told(steady(1), 2)
     with pytest.raises(ProtocolError):
         decode(TorqueFrame, frame)
@@ -135,8 +135,8 @@ def test_a_trace_is_no_other_frame() -> None:
 def vectors() -> list[dict[str, Any]]:
     readme = Path(keys.__file__).parents[1].joinpath("README.md").read_text(encoding="utf-8")
     (block,) = re.findall(r"^```json traces\n(.*?)^```", readme, re.DOTALL | re.MULTILINE)
-    found: list[dict[str, Any]] = json.loads(block)
-    return found
+    parsed: list[dict[str, Any]] = json.loads(block)
+    return parsed
 
 
 @pytest.mark.parametrize("vector", vectors(), ids=lambda vector: vector["about"])
@@ -158,17 +158,17 @@ def test_a_vector_of_the_specification_holds_in_both_directions(vector: dict[str
     assert writer.flush() == frame
 
 
-def test_a_heard_frame_holds_the_largest_link_frame() -> None:
-    most = HeardFrame(2**32 - 1, 2**63 - 1, 2**31, bytes(160))
-    payload = encode(most)
+def test_forwarded_frame_holds_the_largest_link_frame() -> None:
+    largest = HeardFrame(2**32 - 1, 2**63 - 1, 2**31, bytes(160))
+    payload = encode(largest)
     assert len(payload) <= FRAME_BYTES_MAX
-    assert decode_account(payload) == most
+    assert decode_account(payload) == largest
 
 
 @pytest.mark.parametrize(
     "fields", [(1, 2, 3), (1, 2, 3, "frame"), (1, 2, 3.0, b""), (1, 2, 3, b"", 4)]
 )
-def test_what_is_no_heard_frame_is_refused(fields: tuple[Any, ...]) -> None:
-    with pytest.raises(ProtocolError) as refused:
+def test_malformed_forwarded_frame_is_rejected(fields: tuple[Any, ...]) -> None:
+    with pytest.raises(ProtocolError) as rejected:
         decode_account(sealed(VERSION, HEARD_FRAME, fields))
-    assert refused.value.reason is Reason.MALFORMED
+    assert rejected.value.reason is Reason.MALFORMED

@@ -1,4 +1,4 @@
-"""The wire specification's test vectors are what the codec reads and writes."""
+"""The codec agrees with the test vectors and tables of the wire specification."""
 
 import json
 import re
@@ -64,8 +64,8 @@ MESSAGES: dict[str, Any] = {
 def vectors(name: str = "") -> list[dict[str, Any]]:
     blocks = re.findall(rf"^```json{name}\n(.*?)^```", README, re.DOTALL | re.MULTILINE)
     assert len(blocks) == 1, "one block of test vectors"
-    found: list[dict[str, Any]] = json.loads(blocks[0])
-    return found
+    parsed: list[dict[str, Any]] = json.loads(blocks[0])
+    return parsed
 
 
 def message(vector: dict[str, Any]) -> Any:
@@ -81,18 +81,18 @@ def message(vector: dict[str, Any]) -> Any:
         values["links"] = tuple(LinkUse(*entry) for entry in values["links"])
     if "ticks" in values:
         values["ticks"] = tuple(
-            TickTiming(up, decided, out, tuple(arrived))
-            for up, decided, out, arrived in values["ticks"]
+            TickTiming(taken_up, decided, sent, tuple(arrived))
+            for taken_up, decided, sent, arrived in values["ticks"]
         )
     return MESSAGES[vector["kind"]](**values)
 
 
-def encode(whole: Any) -> bytes:
-    if isinstance(whole, EnrolmentRequest | EnrolmentReply):
-        return enrolment.encode_enrolment(whole)
-    if isinstance(whole, TerminalRequest):
-        return control_requests.encode_terminal_request(whole.request, whole.number)
-    return frames.encode(whole)
+def encode(content: Any) -> bytes:
+    if isinstance(content, EnrolmentRequest | EnrolmentReply):
+        return enrolment.encode_enrolment(content)
+    if isinstance(content, TerminalRequest):
+        return control_requests.encode_terminal_request(content.request, content.number)
+    return frames.encode(content)
 
 
 def decode(kind: str, payload: bytes) -> Any:
@@ -106,19 +106,19 @@ def decode(kind: str, payload: bytes) -> Any:
     return frames.decode(expected, payload)
 
 
-def types(whole: Any) -> list[type]:
-    """Types of all numbers: 1 == 1.0 in Python, but not on the wire."""
-    flat = [y for x in whole for y in (x if isinstance(x, tuple) else (x,))]
+def types(content: Any) -> list[type]:
+    """Return the types of all values, because 1 == 1.0 in Python but not on the wire."""
+    flat = [y for x in content for y in (x if isinstance(x, tuple) else (x,))]
     return [type(x) for part in flat for x in (part if isinstance(part, tuple) else (part,))]
 
 
 @pytest.mark.parametrize("vector", vectors(), ids=lambda vector: vector["about"])
 def test_a_vector_holds_in_both_directions(vector: dict[str, Any]) -> None:
-    whole = message(vector)
-    assert encode(whole).hex() == vector["frame"]
+    content = message(vector)
+    assert encode(content).hex() == vector["frame"]
     decoded = decode(vector["kind"], bytes.fromhex(vector["frame"]))
-    assert decoded == whole
-    assert types(decoded) == types(whole)
+    assert decoded == content
+    assert types(decoded) == types(content)
 
 
 def test_every_kind_has_a_vector() -> None:
@@ -127,7 +127,7 @@ def test_every_kind_has_a_vector() -> None:
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_every_kind_has_its_section_with_its_table(kind: type) -> None:
-    """That the table is of this kind as it is now, `deploy.codegen` sees to."""
+    """`deploy.codegen` keeps the content of each table up to date."""
     pages = README + MCU_PAGE
     _, _, section = pages.partition(f"### {kind.__name__} (kind {KINDS[kind]})")
     section, _, _ = section.partition("\n### ")
@@ -135,7 +135,7 @@ def test_every_kind_has_its_section_with_its_table(kind: type) -> None:
     assert f"<!-- generated: wire-{name} -->" in section
 
 
-def test_the_specification_names_our_numbers() -> None:
+def test_constants_match_the_specification() -> None:
     assert crc32(b"123456789") == 0xCBF43926
     assert "0xCBF43926" in README
     assert frames.NO_TICK == -(2**31)
@@ -154,27 +154,27 @@ def test_the_specification_names_every_reason_and_verdict() -> None:
 
 @pytest.mark.parametrize("vector", vectors(" link-draws"), ids=str)
 def test_a_draw_of_the_link_model_is_as_specified(vector: dict[str, Any]) -> None:
-    """S14: the hash, and how it becomes a number from 0 to 1."""
+    """S14: checks the hash and its conversion to a number from 0 to 1."""
     value = draw(*(vector[name] for name in ("seed", "sender", "receiver", "tick", "purpose")))
     assert f"{value:016x}" == vector["value"]
     assert (value >> 11) * 2.0**-53 == vector["uniform"]
 
 
-def test_the_specification_numbers_the_purposes_of_draws_as_we_do() -> None:
+def test_draw_purposes_match_the_specification() -> None:
     _, _, table = README.partition("| purpose | number |")
     table, _, _ = table.partition("\n\n")
-    told = {name: int(number) for name, number in re.findall(r"\| ([A-Z_]+) \| (\d)", table)}
-    assert sorted(told.values()) == list(range(9))
-    assert told == {name: getattr(link_model, name) for name in told}
+    specified = {name: int(number) for name, number in re.findall(r"\| ([A-Z_]+) \| (\d)", table)}
+    assert sorted(specified.values()) == list(range(9))
+    assert specified == {name: getattr(link_model, name) for name in specified}
 
 
 def test_the_specification_lists_the_parameters_of_a_link_in_their_order() -> None:
     rows = re.findall(r"^\| (\d) \| `(\w+)` \| (\d) \| 0 (?:…|or) (\d+)", README, re.MULTILINE)
     assert [name for _, name, _, _ in rows] == list(PERFECT._fields)
-    for place, name, perfect, most in rows:
-        assert float(perfect) == PERFECT[int(place)]
-        check_event(LinkChange((), {name: int(most)}), ["ankle", "knee"], in_line(2).near)
-        assert int(most) == (31 if name in IN_TICKS else 1)
+    for index, name, perfect, maximum in rows:
+        assert float(perfect) == PERFECT[int(index)]
+        check_event(LinkChange((), {name: int(maximum)}), ["ankle", "knee"], in_line(2).near)
+        assert int(maximum) == (31 if name in IN_TICKS else 1)
 
 
 def test_the_specification_lists_the_counters_in_their_order() -> None:
@@ -183,9 +183,9 @@ def test_the_specification_lists_the_counters_in_their_order() -> None:
     assert tuple(re.findall(r"`([a-z_]+)`", table)) == COUNTERS
 
 
-def test_commands_in_vectors_are_commands() -> None:
-    told = [bytes.fromhex(vector["values"].get("command", "")) for vector in vectors()]
-    decoded = [decode_board_command(payload) for payload in told if payload]
+def test_commands_in_vectors_decode() -> None:
+    payloads = [bytes.fromhex(vector["values"].get("command", "")) for vector in vectors()]
+    decoded = [decode_board_command(payload) for payload in payloads if payload]
     assert {type(command) for command in decoded} == {LinkOrder, ReferenceOrder}
 
 
@@ -207,8 +207,8 @@ def test_every_key_is_in_the_table_of_the_specification() -> None:
         assert f"| `{key}` |" in README, key
 
 
-def test_receipts_in_vectors_are_possible() -> None:
+def test_receipts_in_vectors_are_in_range() -> None:
     for vector in vectors():
-        for mask, _crc, unheard in vector["values"].get("links", []):
+        for mask, _crc, echo_age in vector["values"].get("links", []):
             assert 0 <= mask < 2**64
-            assert 0 <= unheard <= 255
+            assert 0 <= echo_age <= 255

@@ -1,4 +1,4 @@
-"""Wiring: exactly the chain's cables and one to the plant for each board, dialled from one side."""
+"""Each board connects only to its neighbours and the plant, and only one side dials."""
 
 from typing import Any
 
@@ -26,15 +26,18 @@ LEFT = ["rig.name=left", "rig.host=10.0.0.1", "rig.base_port=4000", "rig.securit
 
 
 def _configs(rig: Rig) -> list[dict[str, Any]]:
-    """Of the plant, then of the boards from the ground up."""
+    """Return the configurations of the plant and then of the boards from the ground up."""
     return [
         plant_session(rig),
-        *(board_session(rig, board, near) for board, near in enumerate(in_line(rig.boards).near)),
+        *(
+            board_session(rig, board, neighbours)
+            for board, neighbours in enumerate(in_line(rig.boards).near)
+        ),
     ]
 
 
 def _cables(rig: Rig) -> list[tuple[int, int]]:
-    """Who dials whom; 0 is the plant and 1 + i is board i."""
+    """Return (dialler, listener) pairs; 0 is the plant and 1 + i is board i."""
     configs = _configs(rig)
     listening = {config["listen"]["endpoints"][0]: i for i, config in enumerate(configs)}
     return [
@@ -55,7 +58,7 @@ def test_the_cables_are_the_chain_and_the_plant(boards: int) -> None:
 
 @pytest.mark.parametrize("boards", SIZES)
 def test_one_side_of_each_pair_dials(boards: int) -> None:
-    """Mutual dialling gives two links and can split for good (zenoh issue 2806)."""
+    """Mutual dialling gives two links and can split permanently (zenoh issue 2806)."""
     cables = _cables(_rig(boards))
     assert len({frozenset(pair) for pair in cables}) == len(cables)
     assert all(dialler > listener for dialler, listener in cables)
@@ -68,30 +71,30 @@ def test_boards_with_a_cable_are_the_mechanical_neighbours(boards: int) -> None:
 
 
 @pytest.mark.parametrize("boards", SIZES)
-def test_neighbourhood_is_mutual_and_told_from_the_ground_up(boards: int) -> None:
+def test_adjacency_is_symmetric_and_sorted(boards: int) -> None:
     for board in range(boards):
-        near = in_line(boards).near[board]
-        assert list(near) == sorted(near)
-        assert all(board in in_line(boards).near[other] for other in near)
-        assert board not in near
+        neighbours = in_line(boards).near[board]
+        assert list(neighbours) == sorted(neighbours)
+        assert all(board in in_line(boards).near[other] for other in neighbours)
+        assert board not in neighbours
     assert in_line(1).near[0] == ()
 
 
 def test_ports_are_base_and_base_plus_one_plus_board() -> None:
-    """S3: a board that is plugged back listens where its neighbours dial."""
+    """S3: a replugged board listens on the port that its neighbours dial."""
     listening = [config["listen"]["endpoints"] for config in _configs(_rig(3))]
     assert listening == [[f"tcp/127.0.0.1:{port}"] for port in (17700, 17701, 17702, 17703)]
 
 
 def _ends(config: dict[str, Any]) -> tuple[list[int], list[int]]:
-    """Ports on which it listens, and those that it dials."""
+    """Return the ports that a configuration listens on and those that it dials."""
     both = config["listen"]["endpoints"], config["connect"]["endpoints"]
-    listens, dials = ([int(one.rpartition(":")[2]) for one in ends] for ends in both)
+    listens, dials = ([int(endpoint.rpartition(":")[2]) for endpoint in ends] for ends in both)
     return listens, dials
 
 
-def test_who_listens_where_and_dials_whom_of_four_boards() -> None:
-    """The plant at the base port, board i at the base and 1 + i."""
+def test_listen_and_dial_ports_of_four_boards() -> None:
+    """The plant uses the base port, and board i uses base + 1 + i."""
     rig = _rig(4)
     assert [_ends(config) for config in _configs(rig)] == [
         ([17700], []),
@@ -105,22 +108,22 @@ def test_who_listens_where_and_dials_whom_of_four_boards() -> None:
 
 
 def test_boards_without_a_plant_dial_those_below_them_in_any_graph() -> None:
-    """A ring of four: each edge is dialled once, and the one who is dialled listens there."""
+    """In a ring of four, each edge is dialled once, at the listener's port."""
     rig, ring = _rig(4), [(1, 3), (0, 2), (1, 3), (0, 2)]
-    sessions = [elector_session(rig, board, near) for board, near in enumerate(ring)]
+    sessions = [elector_session(rig, board, neighbours) for board, neighbours in enumerate(ring)]
     assert [_ends(config) for config in sessions] == [
         ([17701], []),
         ([17702], [17701]),
         ([17703], [17702]),
         ([17704], [17701, 17703]),
     ]
-    for config, near in zip(sessions, ring, strict=True):
-        assert config["transport"]["unicast"]["max_sessions"] == len(near) + 4
+    for config, neighbours in zip(sessions, ring, strict=True):
+        assert config["transport"]["unicast"]["max_sessions"] == len(neighbours) + 4
 
 
 @pytest.mark.parametrize("boards", SIZES)
-def test_every_session_admits_everybody_that_may_dial_and_some_more(boards: int) -> None:
-    """S3: plant boards + 16, board degree + 4, where the plant counts as a degree."""
+def test_session_limit_covers_all_peers_plus_spares(boards: int) -> None:
+    """S3: boards + 16 for the plant; degree + 4 for a board, counting its link to the plant."""
     plant, *rest = _configs(_rig(boards))
     assert plant["transport"]["unicast"]["max_sessions"] == boards + 16
     for board, config in enumerate(rest):
@@ -128,28 +131,28 @@ def test_every_session_admits_everybody_that_may_dial_and_some_more(boards: int)
         assert config["transport"]["unicast"]["max_sessions"] == degree + 4
 
 
-def test_nobody_is_found_who_was_not_dialled() -> None:
+def test_peer_discovery_is_disabled() -> None:
     for config in _configs(_rig(3)):
         assert config["mode"] == "peer"
         assert config["scouting"]["multicast"] == {"enabled": False}
         assert config["scouting"]["gossip"] == {"enabled": False}
         assert config["transport"]["unicast"]["max_links"] == 1
-        assert config["scouting"]["delay"] == 0, "nor waited for"
+        assert config["scouting"]["delay"] == 0, "no delay for scouting"
 
 
-def test_a_link_is_a_low_latency_one() -> None:
-    """Zenoh refuses that together with quality of service."""
+def test_links_use_the_low_latency_transport() -> None:
+    """Zenoh does not allow low latency together with quality of service."""
     for config in (*_configs(_rig(3)), terminal_session(_rig(3))):
         unicast = config["transport"]["unicast"]
         assert unicast["lowlatency"]
         assert unicast["qos"] == {"enabled": False}
 
 
-def test_a_cable_that_is_pulled_is_dialled_again_for_ever() -> None:
+def test_lost_connection_is_retried_forever() -> None:
     for config in _configs(_rig(3)):
         assert config["connect"]["timeout_ms"] == -1
         assert config["connect"]["exit_on_failure"] is False
-        assert config["listen"]["exit_on_failure"] is True, "a port in use is the user's to know"
+        assert config["listen"]["exit_on_failure"] is True, "a port in use must be reported"
 
 
 def test_the_rig_is_read_from_the_scenario() -> None:
@@ -157,8 +160,8 @@ def test_the_rig_is_read_from_the_scenario() -> None:
     assert rig_of(scenario) == Rig("left", "10.0.0.1", 4000, boards=3)
 
 
-def test_each_process_may_live_at_an_address_of_its_own() -> None:
-    """Who is dialled at one address may listen on another: behind a router, in a container."""
+def test_each_process_can_have_its_own_address() -> None:
+    """The dialled and bound addresses may differ, as behind a router or in a container."""
     scenario = load(
         "paper",
         [
@@ -172,14 +175,17 @@ def test_each_process_may_live_at_an_address_of_its_own() -> None:
         ],
     )
     plant, ankle, knee, hip = _configs(rig_of(scenario))
-    ends = [(one["listen"]["endpoints"], one["connect"]["endpoints"]) for one in (ankle, knee, hip)]
+    ends = [
+        (config["listen"]["endpoints"], config["connect"]["endpoints"])
+        for config in (ankle, knee, hip)
+    ]
     assert plant["listen"]["endpoints"] == ["tcp/0.0.0.0:17700"]
     assert ends == [
         (["tcp/10.0.1.1:17701"], ["tcp/10.0.0.1:17700"]),
         (["tcp/knee.local:4000"], ["tcp/10.0.0.1:17700", "tcp/10.0.1.1:17701"]),
         (["tcp/[::]:17703"], ["tcp/10.0.0.1:17700", "tcp/knee.local:4000"]),
     ]
-    assert scenario.digest == load("paper").digest, "where a robot lives is no part of what it is"
+    assert scenario.digest == load("paper").digest, "addresses are not part of the digest"
 
 
 def test_an_ipv6_address_needs_no_brackets() -> None:
@@ -188,9 +194,7 @@ def test_an_ipv6_address_needs_no_brackets() -> None:
 
 
 @pytest.mark.parametrize(("mode", "lease_ms"), [("lockstep", 3_600_000), ("realtime", 400)])
-def test_who_is_silent_is_gone_in_realtime_and_waited_for_in_lockstep(
-    mode: str, lease_ms: int
-) -> None:
-    """S7: the same lease on both ends of every cable."""
-    found = _configs(rig_of(load("paper", [*LEFT, f"run.mode={mode}"])))
-    assert {config["transport"]["link"]["tx"]["lease"] for config in found} == {lease_ms}
+def test_lease_is_short_in_realtime_and_long_in_lockstep(mode: str, lease_ms: int) -> None:
+    """S7: both ends of every connection use the same lease."""
+    configs = _configs(rig_of(load("paper", [*LEFT, f"run.mode={mode}"])))
+    assert {config["transport"]["link"]["tx"]["lease"] for config in configs} == {lease_ms}
