@@ -8,7 +8,7 @@ import sys
 from importlib.util import find_spec
 from pathlib import Path
 
-# Another project's package of this name may stand in the place of ours; nothing of it is executed.
+# Another project's `protocol` package may shadow decmesh's, so check it without importing it.
 _found = find_spec("protocol")
 _folders = [] if _found is None else list(_found.submodule_search_locations or ())
 if not any(Path(folder, "wire", "board_file.py").is_file() for folder in _folders):
@@ -18,4 +18,4 @@ if not any(Path(folder, "wire", "board_file.py").is_file() for folder in _folder
         _place = _folders[0] if _folders else _found.origin
         _line = f"{_place} hides decmesh's package protocol; rename it or change the directory"
     print(_line, file=sys.stderr)
-    sys.exit(9)  # `ExitCode.UNFIT`, which cannot be imported from there.
+    sys.exit(9)  # `ExitCode.UNFIT`, which cannot be imported without `protocol`.

@@ -1,4 +1,4 @@
-"""`python -m module_agent knee --scenario paper`: one joint board."""
+"""Entry point of one joint board: `python -m module_agent knee --scenario paper`."""
 
 import argparse
 import sys
@@ -42,14 +42,14 @@ def main() -> int:
 
 
 def _own_part(arguments: argparse.Namespace) -> tuple[BoardConfig, Rig]:
-    """Find what this board has to know. Raises `ScenarioError`, `UnknownJointError`."""
+    """Load the board's configuration and rig. Raises `ScenarioError` or `UnknownJointError`."""
     if arguments.configuration is not None:
-        own = configuration.load(arguments.configuration)
-        return own.board, own.rig
+        loaded = configuration.load(arguments.configuration)
+        return loaded.board, loaded.rig
     scenario = load(arguments.scenario, arguments.set)
     if arguments.joint not in scenario.joints:
-        known = ", ".join(scenario.joints)
-        raise UnknownJointError(f"{arguments.joint}: unknown joint; the body has {known}")
+        joints = ", ".join(scenario.joints)
+        raise UnknownJointError(f"{arguments.joint}: unknown joint; the body has {joints}")
     module = _module(scenario, arguments.joint, arguments.module)
     return board_config(scenario, arguments.joint, module), rig_of(scenario)
 

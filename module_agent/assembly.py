@@ -1,7 +1,8 @@
-"""A board put together from its parts, as its configuration asks for.
+"""Assembly of a board from the parts that its configuration selects.
 
-Here it is decided which class serves a part: our controllers or somebody else's behind a wall, a
-hearing that waits for each tick's frame or one that takes the newest. The board never asks.
+This module chooses the class of each part: a built-in or a sandboxed custom controller, and a link
+receiver that waits for each tick's frame or a mailbox that keeps the newest ones. `Board` does not
+depend on these choices.
 """
 
 from typing import Protocol
@@ -36,26 +37,26 @@ from protocol.robot.hardware import STEADY
 
 
 class CustomParts(Protocol):
-    """Makes what a board has from outside."""
+    """Factory for the custom controller and the custom election rule of a board."""
 
     def servo(self, source: Source, config: BoardConfig, incarnation: int) -> Controller:
-        """The servo that its scenario names."""
+        """Return the custom controller that `source` refers to."""
         ...
 
     def rule(self, source: Source, config: BoardConfig, incarnation: int) -> ElectionRule:
-        """The rule of its election that its scenario names."""
+        """Return the custom election rule that `source` refers to."""
         ...
 
 
 class ExecutedParts:
-    """Executes the files that a scenario names, each behind its wall."""
+    """The default `CustomParts`, which executes the scenario's source files in a sandbox."""
 
     def servo(self, source: Source, config: BoardConfig, _incarnation: int) -> Controller:
-        """The servo that its scenario names."""
+        """Load the custom controller in a sandbox."""
         return SandboxedController(source, config)
 
     def rule(self, source: Source, config: BoardConfig, _incarnation: int) -> ElectionRule:
-        """The rule of its election that its scenario names."""
+        """Load the custom election rule in a sandbox."""
         return SandboxedRule(source, config, config.rule_params)
 
 
@@ -65,11 +66,11 @@ EXECUTED = ExecutedParts()
 def assemble(
     config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts = EXECUTED
 ) -> Board:
-    """The board of a robot in lockstep, as the plant has admitted it."""
-    hearings = [
+    """Build a Python lockstep board with the run ID and incarnation that the plant assigned."""
+    receivers = [
         LinkReceiver(link, run_id=run_id, boards=config.boards) for link in _link_models(config)
     ]
-    parts = _parts(config, hearings, custom, run_id=run_id, incarnation=incarnation)
+    parts = _parts(config, receivers, custom, run_id=run_id, incarnation=incarnation)
     return Board(config, parts, run_id=run_id, incarnation=incarnation)
 
 
@@ -82,7 +83,7 @@ def build_board(
     """
     if config.mcu is None:
         return native(config, run_id, incarnation, custom=custom)
-    from module_agent.emulation import emulated  # noqa: PLC0415 - other boards start faster without
+    from module_agent.emulation import emulated  # noqa: PLC0415 - other boards start faster without it
 
     return emulated(assemble(config, run_id, incarnation))
 
@@ -99,21 +100,26 @@ def native(
 def assemble_on_own_time(
     config: BoardConfig, *, run_id: int, incarnation: int, custom: CustomParts = EXECUTED
 ) -> RealtimeBoard:
-    """The board of a robot in realtime: the same parts, which count in the board's own periods."""
-    own_time = SlotTranslator(config)
-    own = own_time.config
+    """Build a realtime board. It has the same parts, but they count time in loop periods."""
+    translator = SlotTranslator(config)
+    slot_config = translator.config
     mailboxes = [
-        Mailbox(link, own_time, run_id=run_id, boards=own.boards) for link in _link_models(own)
+        Mailbox(link, translator, run_id=run_id, boards=slot_config.boards)
+        for link in _link_models(slot_config)
     ]
-    granted = {"run_id": run_id, "incarnation": incarnation}
-    board = Board(own, _parts(own, mailboxes, custom, own_time=own_time, **granted), **granted)
-    return RealtimeBoard(board, own_time, mailboxes)
+    identity = {"run_id": run_id, "incarnation": incarnation}
+    board = Board(
+        slot_config,
+        _parts(slot_config, mailboxes, custom, translator=translator, **identity),
+        **identity,
+    )
+    return RealtimeBoard(board, translator, mailboxes)
 
 
 def _link_models(config: BoardConfig) -> list[LinkModel]:
     return [
-        LinkModel(seed=config.seed, sender=sender, receiver=config.index, standing=standing)
-        for sender, standing in zip(config.neighbours, config.standing_links, strict=True)
+        LinkModel(seed=config.seed, sender=sender, receiver=config.index, standing=faults)
+        for sender, faults in zip(config.neighbours, config.standing_links, strict=True)
     ]
 
 
@@ -124,12 +130,12 @@ def _parts(
     *,
     run_id: int,
     incarnation: int,
-    own_time: SlotTranslator | None = None,
+    translator: SlotTranslator | None = None,
 ) -> Parts:
-    view = _view(config, own_time)
+    view = _view(config, translator)
     ends: list[LinkEnd] = [*links]
     writer = FrameWriter(
-        config, ends, view, run_id=run_id, incarnation=incarnation, own_time=own_time
+        config, ends, view, run_id=run_id, incarnation=incarnation, own_time=translator
     )
     steady = config.clock == STEADY
     servo = _servo(config, custom, incarnation)
@@ -145,18 +151,18 @@ def _parts(
         view=view,
         writer=writer,
         servo=servo,
-        election=_election(config, custom, incarnation, listens_always=own_time is not None),
+        election=_election(config, custom, incarnation, always_buffers=translator is not None),
         lateness=None if steady else MissedDeadline(clock, config.election),
         support=estimated_support(servo, config),
     )
 
 
-def _view(config: BoardConfig, own_time: SlotTranslator | None) -> BodyView:
-    hold_ticks_max = pitch = 0
-    if own_time is not None:
-        periods = own_time.cadence.ticks_per_period
-        hold_ticks_max = own_time.slot(own_time.cadence.age_ticks_max)
-        pitch = own_time.whole_periods(
+def _view(config: BoardConfig, translator: SlotTranslator | None) -> BodyView:
+    hold_ticks_max = sample_spacing = 0
+    if translator is not None:
+        periods = translator.cadence.ticks_per_period
+        hold_ticks_max = translator.slot(translator.cadence.age_ticks_max)
+        sample_spacing = translator.whole_periods(
             max(periods[board] for board in (config.index, *config.above))
         )
     return BodyView(
@@ -168,7 +174,7 @@ def _view(config: BoardConfig, own_time: SlotTranslator | None) -> BodyView:
         branches=len(config.standing),
         imu_height_m=config.sensor_sheet.imu_height_m,
         hold_ticks_max=hold_ticks_max,
-        pitch=pitch,
+        pitch=sample_spacing,
         arithmetic=config.math,
     )
 
@@ -180,35 +186,35 @@ def _servo(config: BoardConfig, custom: CustomParts, incarnation: int) -> Contro
 
 
 def _election(
-    config: BoardConfig, custom: CustomParts, incarnation: int, *, listens_always: bool
+    config: BoardConfig, custom: CustomParts, incarnation: int, *, always_buffers: bool
 ) -> Election | None:
     if config.election is None:
         return None
-    outside, index = config.rule, config.index
+    custom_rule, index = config.rule, config.index
     if config.air is not None:
         return Election(
             config.election,
             AirElection(config.air, board=index, boards=config.boards),
             board=index,
-            listens_always=listens_always,
+            listens_always=always_buffers,
             antenna=Antenna(
                 config.air, seed=config.seed, receiver=index, senders=config.neighbours
             ),
         )
-    if outside is None:
+    if custom_rule is None:
         rule = PROTOCOLS[config.protocol](config, **config.rule_params)
     else:
-        rule = custom.rule(outside, config, incarnation)
+        rule = custom.rule(custom_rule, config, incarnation)
         if config.compact_frames:
             rule = RoundedRule(rule)
     if isinstance(rule, Quorum):
         return LeasedElection(
-            config.election, rule, neighbours=config.neighbours, listens_always=listens_always
+            config.election, rule, neighbours=config.neighbours, listens_always=always_buffers
         )
     return Election(
         config.election,
         rule,
         board=index,
         neighbours=config.neighbours,
-        listens_always=listens_always,
+        listens_always=always_buffers,
     )

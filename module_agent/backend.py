@@ -14,7 +14,7 @@ BOARDS = "DECMESH_BOARDS"
 
 
 class BackendChoice(NamedTuple):
-    """The implementation that runs a board, and why."""
+    """The implementation that runs a board, and the reason for choosing it."""
 
     backend: Literal["C", "Python", "external"]
     reason: str

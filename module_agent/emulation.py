@@ -1,4 +1,4 @@
-"""Runs a board on the microcontroller that its scenario describes, within its time budget."""
+"""A board on the emulated microcontroller of its scenario, with an instruction budget per tick."""
 
 from functools import lru_cache
 
@@ -23,7 +23,7 @@ class BudgetedBoard(EmulatedBoard):
     """
 
     def __init__(self, host: Board, image: FirmwareImage) -> None:
-        """Raise `McuError` if the firmware cannot start."""
+        """Boot the firmware. Raises `McuError` if it cannot start."""
         super().__init__(host, image)
         assert host.config.mcu is not None
         self._budget = host.config.mcu.budget(host.config.tick_s)
@@ -76,7 +76,11 @@ def _image(config: BoardConfig) -> FirmwareImage:
 
 @lru_cache(maxsize=16)
 def _custom_image(path: str, core: CoreName, sha256: str) -> FirmwareImage:
-    """Cached, so that an in-process run can plug in a board after the file has been rebuilt."""
+    """Load a custom ELF and verify its hash.
+
+    The result is cached, so that an in-process run can plug in a board after the file has been
+    rebuilt.
+    """
     image = load_image(path, core)
     if image.sha256 != sha256:
         raise McuError(f"{path} has changed since the scenario was loaded; start the run again")

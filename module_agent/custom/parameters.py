@@ -1,4 +1,4 @@
-"""Checks a scenario's parameters against the constructor that receives them."""
+"""Validation of a scenario's parameters against the constructor that receives them."""
 
 import difflib
 import inspect
@@ -16,9 +16,11 @@ def parameter_problem(constructor: Callable[..., Any], params: Mapping[str, Any]
         config = signature.bind_partial(None).arguments
     except TypeError:
         return "the constructor must take the board's config as its first argument"
-    others = [one for one in signature.parameters.values() if one.name not in config]
-    accepted = {one.name: one for one in others if one.kind in _BY_KEYWORD}
-    takes_any = any(one.kind is Parameter.VAR_KEYWORD for one in others)
+    others = [
+        parameter for parameter in signature.parameters.values() if parameter.name not in config
+    ]
+    accepted = {parameter.name: parameter for parameter in others if parameter.kind in _BY_KEYWORD}
+    takes_any = any(parameter.kind is Parameter.VAR_KEYWORD for parameter in others)
     for name, value in params.items():
         if name in accepted:
             if expected := _expected_type(accepted[name], value):
@@ -33,9 +35,10 @@ def parameter_problem(constructor: Callable[..., Any], params: Mapping[str, Any]
 
 
 def _expected_type(parameter: Parameter, value: Any) -> str | None:
-    """Name the type that a parameter requires, if `value` is not of it.
+    """Return the name of the type that a parameter requires, or None if `value` has that type.
 
-    A simple annotation decides. Otherwise the default does, and `gain=1` may be any number.
+    The type comes from a simple annotation, or else from the default value. An integer default,
+    such as `gain=1`, accepts any number.
     """
     declared = getattr(parameter.annotation, "__name__", parameter.annotation)
     if parameter.annotation is Parameter.empty:
@@ -52,8 +55,8 @@ def _expected_type(parameter: Parameter, value: Any) -> str | None:
     return None
 
 
-def _hint(name: str, known: list[str]) -> str:
-    if not known:
+def _hint(name: str, accepted: list[str]) -> str:
+    if not accepted:
         return "the constructor takes none"
-    close = difflib.get_close_matches(name, known, n=1)
-    return f"did you mean {close[0]!r}?" if close else f"choose from {', '.join(known)}"
+    close = difflib.get_close_matches(name, accepted, n=1)
+    return f"did you mean {close[0]!r}?" if close else f"choose from {', '.join(accepted)}"

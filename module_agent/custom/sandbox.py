@@ -1,11 +1,11 @@
-"""Loads custom classes and contains their failures.
+"""Loading of custom classes, and containment of their failures.
 
-Rule 1: the executed bytes are those whose hash is in the scenario, so boards that were started
-        with different files reject each other.
-Rule 2: a file is executed anew for each board, so boards share no state even within one process.
-        A class object that the caller supplies is used as it is.
-Rule 3: unless it never returns, a call yields a finite torque, a valid vote, or a `FaultError`
-        that affects only its own board.
+1. The executed bytes are those whose hash is in the scenario, so boards that were started with
+   different files cannot join the same run.
+2. A file is executed once per board, so boards share no state even within one process. A class
+   object that the caller supplies is used unchanged.
+3. A call that returns yields a finite torque or a valid vote. Any failure becomes a `FaultError`,
+   which affects only the calling board.
 """
 
 import sys
@@ -30,26 +30,26 @@ IN_MEMORY = "__memory__"
 """Module name and path of a class that has no file, such as one defined in a notebook."""
 _OURS = (__file__, valid_vote.__code__.co_filename)
 FAILURES = (Exception, SystemExit)
-"""What a controller may raise at its own expense. What ends the process is not among it."""
+"""Exceptions that put only the board into the fault state. All others end the process."""
 
 
 def fault(code: FaultCode, error: BaseException) -> FaultError:
-    """Tell what a controller has raised, for the wire and for people."""
-    theirs = _theirs(error.__traceback__)
-    trace = "".join(traceback.format_exception(type(error), error, theirs))
+    """Wrap an exception of custom code in a `FaultError` with a summary and a traceback."""
+    custom_frames = _theirs(error.__traceback__)
+    trace = "".join(traceback.format_exception(type(error), error, custom_frames))
     return FaultError(code, summary="\n".join(summary(error)), trace=trace)
 
 
 def summary(error: BaseException) -> list[str]:
-    """What an exception says, and then where it came from, the innermost line first."""
-    whole = traceback.TracebackException(type(error), error, _theirs(error.__traceback__))
-    *_, what = whole.format_exception_only()
-    lines = [what.strip()]
+    """Return the exception's message, followed by one line per stack frame, innermost first."""
+    details = traceback.TracebackException(type(error), error, _theirs(error.__traceback__))
+    *_, message = details.format_exception_only()
+    lines = [message.strip()]
     if isinstance(error, SyntaxError):
         lines.append(f"{PurePath(error.filename or '').name}:{error.lineno}")
     lines += (
         f"{PurePath(call.filename).name}:{call.lineno} in {call.name}: {call.line}"
-        for call in reversed(whole.stack)
+        for call in reversed(details.stack)
     )
     return lines
 
@@ -58,43 +58,47 @@ class _Sandboxed:
     """An instance of a custom class. A failure of its constructor is raised by the first call."""
 
     def __init__(
-        self, source: Source | type, config: object, params: Mapping[str, Any], raised: FaultCode
+        self,
+        source: Source | type,
+        config: object,
+        params: Mapping[str, Any],
+        fault_code: FaultCode,
     ) -> None:
-        self._raised = raised
+        self._raised = fault_code
         self._fault: FaultError | None = None
         self._theirs: Any = None
         try:
             cls = source if isinstance(source, type) else load(source)
             self._theirs = cls(config, **params)
         except FAILURES as error:
-            self._fault = fault(raised, error)
+            self._fault = fault(fault_code, error)
 
-    def _ask(self, method: str, question: object) -> Any:
+    def _ask(self, method: str, argument: object) -> Any:
         if self._fault is not None:
             raise self._fault
         try:
-            return getattr(self._theirs, method)(question)
+            return getattr(self._theirs, method)(argument)
         except FAILURES as error:
             raise fault(self._raised, error) from error
 
 
 class SandboxedController(_Sandboxed):
-    """A servo from outside."""
+    """A custom controller whose failures are raised as `FaultError`."""
 
     def __init__(self, source: Source | type, config: BoardConfig) -> None:
         super().__init__(source, config, config.controller_params, FaultCode.CONTROLLER_RAISED)
 
     def torque_nm(self, seen: ServoInput) -> float:
-        """Its torque. Raises `FaultError`."""
-        answer = self._ask("torque_nm", seen)
+        """Return the controller's validated torque. Raises `FaultError`."""
+        result = self._ask("torque_nm", seen)
         try:
-            return valid_torque(answer)
+            return valid_torque(result)
         except FAILURES as error:
             raise fault(FaultCode.CONTROLLER_NO_TORQUE, error) from error
 
 
 class SandboxedRule(_Sandboxed):
-    """An election from outside."""
+    """A custom election rule whose failures are raised as `FaultError`."""
 
     def __init__(
         self,
@@ -106,23 +110,23 @@ class SandboxedRule(_Sandboxed):
         self._boards = config.boards
 
     def vote(self, now: Round) -> Vote:
-        """Its vote. Raises `FaultError`."""
-        answer = self._ask("vote", now)
+        """Return the rule's validated vote. Raises `FaultError`."""
+        result = self._ask("vote", now)
         try:
-            return valid_vote(answer, self._boards)
+            return valid_vote(result, self._boards)
         except FAILURES as error:
             raise fault(FaultCode.ELECTION_NO_VOTE, error) from error
 
 
 def check(config: BoardConfig) -> None:
-    """See that a board's files are those that its scenario means. Raises `ScenarioError`."""
+    """Verify a board's source files against the scenario's hashes. Raises `ScenarioError`."""
     for source in (config.controller, config.rule):
         if source is not None:
             read(source)
 
 
 def load(source: Source) -> Any:
-    """Execute a file and return its class. Raises `ScenarioError`, and whatever the file raises."""
+    """Execute a file and return its class. Raises `ScenarioError` or the file's own exception."""
     module_name, _, class_name = source.reference.partition(":")
     read(source)
     loader = _Loader(source)
@@ -131,18 +135,18 @@ def load(source: Source) -> Any:
     module = module_from_spec(spec)
     root = str(Path(source.path).parents[module_name.count(".")])
     if root not in sys.path:
-        sys.path.append(root)  # What the file imports may lie beside it.
+        sys.path.append(root)  # The file may import modules from its own folder.
     sys.modules.setdefault(module_name, module)
     loader.exec_module(module)
-    found = getattr(module, class_name, None)
-    if not isinstance(found, type):
+    cls = getattr(module, class_name, None)
+    if not isinstance(cls, type):
         raise ScenarioError(f"{source.path} has no class {class_name}")
-    return found
+    return cls
 
 
 @cache
 def read(source: Source) -> bytes:
-    """Read the file once, and check that it is the one that is meant. Raises `ScenarioError`."""
+    """Read a source file once and verify its hash. Raises `ScenarioError`."""
     if source.path == IN_MEMORY:
         raise ScenarioError(
             f"{source.reference}: the class existed only in the Python process that made this"
@@ -161,7 +165,7 @@ def read(source: Source) -> bytes:
 
 
 class _Loader(SourceLoader):
-    """Compiles the very bytes that were checked, and no cache of others."""
+    """A loader that compiles exactly the verified bytes and ignores cached bytecode."""
 
     def __init__(self, source: Source) -> None:
         self.source = source

@@ -1,4 +1,4 @@
-"""Validates the return values of custom classes, with one message per violated requirement.
+"""Validation of the return values of custom classes, with one message per requirement.
 
 Results are converted to plain Python values, so no custom object reaches the firmware.
 """
@@ -17,21 +17,21 @@ _USE_PAYLOAD = "send other numbers with Vote(best, enabled, payload=(x, y))"
 _USE_SPEAKS = "to stay silent, return Vote(best, enabled, speaks=False)"
 
 
-def valid_torque(answer: Any) -> float:
+def valid_torque(result: Any) -> float:
     """Return a controller's result as a float. Raises ValueError."""
-    if not _is_finite(answer):
+    if not _is_finite(result):
         raise ValueError(
-            f"invalid torque: torque_nm must return a finite number (got {_shown(answer)})"
+            f"invalid torque: torque_nm must return a finite number (got {_shown(result)})"
         )
-    return float(answer)
+    return float(result)
 
 
-def valid_vote(answer: Any, boards: int) -> Vote:
+def valid_vote(result: Any, boards: int) -> Vote:
     """Return a rule's result as a `Vote`. Raises ValueError."""
-    if not (isinstance(answer, tuple | list) and len(answer) in range(2, len(Vote._fields) + 1)):
-        fix = _USE_SPEAKS if answer is None else ""
-        raise _invalid("vote must return Vote(best, enabled)", answer, fix)
-    vote = Vote(*answer)
+    if not (isinstance(result, tuple | list) and len(result) in range(2, len(Vote._fields) + 1)):
+        fix = _USE_SPEAKS if result is None else ""
+        raise _invalid("vote must return Vote(best, enabled)", result, fix)
+    vote = Vote(*result)
     best = _candidate(vote.best, boards)
     if not isinstance(vote.enabled, bool):
         raise _invalid("enabled must be a Python bool", vote.enabled, "convert it with bool()")

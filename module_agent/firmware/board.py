@@ -1,13 +1,19 @@
-"""One joint board: what its firmware does in one tick.
+"""The firmware of one joint board, in Python.
 
-    actuation = board.tick(observation)      after board.hear(...) of what the network brought
+    board.receive(link, payload)         for each link frame that arrives
+    actuation = board.tick(observation)  once per tick
 
-One tick (S10): obey the command that came; read the own sensors; hear what the neighbours said a
-tick ago; play a consensus round and, if it was the last one, latch y; servo with that y on the
-sample of one lumped delay ago; say a link frame to each neighbour, and the torque to the plant.
+A tick has these steps (S10):
 
-Everything a board does follows from the bytes it was given and their ticks. Its parts are given to
-it (`module_agent.assembly`); the clock of its ticks may be the plant's or its own (`own_time`).
+1. Apply the command in the observation.
+2. Read the board's sensors.
+3. Consume the frames that the neighbours sent in the previous tick.
+4. Run a consensus round, and latch y if it was the last one.
+5. Run the servo with that y on the sample from one lumped delay ago.
+6. Encode a link frame for each neighbour and the torque frame for the plant.
+
+The output depends only on the input bytes and their ticks. `module_agent.assembly` supplies the
+parts. A tick is the plant's tick in lockstep, and the board's loop period in realtime.
 """
 
 from collections import Counter
@@ -44,24 +50,24 @@ SYNCING, SAFE, FAULT = State.SYNCING, State.SAFE, State.FAULT
 
 
 class Parts(NamedTuple):
-    """What a board is assembled from."""
+    """The components of a board."""
 
     hearings: list[LinkEnd]
-    """Its ends of the links from its neighbours, in the order of `BoardConfig.neighbours`."""
+    """The receiving end of each neighbour's link, in the order of `BoardConfig.neighbours`."""
     sensing: Sensing
     view: BodyView
     writer: FrameWriter
     servo: Controller
     election: Election | None
-    """None: it stays enabled (the original DEC)."""
+    """None: the board stays enabled (the original DEC)."""
     lateness: MissedDeadline | None
-    """None: its loop always ends in time."""
+    """None: the loop never misses a deadline."""
     support: TiltEstimate | None = None
-    """How the foot lies, for what is reckoned from it up; None: level."""
+    """The estimated tilt of the foot, used for dead reckoning. None: the foot is assumed level."""
 
 
 class Board(Firmware):
-    """A board that is put together from its parts, ours or somebody else's."""
+    """A joint board assembled from built-in or custom parts."""
 
     _observed: Observation
 
@@ -75,12 +81,12 @@ class Board(Firmware):
         self.election = parts.election
         self.lateness = parts.lateness
         self.support = parts.support
-        self._hear_body = [self._ear(other) for other in config.neighbours]
+        self._hear_body = [self._ear(neighbour) for neighbour in config.neighbours]
         self._sockets = [
             (config.neighbours.index(socket), config.standing.index(socket))
             for socket in config.sockets
         ]
-        """The link and the branch of each socket on this board's segment."""
+        """The link index and the branch index of each socket on this board's segment."""
         self.view.empty_branches.update(branch for _, branch in self._sockets)
         self.reference_rad = config.reference_rad
         self.held_rad: float | None = None
@@ -89,82 +95,83 @@ class Board(Firmware):
         self._synced_tick = 0
         self._fault_frames: tuple[bytes, ...] = ()
 
-    def _ear(self, other: int) -> Callable[[LinkFrame], None]:
-        """Where the view takes what a neighbour says of the body."""
-        standing = self.config.standing
-        if other in self.config.no_cable_to:
+    def _ear(self, neighbour: int) -> Callable[[LinkFrame], None]:
+        """Return the function that passes a neighbour's body data to the view."""
+        children = self.config.standing
+        if neighbour in self.config.no_cable_to:
             return _ignore
-        if other not in standing:
+        if neighbour not in children:
             return self.view.hear_from_below
-        if len(standing) == 1:
+        if len(children) == 1:
             return self.view.hear_from_above
-        return partial(self.view.hear_from_above, branch=standing.index(other))
+        return partial(self.view.hear_from_above, branch=children.index(neighbour))
 
     @property
     def enabled(self) -> bool:
-        """The enabling variable y: whether this board moves to its reference, or holds."""
+        """The enabling variable y: whether the board moves to its reference or holds."""
         if self.election is not None:
             return self.election.enabled
         return self.state is not SAFE and self.state is not FAULT
 
     @property
     def counters(self) -> Counters:
-        """All that this board counts."""
+        """The current values of all diagnostic counters."""
         return Counters(*[count(self) for count in COUNTS])
 
     def hear(self, link: int, payload: bytes) -> int:
-        """Take a frame of a link, whenever it came; the tick said, `NO_TICK` if it is of no use."""
+        """Buffer a link frame. Return the tick in which it was sent, or `NO_TICK` if invalid."""
         return self.hearings[link].put(payload)
 
     def heard_frames(self, link: int) -> list[HeardFrame]:
-        """What this board has taken of a link lately, each frame once.
+        """Remove and return a link's recent frames, wrapped for forwarding to the plant.
 
-        To be told when its sender cannot tell of it: it is gone, or it is another's program.
+        The recording needs them if the sender has left the run or is an external program.
         """
-        kept, sender = self.hearings[link].kept, self.config.neighbours[link]
-        told = [HeardFrame(self.run_id, self.incarnation, sender, frame) for frame in kept]
-        kept.clear()
-        return told
+        recent, sender = self.hearings[link].kept, self.config.neighbours[link]
+        forwarded = [HeardFrame(self.run_id, self.incarnation, sender, frame) for frame in recent]
+        recent.clear()
+        return forwarded
 
     def refuse(self, reason: Reason, *, link: int | None = None, frames: int = 1) -> None:
-        """Count frames that were of no use."""
+        """Count rejected frames of a link, or rejected observations if `link` is None."""
         (self.refused if link is None else self.hearings[link].refused)[reason] += frames
 
     def refusals(self, link: int | None = None) -> Mapping[Reason, int]:
-        """How many frames of a link were refused, or observations, by the reason."""
+        """Return the rejection counts of a link, or of observations if `link` is None."""
         return self.refused if link is None else self.hearings[link].refused
 
     def observe(self, payload: bytes) -> int:
-        """Take the observation of the next tick, as `Firmware.observe`."""
+        """Store the observation of the next tick and return its tick. Raises like `read`."""
         self._observed = self.read(payload)
         return self._observed.tick
 
     def awaited_link(self) -> int | None:
-        """As `missing`, of what was observed last."""
+        """Call `missing` with the stored observation."""
         return self.missing(self._observed)
 
     def play(self) -> Actuation:
-        """As `tick`, with what was observed last."""
+        """Call `tick` with the stored observation."""
         return self.tick(self._observed)
 
     def missing(self, observation: Observation) -> int | None:
-        """The first link whose frame of the tick before has yet to arrive, if any."""
-        said_tick = observation.tick - 1
+        """Return the first link whose frame of the previous tick is still due, or None."""
+        sent_tick = observation.tick - 1
         for link, neighbour in enumerate(observation.neighbours):
-            there = neighbour.incarnation != 0 and neighbour.waits
-            due = there and neighbour.completed_tick == said_tick
-            if due and not self.hearings[link].has(said_tick, neighbour):
+            waits = neighbour.incarnation != 0 and neighbour.waits
+            due = waits and neighbour.completed_tick == sent_tick
+            if due and not self.hearings[link].has(sent_tick, neighbour):
                 return link
         return None
 
     def tick(self, observation: Observation) -> Actuation:
-        """Go through one tick of the plant's. They come one after the other, without gaps."""
+        """Run one lockstep tick. Ticks must be consecutive."""
         return self.step(observation.tick, observation.tick, observation)
 
     def step(self, tick: int, round_: int, observation: Observation) -> Actuation:
-        """Go through one tick, which is in round `round_` of the elections.
+        """Run one tick, which lies in election round `round_`.
 
-        `observation` is the latest; its tick says when it was taken, also in own ticks.
+        `observation` is the latest one. Its `tick` is the sampling time, in the same unit as the
+        argument `tick`.
         """
         if self.next_tick is None:
             self._admitted(tick)
@@ -175,11 +182,11 @@ class Board(Firmware):
         self.view.advance(tick)
         if self._sockets:
             self._note_empty_sockets(observation)
-        own = self.sensing.read(observation)
+        measured = self.sensing.read(observation)
         if self.support is not None:
-            own = own._replace(support=AngleAndRate(*self.support.now))
+            measured = measured._replace(support=AngleAndRate(*self.support.now))
         if self.sensing.safe:
-            self.view.sense(observation.tick, own)
+            self.view.sense(observation.tick, measured)
         gossip = self._hear(tick, round_, observation)
 
         body, state = self._body(tick)
@@ -199,38 +206,38 @@ class Board(Firmware):
         return self._say(tick, torque_nm, controlled_rad)
 
     def _note_empty_sockets(self, observation: Observation) -> None:
-        """Stop waiting for sockets without a board. A module's first sample ends that."""
+        """Stop waiting for sockets without a board, until a module sends its first sample."""
         for link, branch in self._sockets:
             if not observation.neighbours[link].incarnation:
                 self.view.empty_branches.add(branch)
 
     def _body(self, tick: int) -> tuple[BodySample | None, State]:
-        """The sample to drive on in this tick, if there is one, and the state that this makes."""
-        wanted_tick = tick - self.config.lumped_delay_ticks
+        """Return the servo's sample for this tick, or None, and the resulting board state."""
+        sample_tick = tick - self.config.lumped_delay_ticks
         if self.fault is not None:
             return None, FAULT
         if tick < self._synced_tick:
             return None, SYNCING
-        if not self.sensing.safe or not self.view.sampled(wanted_tick):
+        if not self.sensing.safe or not self.view.sampled(sample_tick):
             return None, SAFE
-        return self.view.at(wanted_tick)
+        return self.view.at(sample_tick)
 
     def _admitted(self, tick: int) -> None:
         self.state = entered(self.state, State.SYNCING)
         self._synced_tick = max(0, tick + self.config.lumped_delay_ticks)
         if self._synced_tick > 0 and self.election is not None:
-            self.election.enabled = False  # Until an election says otherwise (S11).
+            self.election.enabled = False  # Until the board wins an election (S11).
 
     def obey(self, payload: bytes) -> None:
-        """Do what the plant asks of this board, by a command in its observation."""
+        """Apply an encoded command from the plant. An invalid one is counted as malformed."""
         command = decode_board_command(payload)
         match command:
             case None:
                 self.refused[Reason.MALFORMED] += 1
             case LinkOrder():
-                for sender, end in zip(self.config.neighbours, self.hearings, strict=True):
+                for sender, receiver in zip(self.config.neighbours, self.hearings, strict=True):
                     if command.sender in (sender, ANY):
-                        end.link.change(command.parameters)
+                        receiver.link.change(command.parameters)
             case ReferenceOrder():
                 self.reference_rad = command.reference_rad
             case SegmentOrder():
@@ -244,25 +251,25 @@ class Board(Firmware):
         if len(order.delivered) != len(self.hearings):
             self.refused[Reason.MALFORMED] += 1
             return
-        for end, mask in zip(self.hearings, order.delivered, strict=True):
-            end.delivered_mask = mask
+        for receiver, mask in zip(self.hearings, order.delivered, strict=True):
+            receiver.delivered_mask = mask
         if order.command and isinstance(decode_board_command(order.command), BusOrder):
             self.refused[Reason.MALFORMED] += 1
         elif order.command:
             self.obey(order.command)
 
     def _hear(self, tick: int, round_: int, observation: Observation) -> list[ReceivedGossip]:
-        """Use what arrives in this tick: bodies for the view, gossip for the election."""
-        heard = []
-        elects = self.election is not None and self.election.due(round_)
+        """Consume the frames due in this tick: update the view and return their gossip."""
+        received = []
+        election_due = self.election is not None and self.election.due(round_)
         for link, neighbour in enumerate(observation.neighbours):
             for frame in self.hearings[link].take(tick, neighbour):
                 self._hear_body[link](frame)
-                if elects:
+                if election_due:
                     best = Candidate(frame.urgency, frame.candidate)
                     vote = frame.epoch, frame.round, best, frame.payload, bool(frame.silent)
-                    heard.append(ReceivedGossip(link, Gossip(*vote)))
-        return heard
+                    received.append(ReceivedGossip(link, Gossip(*vote)))
+        return received
 
     def _controlled(self, body: BodySample) -> AngleAndRate:
         match self.config.controls:
@@ -278,7 +285,7 @@ class Board(Firmware):
         tick: int,
         round_: int,
         urgency: float,
-        heard: list[ReceivedGossip],
+        received: list[ReceivedGossip],
         observation: Observation,
     ) -> None:
         election = self.election
@@ -288,12 +295,12 @@ class Board(Firmware):
             if self.config.compact_frames:
                 urgency = compact_urgency(urgency)
             roster = enumerate(observation.neighbours)
-            rostered = [link for link, other in roster if other.incarnation]
+            present_links = [link for link, neighbour in roster if neighbour.incarnation]
             try:
-                election.tick(round_, urgency, heard, rostered)
+                election.tick(round_, urgency, received, present_links)
             except FaultError as fault:
                 self._fail(tick, fault)
-                election.tick(round_, 0.0, heard, rostered)
+                election.tick(round_, 0.0, received, present_links)
         if self.state is SAFE or self.state is FAULT:
             election.enabled = False
 
@@ -306,20 +313,20 @@ class Board(Firmware):
             self.held_rad = None
         else:
             target = body.link if self.config.holds_orientation else controlled
-            if self.held_rad is None:  # Disabled just now: stay where this sample is.
+            if self.held_rad is None:  # Newly disabled: hold the value of this sample.
                 self.held_rad = target.rad
             goal_rad = self.held_rad
         error_rad, rate_rad_s = target.rad - goal_rad, target.rad_s
-        about = tick, enabled, self.reference_rad, error_rad, rate_rad_s
-        seen = ServoInput(*about, controlled, body, self.state, observation)
+        control_fields = tick, enabled, self.reference_rad, error_rad, rate_rad_s
+        servo_input = ServoInput(*control_fields, controlled, body, self.state, observation)
         try:
-            return self.servo.torque_nm(seen)
+            return self.servo.torque_nm(servo_input)
         except FaultError as fault:
             self._fail(tick, fault)
             return 0.0
 
     def _fail(self, tick: int, fault: FaultError) -> None:
-        """Put this board out of action; what others say in an election it still passes on."""
+        """Enter the fault state. The board still forwards its neighbours' votes."""
         self.fault = fault
         self.state = entered(self.state, State.FAULT)
         self._fault_frames = self.writer.of_fault(tick, fault.code, fault.summary)
@@ -328,31 +335,35 @@ class Board(Firmware):
 
     def _say(self, tick: int, torque_nm: float, controlled_rad: float) -> Actuation:
         bodies, enabled = self.writer.bodies(self.state), self.enabled
-        gossip, said = self._gossip()
-        now = Statement(gossip, said, bodies, torque_nm, self.state, enabled, controlled_rad)
+        gossip, sent_gossip = self._gossip()
+        output = Statement(
+            gossip, sent_gossip, bodies, torque_nm, self.state, enabled, controlled_rad
+        )
         if self.lateness is not None:
-            now = self.lateness.statement(tick, now)
-        links = self.writer.to_neighbours(tick, now)
+            output = self.lateness.statement(tick, output)
+        links = self.writer.to_neighbours(tick, output)
         counter = tick % len(COUNTS)
-        counted = COUNTS[counter](self)
-        torque = self.writer.to_plant(tick, now, counter=counter, counted=counted, payloads=links)
+        count = COUNTS[counter](self)
+        torque = self.writer.to_plant(tick, output, counter=counter, counted=count, payloads=links)
         faults, self._fault_frames = self._fault_frames, ()
         return Actuation(torque, links, faults)
 
     def _gossip(self) -> tuple[Gossip, Gossip]:
-        """What there is to tell of the election: to the plant, and to the neighbours."""
+        """Return the gossip to report to the plant and the gossip to send to the neighbours."""
         if self.election is None:
-            none = Gossip(NO_EPOCH, 0, Candidate(0.0, self.config.index))
-            return none, none
+            placeholder = Gossip(NO_EPOCH, 0, Candidate(0.0, self.config.index))
+            return placeholder, placeholder
         return self.election.gossip, self.election.said
 
 
 def _ignore(_frame: LinkFrame) -> None:
-    """Learn nothing of the body from a board that is only heard over the air."""
+    """Discard the body data of a wireless-only neighbour."""
 
 
 def _refused(reason: Reason) -> Callable[[Board], int]:
-    return lambda board: board.refused[reason] + sum(end.refused[reason] for end in board.hearings)
+    return lambda board: (
+        board.refused[reason] + sum(receiver.refused[reason] for receiver in board.hearings)
+    )
 
 
 COUNTS: tuple[Callable[[Board], int], ...] = (
@@ -365,5 +376,5 @@ COUNTS: tuple[Callable[[Board], int], ...] = (
     lambda board: board.sensing.inconsistent_samples,
     lambda board: board.sensing.stuck_samples,
 )
-"""Where a board keeps each number that it tells of itself, in the order of `COUNTERS`."""
+"""The getter of each diagnostic counter, in the order of `COUNTERS`."""
 assert len(COUNTS) == len(COUNTERS)

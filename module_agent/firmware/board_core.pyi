@@ -15,7 +15,7 @@ class Core:
         file: bytes,
         run_id: int,
         incarnation: int,
-        said: type[Actuation],
+        actuation: type[Actuation],
         state: type[State],
         /,
     ) -> None: ...

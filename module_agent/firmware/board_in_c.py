@@ -14,19 +14,21 @@ from protocol.wire.frames import ProtocolError, Reason
 try:
     from module_agent.firmware.board_core import Core
 except ImportError:
-    Core = type("Core", (), {})  # type: ignore[assignment,misc]
+    Core = type("Core", (), {"hear": None})  # type: ignore[assignment,misc]
     THERE = False
 else:
     THERE = True
-"""Whether it was compiled."""
+"""Whether the C extension was built."""
 
 OBSERVATIONS = -1
-"""Stands for a link where frames are counted."""
+"""The pseudo link index under which the C code counts rejected observations."""
 REASONS = {reason: number for number, reason in enumerate(Reason)}
 
 
 class BoardInC(Core, Firmware):
-    """One board. What it is asked in each tick, C answers."""
+    """A board whose per-tick methods are implemented in C."""
+
+    receive = Core.hear
 
     def __init__(self, config: BoardConfig, run_id: int, incarnation: int) -> None:
         """Raise ValueError, naming the cause, if the C board rejects the configuration."""
@@ -34,15 +36,15 @@ class BoardInC(Core, Firmware):
         self._begin(config.file, run_id, incarnation, Actuation, State)
 
     def _reject(self, payload: bytes) -> NoReturn:
-        """Raise what is wrong with an observation that C does not take."""
+        """Raise the exception for an observation that the C code rejected. Called from C."""
         self.read(payload)
         raise ProtocolError(Reason.MALFORMED, "not an observation")
 
     def refuse(self, reason: Reason, *, link: int | None = None, frames: int = 1) -> None:
-        """Count frames that were of no use."""
+        """Count rejected frames of a link, or rejected observations if `link` is None."""
         self._refuse(OBSERVATIONS if link is None else link, REASONS[reason], frames)
 
     def refusals(self, link: int | None = None) -> Mapping[Reason, int]:
-        """How many frames of a link were refused, or observations, by the reason."""
+        """Return the rejection counts of a link, or of observations if `link` is None."""
         counts = self._refused(OBSERVATIONS if link is None else link)
         return dict(zip(Reason, counts, strict=True))

@@ -1,18 +1,21 @@
-"""What a board knows of the body, sample by sample, and what it makes of gaps (S9).
+"""A board's samples of the body, and the fallbacks for missing samples (S9).
 
-Rule 1: samples are named by the tick in which they were taken. Only values of one tick are joined.
-Rule 2: when a sample is missing, go on: hold the newest older one for up to 5 ticks, extrapolate it
-        by its rates for up to 20 more, then take all above for rigid and reckon from the foot up.
-Rule 3: in lockstep every own sample is there. On a clock of its own a board misses some: then the
-        one before holds, between two that did arrive, and for up to `hold_ticks_max` ticks after
-        the newest. After that it is unsafe to drive.
-Rule 4: clocks agree to a period and no better, and boards above that are slower have samples in
-        some of the own periods only. To use the newest of theirs, `pitch` periods old at most, is
-        no gap.
+1. A sample is identified by the tick in which it was taken. Only values of the same tick are
+   combined.
+2. If a sample is missing, the newest older one is held for up to 5 ticks, then extrapolated with
+   its rates for up to 20 more. After that, the view uses dead reckoning: the supported mass is
+   treated as rigid, and orientations are summed from the foot up.
+3. In lockstep the board has a local measurement for every tick. In realtime it misses some. The
+   previous measurement then fills a gap between two received ones, and is held for up to
+   `hold_ticks_max` ticks after the newest. Driving is unsafe after that.
+4. Realtime clocks agree only to within a period, and a slower board above does not supply a sample
+   in every local period. Its newest sample therefore counts as current while it is at most `pitch`
+   periods old.
 
-A board's own sensors give its joint. The orientation of its link comes from its own IMU, or from
-the board above (its orientation minus the joint between), and so does the mass that it carries.
-What moves all that (`dynamics`) is known of complete samples alone, below an IMU.
+The joint angle comes from the board's own sensors. The segment's orientation comes from its IMU, or
+from the board above (that board's orientation minus the joint angle between them). The supported
+mass also comes from above. Accelerations and forces (`dynamics`) are available only in complete
+samples, and only at or below an IMU.
 """
 
 from typing import Any, NamedTuple
@@ -44,7 +47,7 @@ EXTRAPOLATE_TICKS_MAX = 20
 GAP_TICKS_MAX = HOLD_TICKS_MAX + EXTRAPOLATE_TICKS_MAX
 FORGET_EVERY_TICKS = 32
 LATENESS_TICKS_MAX = 64
-"""A frame that is later than this says nothing of use any more."""
+"""A frame that is later than this is no longer useful."""
 
 
 class AngleAndRate(NamedTuple):
@@ -55,20 +58,20 @@ class AngleAndRate(NamedTuple):
 
 
 LEVEL = AngleAndRate(0.0, 0.0)
-"""The foot stands still on a fixed support (paper, section III-B)."""
+"""The foot rests on a fixed support (paper, section III-B)."""
 UNKNOWN = AngleAndRate(0.0, 0.0)
-"""Stands in for an angle before its first reading."""
+"""Placeholder for an angle before its first reading."""
 
 
 class MeasuredAngles(NamedTuple):
-    """What a board's own sensors say of angles in one tick."""
+    """One tick's measurements from the board's own sensors."""
 
     joint: AngleAndRate
     imu: AngleAndRate
     support: AngleAndRate = LEVEL
-    """How the foot lies and turns; it counts at the bottom of the chain alone."""
+    """The foot's tilt and its rate. Used only by the bottom board."""
     accelerations: MeasuredAccelerations | None = None
-    """None: there is no reading of the tick before to compare with."""
+    """None if there is no reading of the previous tick to differentiate against."""
 
 
 class BodySample(NamedTuple):
@@ -78,16 +81,16 @@ class BodySample(NamedTuple):
     link: AngleAndRate
     supported: CarriedMass
     dynamics: JointDynamics | None = None
-    """How the joint is accelerated, and what moves all that it carries; None: not known."""
+    """The joint's acceleration and the forces on the supported mass, or None if unknown."""
 
     @property
     def sway(self) -> AngleAndRate:
-        """Angle of the carried centre of mass from the vertical through the joint, and its rate."""
+        """Angle of the supported centre of mass from the vertical at the joint, and its rate."""
         return AngleAndRate(self.supported.sway_rad(), self.supported.sway_rad_s())
 
 
 class BodyView:
-    """Own samples joined with what the neighbours said about the same tick."""
+    """Local measurements combined with the neighbours' data of the same tick."""
 
     def __init__(
         self,
@@ -110,27 +113,30 @@ class BodyView:
         self.has_imu = has_imu
         self.bottom = bottom
         self.branches = branches
-        """How many boards' joints stand on the end of the link."""
+        """Number of child boards, whose joints are mounted on the segment's upper end."""
         self.empty_branches: set[int] = set()
-        """Sockets among them from which no module has reported; samples do not wait for these."""
+        """Branches that are sockets from which no module has sent data. Samples do not wait for
+        them.
+        """
         self.lumped_delay_ticks = lumped_delay_ticks
         self.hold_ticks_max = hold_ticks_max
-        """How long an own sample stands for those that are missing; 0: none is ever missing."""
+        """Ticks for which a local measurement replaces missing ones; 0 if none can be missing."""
         self.pitch = pitch
-        """Own periods between two samples of the slowest board above; 0: all are in step."""
+        """Local periods between two samples of the slowest board above; 0 in lockstep."""
         self._kept_ticks = lumped_delay_ticks + GAP_TICKS_MAX + LATENESS_TICKS_MAX
         self._joint: dict[int, AngleAndRate] = {}
         self._imu: dict[int, AngleAndRate] = {}
         self._accelerations: dict[int, MeasuredAccelerations] = {}
         self._lower: dict[int, AngleAndRate] = {}
         self._above: dict[int, dict[int, LinkFrame]] = {}
-        """What some of the boards above have said of a sample that the others have yet to join."""
+        """Frames of the child boards by sample tick and branch, collected until all have arrived.
+        """
         self._complete: dict[int, BodySample] = {}
         self._newest = NO_TICK
-        """The newest own sample, and what it was."""
+        """Tick of the newest local measurement."""
         self._newest_own = MeasuredAngles(UNKNOWN, UNKNOWN)
         self._forgotten = NO_TICK
-        """Samples up to here are of no use any more; they are dropped in `_forget_tick`."""
+        """Samples up to this tick have expired. They are deleted in `_forget_tick`."""
         self._forget_tick = NO_TICK
         self._newest_complete = NO_TICK
         self._newest_lower = NO_TICK
@@ -138,44 +144,44 @@ class BodyView:
         self._shape: CarriedShape | None = None
 
     def advance(self, tick: int) -> None:
-        """Begin a tick, also after a leap: fill in own samples that did not come, drop old ones."""
+        """Start a tick, possibly after a gap: fill in missing measurements, drop expired ones."""
         if self.hold_ticks_max and self._newest != NO_TICK:
-            wanted = tick - self.lumped_delay_ticks
-            self._hold(min(wanted, self._newest + self.hold_ticks_max) + 1)
+            sample_needed = tick - self.lumped_delay_ticks
+            self._hold(min(sample_needed, self._newest + self.hold_ticks_max) + 1)
         self._forgotten = tick - self._kept_ticks
         if tick >= self._forget_tick:
             latest = tick - tick % FORGET_EVERY_TICKS
             self._forget_tick = latest + FORGET_EVERY_TICKS
             expired = latest - self._kept_ticks
-            own: tuple[dict[int, Any], ...] = self._joint, self._imu, self._accelerations
-            for store in (*own, self._lower, self._above, self._complete):
+            local_stores: tuple[dict[int, Any], ...] = self._joint, self._imu, self._accelerations
+            for store in (*local_stores, self._lower, self._above, self._complete):
                 for old in [sample_tick for sample_tick in store if sample_tick <= expired]:
                     del store[old]
 
-    def sense(self, sampled: int, own: MeasuredAngles) -> None:
-        """Store own sensors of the tick in which they were sampled, once.
+    def sense(self, tick: int, measured: MeasuredAngles) -> None:
+        """Store the local measurement of a tick, unless it is a repetition or too old.
 
-        Where nothing stands on the link they are a complete sample.
+        With an IMU and no child boards, the measurement is a complete sample.
         """
-        if sampled <= max(self._newest, self._forgotten):
+        if tick <= max(self._newest, self._forgotten):
             return
         if self.hold_ticks_max and self._newest != NO_TICK:
-            self._hold(sampled)
-        self._newest, self._newest_own = sampled, own
-        self._joint[sampled] = own.joint
+            self._hold(tick)
+        self._newest, self._newest_own = tick, measured
+        self._joint[tick] = measured.joint
         if self.has_imu:
-            self._imu[sampled] = own.imu
-        if own.accelerations is not None:
-            self._accelerations[sampled] = own.accelerations
+            self._imu[tick] = measured.imu
+        if measured.accelerations is not None:
+            self._accelerations[tick] = measured.accelerations
         if self.bottom:
-            self._store_lower(sampled, own.support)
+            self._store_lower(tick, measured.support)
         if self.has_imu and self.branches == len(self.empty_branches):
-            self._complete_sample(sampled, own.imu, NOTHING, UNLOADED)
+            self._complete_sample(tick, measured.imu, NOTHING, UNLOADED)
 
     def hear_from_above(self, frame: LinkFrame, branch: int = 0) -> None:
-        """Join what the boards above said with this board's own sample of the same tick.
+        """Combine a child board's frame with the local measurement of the same tick.
 
-        `branch` says which of them this is. The sample is complete when all have said theirs.
+        `branch` identifies the child. The sample is complete when every child has sent its frame.
         """
         tick = frame.sample_tick
         if tick not in self._joint:
@@ -184,41 +190,41 @@ class BodyView:
         if self.empty_branches:
             self.empty_branches.discard(branch)
         if self.branches > 1:
-            said = self._above.setdefault(tick, {})
-            said[branch] = frame
-            needed = [one for one in range(self.branches) if one not in self.empty_branches]
-            if not all(map(said.__contains__, needed)):
+            by_branch = self._above.setdefault(tick, {})
+            by_branch[branch] = frame
+            needed = [child for child in range(self.branches) if child not in self.empty_branches]
+            if not all(map(by_branch.__contains__, needed)):
                 return
-            frames = [said[one] for one in needed]
-        heard = AngleAndRate(frames[0].lower_link_rad, frames[0].lower_link_rad_s)
-        above = together([CarriedMass(*one[12:17]) for one in frames])
+            frames = [by_branch[child] for child in needed]
+        reported = AngleAndRate(frames[0].lower_link_rad, frames[0].lower_link_rad_s)
+        above = together([CarriedMass(*part[12:17]) for part in frames])
         forces = acting_together(
-            [JointDynamics(*one[17:23]) if one.felt else None for one in frames]
+            [JointDynamics(*part[17:23]) if part.felt else None for part in frames]
         )
-        self._complete_sample(tick, self._imu.get(tick, heard), above, forces)
+        self._complete_sample(tick, self._imu.get(tick, reported), above, forces)
 
     def hear_from_below(self, frame: LinkFrame) -> None:
-        """Store the orientation of the link below, reckoned by encoders from the foot up."""
+        """Store the orientation of the segment below, summed over the encoders from the foot."""
         if frame.sample_tick in self._joint:
             self._store_lower(
                 frame.sample_tick, AngleAndRate(frame.lower_link_rad, frame.lower_link_rad_s)
             )
 
     def sampled(self, tick: int) -> bool:
-        """Whether this board's own sensors were read in `tick`."""
+        """Return whether there is a local measurement for `tick`."""
         return tick in self._joint
 
     def at(self, tick: int) -> tuple[BodySample, State]:
-        """The sample of `tick`, or the best stand-in for it, and which of these it is."""
-        own = self._joint.get(tick)
+        """Return the sample of `tick` or its best substitute, and the matching board state."""
+        joint = self._joint.get(tick)
         sample = self._complete.get(tick)
-        if sample is not None and own is sample.joint:
+        if sample is not None and joint is sample.joint:
             return sample, State.RUNNING
         for age in range(max(self.pitch, GAP_TICKS_MAX) + 1):
             older = self._complete.get(tick - age)
             if older is None:
                 continue
-            held = older if own is None or own is older.joint else older._replace(joint=own)
+            held = older if joint is None or joint is older.joint else older._replace(joint=joint)
             if age <= self.pitch:
                 return held, State.RUNNING
             if age <= HOLD_TICKS_MAX:
@@ -227,7 +233,7 @@ class BodyView:
         return self._reckoned(tick), State.RECKONING
 
     def for_below(self, state: State) -> tuple[int, BodySample | None]:
-        """The newest sample for the board below, and its tick; reckoned when this board has to."""
+        """Return the tick and the newest sample for the board below, dead-reckoned if needed."""
         if state is not State.RECKONING:
             return self._newest_complete, self._complete.get(self._newest_complete)
         if self._newest_lower not in self._joint:
@@ -235,7 +241,7 @@ class BodyView:
         return self._newest_lower, self._reckoned(self._newest_lower)
 
     def for_above(self) -> tuple[int, AngleAndRate]:
-        """The newest orientation of this board's link by encoders from the foot up."""
+        """Return the tick and the segment's newest orientation according to the encoders."""
         tick = self._newest_lower
         if tick not in self._joint:
             return NO_TICK, UNKNOWN
@@ -255,18 +261,18 @@ class BodyView:
     def _dynamics(
         self, tick: int, link: AngleAndRate, above: JointDynamics
     ) -> JointDynamics | None:
-        """Of the own joint, by the own IMU or as heard from above."""
-        own = self._accelerations.get(tick)
-        if own is None:
+        """Compute the joint's dynamics from the local IMU, or else from the data from above."""
+        measured = self._accelerations.get(tick)
+        if measured is None:
             return None
         if self.has_imu:
             above_imu_m = self.link.length_m - self.imu_height_m
             x_m_s2, y_m_s2 = felt_at_upper_end(
-                own, above_imu_m, link.rad, link.rad_s, self._arithmetic
+                measured, above_imu_m, link.rad, link.rad_s, self._arithmetic
             )
-            above = JointDynamics(own.link_rad_s2, x_m_s2, y_m_s2, *above[3:])
+            above = JointDynamics(measured.link_rad_s2, x_m_s2, y_m_s2, *above[3:])
         return add_forces(
-            self.link, link.rad, link.rad_s, own.joint_rad_s2, above, self._arithmetic
+            self.link, link.rad, link.rad_s, measured.joint_rad_s2, above, self._arithmetic
         )
 
     def _store_lower(self, tick: int, lower: AngleAndRate) -> None:
@@ -275,12 +281,12 @@ class BodyView:
             self._newest_lower, self._last_lower = tick, lower
 
     def _extrapolated(self, sample: BodySample, ahead_s: float) -> BodySample:
-        def turned(turn: AngleAndRate) -> AngleAndRate:
-            return AngleAndRate(turn.rad + turn.rad_s * ahead_s, turn.rad_s)
+        def advanced(angle: AngleAndRate) -> AngleAndRate:
+            return AngleAndRate(angle.rad + angle.rad_s * ahead_s, angle.rad_s)
 
         _mass, x_m, y_m, x_m_s, y_m_s = sample.supported
         moved = sample.supported._replace(x_m=x_m + x_m_s * ahead_s, y_m=y_m + y_m_s * ahead_s)
-        return sample._replace(link=turned(sample.link), supported=moved, dynamics=None)
+        return sample._replace(link=advanced(sample.link), supported=moved, dynamics=None)
 
     def _reckoned(self, tick: int) -> BodySample:
         joint = self._joint[tick]
@@ -294,7 +300,7 @@ class BodyView:
         )
 
     def _hold(self, end: int) -> None:
-        """Fill the gap between the newest own sample and `end` with that sample."""
+        """Repeat the newest local measurement for all missing ticks before `end`."""
         held = self._newest_own
         for missing in range(max(self._newest, self._forgotten) + 1, end):
             if missing not in self._joint:

@@ -115,7 +115,7 @@ class BoardConfig:
     sockets: tuple[int, ...] = ()
     """Indices of the sockets on this board's segment."""
     module: str = ""
-    """The line of this board's module (`protocol.robot.modules`); empty for an ordinary board."""
+    """The encoded module of this board (`protocol.robot.modules`); empty for an ordinary board."""
     on_bus: bool = False
     """Whether link frames travel on a bus, so that the receipts report their sizes."""
     mcu: McuSpec | None = None
@@ -159,9 +159,9 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
     Raises ValueError for an unknown joint.
     """
     index = scenario.joints.index(joint)
-    own, run, rule = scenario.boards[index], scenario.run, scenario.election
+    board, run, rule = scenario.boards[index], scenario.run, scenario.election
     if module is not None:
-        own = with_module(own, module)
+        board = with_module(board, module)
     adjacent, air = scenario.near[index], rule.air
     cables = scenario.structure.near[index]
     config = BoardConfig(
@@ -170,7 +170,7 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         boards=len(scenario.boards),
         scenario_digest=scenario.digest,
         seed=run.seed,
-        arithmetic=run.arithmetic if own.mcu is None else "portable",
+        arithmetic=run.arithmetic if board.mcu is None else "portable",
         standing_links=tuple(scenario.standing_link(sender, index) for sender in adjacent),
         neighbours=adjacent,
         neighbour_joints=tuple(scenario.joints[i] for i in adjacent),
@@ -179,33 +179,33 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         ),
         above=tuple(scenario.structure.carried(index)[1:]),
         tick_s=run.tick_s,
-        controls=own.controls,
-        reference_rad=own.reference_rad,
+        controls=board.controls,
+        reference_rad=board.reference_rad,
         holds_orientation=rule.disabled_holds == "link-orientation",
-        lumped_delay_ticks=own.lumped_delay_ticks,
-        gains=own.servo,
-        link=own.link,
-        has_imu=own.imu,
-        has_force_plate=own.force_plate,
+        lumped_delay_ticks=board.lumped_delay_ticks,
+        gains=board.servo,
+        link=board.link,
+        has_imu=board.imu,
+        has_force_plate=board.force_plate,
         election=_election(scenario),
-        controller=_source(scenario, own.controller),
+        controller=_source(scenario, board.controller),
         rule=_source(scenario, rule.rule),
         protocol=rule.protocol,
         rule_params=rule.params,
-        controller_params=own.params,
+        controller_params=board.params,
         cadence=cadence_of(scenario),
-        clock=own.clock,
-        sensor_sheet=own.sensors,
-        estimators=own.estimators,
-        passive=own.passive,
-        torque_rate_nm_s=own.actuator.torque_rate_nm_s,
+        clock=board.clock,
+        sensor_sheet=board.sensors,
+        estimators=board.estimators,
+        passive=board.passive,
+        torque_rate_nm_s=board.actuator.torque_rate_nm_s,
         air=None if air is None else Air(air.weakest, air.noise),
         no_cable_to=tuple(other for other in adjacent if other not in cables),
         sockets=tuple(i for i in scenario.structure.children[index] if i in scenario.sockets),
         module="" if module is None else encode_module(module),
         on_bus=scenario.bus is not None,
         wire_features=required_features(scenario),
-        mcu=own.mcu,
+        mcu=board.mcu,
         compact_frames=run.link_frame == "compact",
         elf=scenario.rig.firmware.get(joint),
     )
@@ -226,8 +226,8 @@ def _election(scenario: Scenario) -> ElectionConfig | None:
     return ElectionConfig(election.period_ticks, election.rounds, keeps_last, voters=voters)
 
 
-def _source(scenario: Scenario, named: CustomClass | None) -> Source | None:
+def _source(scenario: Scenario, custom: CustomClass | None) -> Source | None:
     """Combine a class reference and its hash with the file's path on this host."""
-    if named is None:
+    if custom is None:
         return None
-    return Source(named.reference, scenario.rig.sources[named.module], named.sha256)
+    return Source(custom.reference, scenario.rig.sources[custom.module], custom.sha256)

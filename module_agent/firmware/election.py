@@ -1,21 +1,22 @@
 """One board's part in the election: epochs, rounds and the handling of missing frames.
 
 All boards count rounds from the release of the body. With N rounds per epoch, epoch e opens in
-round e N, in which each board enters its own urgency. In each of the next R rounds it consumes
-what its neighbours sent in the previous one; after the last it latches y (S10, S11). In lockstep a
-round is one tick. In realtime a round can span several ticks, and a board can miss rounds.
+round e N, in which each board enters its own urgency. In each of the next R rounds it consumes the
+frames that its neighbours sent in the previous one; after the last it latches y (S10, S11). In
+lockstep a round is one tick. In realtime a round can span several ticks, and a board can miss
+rounds.
 
-Rule 1: a round runs once, in its first tick, on everything received since the previous round.
-        Missed rounds run without input.
-Rule 2: a board that joins an epoch late, but before its last round, forwards votes and competes
-        with w = 0, because its urgency could no longer reach the others. If it joins later still,
-        it misses the epoch and keeps its y.
-Rule 3: an epoch is complete for a board if, in every round, it received a frame of this epoch from
-        every neighbour on the roster. A silent frame counts. Otherwise the board either latches
-        its own result (`each-side`) or keeps its y (`keep-last`) (S12).
+1. A round runs once, in its first tick, on everything received since the previous round. Missed
+   rounds run without input.
+2. A board that joins an epoch late, but before its last round, forwards votes and competes with w =
+   0, because its urgency could no longer reach the others. If it joins later still, it misses the
+   epoch and keeps its y.
+3. An epoch is complete for a board if, in every round, it received a frame of this epoch from every
+   neighbour on the roster. A silent frame counts. Otherwise the board either latches its own result
+   (`each-side`) or keeps its y (`keep-last`) (S12).
 
-An `ElectionRule` decides what is sent and which board wins. In a wireless election it receives only
-the two sums that the antenna forms.
+An `ElectionRule` chooses the messages and the winner. In a wireless election it receives only the
+two sums that the antenna forms.
 """
 
 from collections.abc import Sequence
@@ -57,10 +58,10 @@ class ReceivedGossip(NamedTuple):
 
 
 class Election:
-    """The enabling variable y of one board.
+    """The election state of one board, including its enabling variable y.
 
-    `neighbours` gives the board index behind each link; by default it equals the link's index.
-    With `listens_always` (realtime), gossip that arrives between rounds is kept for the next one.
+    `neighbours` gives the board index behind each link; by default it equals the link's index. With
+    `always_buffers` (realtime), gossip that arrives between rounds is kept for the next one.
     """
 
     def __init__(
@@ -81,10 +82,10 @@ class Election:
         self.gossip = Gossip(NO_EPOCH, config.rounds, Candidate(0.0, board))
         """The latest vote, as reported to the plant."""
         self.said = self.gossip
-        """The part of it that is sent to the neighbours."""
+        """The part of that vote that is sent to the neighbours."""
         self.antenna = antenna
         self.marks = NOTHING_MARKED
-        """What the last tick meant for the epoch."""
+        """The epoch events of the last tick, for the realtime trace."""
         self._neighbours = neighbours
         self._complete = True
         self._playing = False
@@ -94,92 +95,107 @@ class Election:
         self._period_rounds = config.period_rounds
 
     def due(self, round_: int) -> bool:
-        """Whether there is something to play or to listen to; else a tick changes nothing."""
+        """Return whether `tick` must be called in this round. Otherwise it would have no effect."""
         return self._playing or self._listens_always or round_ % self._period_rounds == 0
 
     def tick(
-        self, now: int, urgency: float, heard: Sequence[ReceivedGossip], rostered: Sequence[int]
+        self,
+        round_: int,
+        urgency: float,
+        received: Sequence[ReceivedGossip],
+        present_links: Sequence[int],
     ) -> None:
-        """Listen; in the first tick of round `now`, play it, and latch y if it was the last.
+        """Buffer received gossip. In a round's first tick, run it and latch y if it is the last.
 
-        `rostered` are the links at whose other end the plant says that there is a board.
+        `present_links` are the links whose neighbour is on the plant's roster.
         """
         self.marks = NOTHING_MARKED
-        self._heard += heard
-        played, first = self._played, now - now % self._period_rounds
-        if now == played:
+        self._heard += received
+        previous, epoch_start = self._played, round_ - round_ % self._period_rounds
+        if round_ == previous:
             return
-        if played is None and now != first:
-            self._played = now  # It has come in the middle: the next epoch is its first (S11).
+        if previous is None and round_ != epoch_start:
+            self._played = round_  # Admitted in mid-epoch: start with the next epoch (S11).
             return
-        self.marks = self._catch_up(played, now, first, urgency, rostered)
-        self._played = now
+        self.marks = self._catch_up(previous, round_, epoch_start, urgency, present_links)
+        self._played = round_
         self._heard = []
 
     def relay(self, config: HasIndex) -> None:
-        """Have no say any more, but pass on what others say: a chain is as wide as ever."""
+        """Stop competing, but keep forwarding votes so that the network stays connected."""
         self.enabled = False
         if self.antenna is not None:
-            return  # Over the air the rule is ours, and does so.
+            return  # The wireless rule is built in and already forwards.
         rule = MaxConsensus(config)
         rule.best = self.gossip.best
         self.rule = rule
 
     def _catch_up(
-        self, played: int | None, now: int, first: int, urgency: float, rostered: Sequence[int]
+        self,
+        previous: int | None,
+        round_: int,
+        epoch_start: int,
+        urgency: float,
+        present_links: Sequence[int],
     ) -> Mark:
-        """Play all rounds since the last one; tell what that meant for the epoch."""
-        start, marks = now, NOTHING_MARKED
-        if played is not None and played >= first:
-            start = played + 1
-        elif now != first:
-            if now - first >= self.config.rounds:
+        """Run all rounds since the last one, and return the resulting epoch events."""
+        start, marks = round_, NOTHING_MARKED
+        if previous is not None and previous >= epoch_start:
+            start = previous + 1
+        elif round_ != epoch_start:
+            if round_ - epoch_start >= self.config.rounds:
                 return Mark.MISSED_EPOCH
-            start, urgency, marks = first, 0.0, Mark.MISSED_EPOCH
+            start, urgency, marks = epoch_start, 0.0, Mark.MISSED_EPOCH
         else:
             marks = Mark.BEGAN
-        playing = self._playing or start == first
-        for slept in range(start, now):
-            self._play(slept, urgency, (), rostered)
-            self._played = slept  # A rule from outside may fail in the middle, and is replaced.
-        self._play(now, urgency, self._heard, rostered)
-        if playing and now != first and not self._playing:
+        was_open = self._playing or start == epoch_start
+        for missed in range(start, round_):
+            self._play(missed, urgency, (), present_links)
+            self._played = missed  # A custom rule can fail in a later round and be replaced.
+        self._play(round_, urgency, self._heard, present_links)
+        if was_open and round_ != epoch_start and not self._playing:
             marks |= Mark.LATCHED
         return marks
 
     def _play(
-        self, now: int, urgency: float, heard: Sequence[ReceivedGossip], rostered: Sequence[int]
+        self,
+        round_: int,
+        urgency: float,
+        received: Sequence[ReceivedGossip],
+        present_links: Sequence[int],
     ) -> None:
         """Open an epoch, or run a round and latch y if it was the last."""
         epoch, number = self.gossip.epoch, self.gossip.round
-        spoken: list[ReceivedGossip] = []
-        if now % self._period_rounds == 0:
-            epoch, number = now // self._period_rounds, 0
+        not_silent: list[ReceivedGossip] = []
+        if round_ % self._period_rounds == 0:
+            epoch, number = round_ // self._period_rounds, 0
             self._complete = True
         elif self._playing:
             number += 1
-            current = [one for one in heard if one.gossip.epoch == epoch]
-            self._complete = self._complete and {one.link for one in current}.issuperset(rostered)
-            spoken = [one for one in current if not one.gossip.silent]
+            current = [item for item in received if item.gossip.epoch == epoch]
+            self._complete = self._complete and {item.link for item in current}.issuperset(
+                present_links
+            )
+            not_silent = [item for item in current if not item.gossip.silent]
         else:
             return
         last = number == self.config.rounds
-        about = now, epoch, number, last, urgency, [one.gossip.best for one in spoken]
-        round_ = Round(*about, self._complete, self.enabled, None, self._messages(spoken))
+        fields = round_, epoch, number, last, urgency, [item.gossip.best for item in not_silent]
+        rule_input = Round(*fields, self._complete, self.enabled, None, self._messages(not_silent))
         if self.antenna is not None:
-            round_ = _by_sums(self.antenna, round_, heard)
-        vote = self.rule.vote(round_)
+            rule_input = _by_sums(self.antenna, rule_input, received)
+        vote = self.rule.vote(rule_input)
         self._publish(epoch, number, vote)
         self._playing = not last
         if last:
             self._latch(enabled=vote.enabled)
 
-    def _messages(self, spoken: Sequence[ReceivedGossip]) -> list[Message]:
+    def _messages(self, received: Sequence[ReceivedGossip]) -> list[Message]:
         """Return one message per link and round; realtime and faulty links repeat frames."""
-        distinct = {(gossip.round, link): gossip for link, gossip in spoken}
+        distinct = {(gossip.round, link): gossip for link, gossip in received}
         return [
-            Message(self._neighbours[link] if self._neighbours else link, one.best, one.payload)
-            for (_round, link), one in sorted(distinct.items())
+            Message(self._neighbours[link] if self._neighbours else link, vote.best, vote.payload)
+            for (_round, link), vote in sorted(distinct.items())
         ]
 
     def _publish(self, epoch: int, number: int, vote: Vote) -> None:
@@ -199,10 +215,14 @@ class Election:
         self.enabled = enabled
 
 
-def _by_sums(antenna: Antenna, told: Round, heard: Sequence[ReceivedGossip]) -> Round:
+def _by_sums(antenna: Antenna, rule_input: Round, received: Sequence[ReceivedGossip]) -> Round:
     """Replace everything that identifies or counts the senders with the two sums."""
-    if told.number == 0:
-        return told
-    said = [(link, level_said(one.best.urgency)) for link, one in heard if one.epoch == told.epoch]
-    sums = antenna.receive(told.tick, said)
-    return told._replace(heard=(), messages=(), complete=True, sums=sums)
+    if rule_input.number == 0:
+        return rule_input
+    levels = [
+        (link, level_said(gossip.best.urgency))
+        for link, gossip in received
+        if gossip.epoch == rule_input.epoch
+    ]
+    sums = antenna.receive(rule_input.tick, levels)
+    return rule_input._replace(heard=(), messages=(), complete=True, sums=sums)

@@ -1,15 +1,15 @@
-"""A board without a body: all that is left of it is its election, to measure agreement by itself.
+"""An election-only board without a body, for measuring consensus in isolation.
 
-Rule 1: nothing is played differently. Election, hearing, faults of links and frames are the
-        board's own; what the body would say of urgency is drawn from the seed instead.
-Rule 2: neighbours are whichever boards it is given, not only those above and below: any graph. A
-        graph may have directions and change from round to round. Then frames go both ways all the
-        same, or nobody would know when a tick is over; what is not to be heard is cut.
-Rule 3: there is no plant. The barrier is the neighbours' frames of the tick before, and a tick is
-        a round: epoch e opens in tick e (W + 1), and W rounds follow.
+1. The election, link receivers, link faults and frames are those of a normal board. Only the
+   urgency differs: it is drawn from the seed.
+2. The neighbours can form any graph, not only a chain. The graph can be directed and can change
+   from round to round. Frames are still sent in both directions, because they mark the end of a
+   tick; a link that is absent from the graph is cut in the link model.
+3. There is no plant. The neighbours' frames of the previous tick are the barrier, and each tick is
+   one round: epoch e opens in tick e (W + 1), and W rounds follow.
 
-The board would latch y after R rounds. It plays W >= R of them, so that agreement that comes later
-is seen too; gossip after round R cannot change what was known at round R.
+A normal board latches y after R rounds. An elector runs W >= R rounds, so that later agreement is
+observed too. Gossip after round R does not change the result of round R.
 """
 
 from dataclasses import dataclass
@@ -32,59 +32,60 @@ INCARNATION = 1
 
 @dataclass(frozen=True, slots=True)
 class ElectorConfig:
-    """One board of a network that does nothing but elect."""
+    """Configuration of one election-only board."""
 
     index: int
     neighbours: tuple[int, ...]
     boards: int
     seed: int
-    """Of urgencies and of lost frames."""
+    """Random seed for urgencies and frame loss."""
     loss: float
-    """Of every link, per frame."""
+    """Frame loss probability of every link."""
     rounds: int
-    """R: after how many rounds the board would latch."""
+    """R: the number of rounds after which a normal board would latch y."""
     watched_rounds: int
-    """W: how many rounds of an epoch are played."""
+    """W: the number of rounds that are run in each epoch."""
     schedule_rounds: int = 1
-    """After so many rounds of an epoch, who hears whom starts again."""
+    """Period of the link schedule, in rounds."""
     deaf_rounds: tuple[tuple[int, ...], ...] = ()
-    """For each neighbour, the rounds of the schedule in which it is not heard. None: all are."""
+    """For each neighbour, the rounds of the schedule in which its link is cut. Empty: never."""
 
     @property
     def period_ticks(self) -> int:
-        """From the start of one epoch to that of the next."""
+        """Length of an epoch in ticks."""
         return self.watched_rounds + 1
 
 
 class Ballot(NamedTuple):
-    """What one board has to say of one epoch when its last watched round has been played."""
+    """One board's result of one epoch, after the last watched round."""
 
     epoch: int
     urgency: float
-    """Its own, w."""
+    """The board's own urgency w."""
     best: Candidate
-    """The largest that it knows of."""
+    """The largest candidate that the board knows."""
     learned_round: int
-    """After how many rounds it knew that; 0 if it is its own."""
+    """The round in which the board received `best`; 0 if it is the board's own candidate."""
     elected: bool
-    """Whether it took itself for the one with the largest urgency after round R."""
+    """Whether the board considered itself the winner after round R."""
 
 
 def joint(board: int) -> str:
-    """How a board that drives nothing is called in keys."""
+    """Return the name that replaces the joint name in an elector's Zenoh keys."""
     return f"board{board}"
 
 
 def urgency(seed: int, board: int, epoch: int) -> float:
-    """Draw w of one board in one epoch, uniformly from [0, 1).
+    """Draw the urgency w of one board in one epoch, uniformly from [0, 1).
 
-    No board has a link to itself, so the fates of frames share no bits with this.
+    The draw uses the board's link to itself. That link does not exist, so the result is independent
+    of the link faults.
     """
     return (draw(seed, board, board, epoch, 0) >> 11) * 2.0**-53
 
 
 class Elector:
-    """The election of one board, tick after tick from 0."""
+    """The election of one board, stepped from tick 0."""
 
     def __init__(self, config: ElectorConfig, *, run_id: int) -> None:
         self.config = config
@@ -115,42 +116,42 @@ class Elector:
 
     @property
     def round(self) -> int:
-        """How many rounds of this epoch have been played."""
+        """Number of rounds completed in this epoch."""
         return self.election.gossip.round
 
     def hear(self, link: int, payload: bytes) -> None:
-        """Take a frame that arrived on the `link`-th of this board's links, whenever it did."""
+        """Buffer a frame that arrived on the link with index `link`."""
         self.hearings[link].put(payload)
 
     def missing(self) -> int | None:
-        """The first link whose frame of the tick before has yet to arrive, if any."""
-        said_tick = self.next_tick - 1
-        if said_tick < 0:
+        """Return the first link whose frame of the previous tick is still due, or None."""
+        sent_tick = self.next_tick - 1
+        if sent_tick < 0:
             return None
-        there = _there(said_tick)
-        for link, hearing in enumerate(self.hearings):
-            if not hearing.has(said_tick, there):
+        neighbour = _there(sent_tick)
+        for link, receiver in enumerate(self.hearings):
+            if not receiver.has(sent_tick, neighbour):
                 return link
         return None
 
     def tick(self) -> tuple[bytes, ...]:
-        """Open an epoch or play a round; return a frame for each neighbour, in their order."""
+        """Open an epoch or run a round. Return one frame per neighbour, in their order."""
         tick, config = self.next_tick, self.config
         self.next_tick = tick + 1
         epoch, round_ = divmod(tick, config.period_ticks)
         if round_ == 0:
             self.urgency = urgency(config.seed, config.index, epoch)
-        known = self.election.gossip.best
+        previous_best = self.election.gossip.best
         self.election.tick(tick, self.urgency, self._heard(tick), self._links)
         gossip = self.election.gossip
-        if round_ == 0 or gossip.best != known:
+        if round_ == 0 or gossip.best != previous_best:
             self.learned_round = round_
         if round_ == config.rounds:
             self._elected = gossip.best == Candidate(self.urgency, config.index)
         return self._say(tick, gossip)
 
     def ballot(self) -> Ballot | None:
-        """What there is to say of the epoch, in the tick of its last watched round."""
+        """Return the epoch's result after its last watched round, and None in other ticks."""
         if self.next_tick % self.config.period_ticks != 0 or self.next_tick == 0:
             return None
         epoch, _, best = self.election.gossip[:3]
@@ -159,22 +160,24 @@ class Elector:
     def _heard(self, tick: int) -> list[ReceivedGossip]:
         if tick == 0:
             return []
-        there = _there(tick - 1)
+        neighbour = _there(tick - 1)
         self._switch()
         return [
             ReceivedGossip(
                 link, Gossip(frame.epoch, frame.round, Candidate(frame.urgency, frame.candidate))
             )
-            for link, hearing in enumerate(self.hearings)
-            for frame in hearing.take(tick, there)
+            for link, receiver in enumerate(self.hearings)
+            for frame in receiver.take(tick, neighbour)
         ]
 
     def _switch(self) -> None:
-        """Cut the links of the round to come that are not in the graph."""
+        """Cut the links that are absent from the graph in the next round."""
         config = self.config
-        now = self.round % config.schedule_rounds + 1
-        for hearing, deaf in zip(self.hearings, config.deaf_rounds, strict=False):
-            hearing.link.change(hearing.link.parameters._replace(cut=now in deaf))
+        schedule_round = self.round % config.schedule_rounds + 1
+        for receiver, cut_rounds in zip(self.hearings, config.deaf_rounds, strict=False):
+            receiver.link.change(
+                receiver.link.parameters._replace(cut=schedule_round in cut_rounds)
+            )
 
     def _say(self, tick: int, gossip: Gossip) -> tuple[bytes, ...]:
         epoch, round_, (best_urgency, candidate) = gossip[:3]
@@ -184,7 +187,7 @@ class Elector:
                     self.run_id,
                     INCARNATION,
                     tick,
-                    hearing.newest_tick,
+                    receiver.newest_tick,
                     epoch,
                     round_,
                     best_urgency,
@@ -194,10 +197,10 @@ class Elector:
                     *NOTHING_SEEN,
                 )
             )
-            for hearing in self.hearings
+            for receiver in self.hearings
         )
 
 
-def _there(said_tick: int) -> Neighbour:
-    """Give the roster's entry for each neighbour: without a plant, all are always there."""
-    return Neighbour(INCARNATION, said_tick, 1)
+def _there(sent_tick: int) -> Neighbour:
+    """Return a neighbour's roster entry. Without a plant, every neighbour is always present."""
+    return Neighbour(INCARNATION, sent_tick, 1)

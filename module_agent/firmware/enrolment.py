@@ -1,13 +1,13 @@
-"""How a board asks to be let in, and what it makes of the answer, or of there being none.
+"""The board's side of enrolment: requests, replies and timeouts.
 
-Rule 1: asking again is harmless, so a board asks as often as it has something new to tell.
-Rule 2: a plant that does not answer is not there, or its end of the cable still holds a connection
-        that has died, and then it refuses this board's next ones. Nobody can tell from here, so
-        after a while without an answer the session is to be opened anew: a new one is let in.
-Rule 3: a plant whose token is seen is there and slow. Who left it now might be the one that it has
-        just let in, and would be taken for dead.
+1. Requests are idempotent, so a board sends one whenever its state changes.
+2. If the plant does not reply, it is either absent or still holds a dead connection and therefore
+   rejects this board's new ones. The board cannot distinguish the two, so after a timeout it must
+   reopen its session; the plant accepts a new session.
+3. If the plant's liveliness token is visible, the plant is only slow and there is no timeout. It
+   may just have admitted this board, and would consider it dead if the session closed.
 
-No clock: whoever drives this says what time it is.
+This module reads no clock. The caller supplies the time.
 """
 
 from module_agent.firmware.config import BoardConfig
@@ -23,45 +23,45 @@ from protocol.wire.frames import VERSION
 
 UNANSWERED_S = 2.0
 UNANSWERED_S_MAX = 60.0
-"""So long is waited for an answer; twice as long each time, for the plant may not be started."""
+"""The reply timeout doubles up to this limit, because the plant may not have been started."""
 HANDSHAKE_ROUND_TRIPS = 8
 """Added to the timeout: TCP, TLS, Zenoh's handshake and the first reply take six."""
 PAUSE_S = 1.0
-"""Who has not asked for so long begins to wait anew: it had other things to do, or was stopped."""
+"""A longer gap between requests restarts the timeout: the process was busy or suspended."""
 
 
 class FinishedError(Exception):
-    """This board's part is over; says how, as an exit code and a line for the user."""
+    """The board process must exit. Carries the exit code and a message for the user."""
 
-    def __init__(self, code: int, line: str) -> None:
-        super().__init__(line)
+    def __init__(self, code: int, message: str) -> None:
+        super().__init__(message)
         self.code = code
 
 
 class UnansweredError(Exception):
-    """The plant has not answered for long: time for another session."""
+    """The plant has not replied in time. The caller must reopen the session."""
 
 
 class Enrolling:
-    """One board's requests to be let in."""
+    """The enrolment requests of one board, and their timeout."""
 
     def __init__(self, config: BoardConfig, *, rig: str, handshake_s: float = 0.0) -> None:
-        """`handshake_s` extends the timeout by the time that the transport may take to connect."""
+        """Extend the timeout by `handshake_s`, the time that the transport may take to connect."""
         self.config = config
         self.rig = rig
         self.former_run = 0
-        """The last run that this board took part in."""
+        """ID of the last run that this board took part in."""
         self.sees_plant = False
-        """Whether the plant's token is there, in this session."""
+        """Whether the plant's liveliness token is visible in this session."""
         self.round_trip_s = 0.0
-        """To the plant, if known."""
+        """Round-trip time to the plant; 0 if unknown."""
         self._unanswered_since_s: float | None = None
         self._asked_s = 0.0
         self._handshake_s = handshake_s
         self._patience_s = UNANSWERED_S
 
     def request(self, incarnation: int, *, boot: int, links_up: list[bool], now_s: float) -> bytes:
-        """What to ask. Raises `UnansweredError` if there has been no answer for too long."""
+        """Return an encoded request. Raises `UnansweredError` if the reply timeout has expired."""
         paused, self._asked_s = now_s - self._asked_s > PAUSE_S, now_s
         timeout_s = self._patience_s + self._handshake_s + HANDSHAKE_ROUND_TRIPS * self.round_trip_s
         if self._unanswered_since_s is None or paused or self.sees_plant:
@@ -89,9 +89,9 @@ class Enrolling:
         return encode_enrolment(request)
 
     def answer(self, payload: bytes) -> EnrolmentReply:
-        """Read an answer. Raises `ProtocolError`, or `FinishedError` if it is a refusal."""
-        answer = decode_reply(payload)
-        if answer.verdict != EnrolmentVerdict.ACCEPTED:
-            raise FinishedError(refused(answer.verdict), f"refused: {answer.reason}")
+        """Decode a reply. Raises `ProtocolError`, or `FinishedError` if it is a rejection."""
+        reply = decode_reply(payload)
+        if reply.verdict != EnrolmentVerdict.ACCEPTED:
+            raise FinishedError(refused(reply.verdict), f"refused: {reply.reason}")
         self._unanswered_since_s, self._patience_s = None, UNANSWERED_S
-        return answer
+        return reply

@@ -1,12 +1,12 @@
-"""Disturbance estimators of one DEC module, each from what its own channels and neighbours say.
+"""Disturbance estimators of one DEC module, based on its sensors and its neighbours' data.
 
-    Vest    orientation, rate and specific force: the own IMU, or the board above down the chain
-    Prop    angle and rate of the own joint: its encoder
-    Force   torque of the own joint: its torque sensor
+    Vest    orientation, rate and specific force, from the local IMU or from the board above
+    Prop    angle and rate of the joint, from its encoder
+    Force   torque of the joint, from its torque sensor
 
-An estimate is an angle that the servo can act on, with its rate: a torque of K_p times that angle
-would compensate the disturbance. Dead bands are what makes DEC nonlinear: of the support's velocity
-in the estimate of a tilt, of the sway itself in that of gravity (Assländer, Hettich, Mergner 2015).
+An estimate is an angle and its rate, which the servo can act on: a torque of K_p times that angle
+would compensate the disturbance. Dead bands make DEC nonlinear. The tilt estimate has one on the
+support's velocity, and the gravity estimate has one on the sway (Assländer, Hettich, Mergner 2015).
 """
 
 from collections import deque
@@ -17,7 +17,7 @@ from protocol.arithmetic.functions import LIBM, Arithmetic
 
 
 class Estimate(NamedTuple):
-    """What is made of a disturbance, as an angle to act on."""
+    """A disturbance, expressed as an equivalent angle and its rate."""
 
     rad: float
     rad_s: float
@@ -27,10 +27,10 @@ NONE = Estimate(0.0, 0.0)
 
 
 class DeadBand:
-    """Lets small values not pass, and takes the threshold off those that do.
+    """A dead band, which suppresses small values and subtracts the threshold from larger ones.
 
-    x + 1/2 sqrt((x - l)^2 + a l^2) - 1/2 sqrt((x + l)^2 + a l^2); with a smoothness a of 0 it has
-    corners, with a threshold l of 0 all passes.
+    The output is x + 1/2 sqrt((x - l)^2 + a l^2) - 1/2 sqrt((x + l)^2 + a l^2). A smoothness a of 0
+    gives sharp corners, and a threshold l of 0 gives the identity.
     """
 
     def __init__(self, threshold: float, smoothness: float) -> None:
@@ -38,13 +38,13 @@ class DeadBand:
         self._soft = smoothness * threshold * threshold
 
     def passed(self, value: float) -> float:
-        """What passes of a value."""
+        """Return the output for an input value."""
         below, above = value - self._threshold, value + self._threshold
         half = sqrt(below * below + self._soft) - sqrt(above * above + self._soft)
         return value + 0.5 * half
 
     def slope(self, value: float) -> float:
-        """By how much more passes when the value is larger: 0 to 1; in a corner half of that."""
+        """Return the derivative of the output: 0 to 1, and 0.5 in a sharp corner."""
         if self._threshold == 0.0:
             return 1.0
         below, above = value - self._threshold, value + self._threshold
@@ -56,9 +56,9 @@ class DeadBand:
 
 
 class TiltEstimate:
-    """How far what the joint stands on has turned in space: Vest less Prop, felt and summed up.
+    """Tilt of a joint's base in space: the integral of Vest minus Prop, after a dead band.
 
-    What the joint stands on is the support for the ankle, and the link below for every other joint.
+    The base is the support for the ankle, and the segment below for every other joint.
     """
 
     def __init__(self, *, threshold_rad_s: float, smoothness: float, tick_s: float) -> None:
@@ -67,36 +67,37 @@ class TiltEstimate:
         self.now = NONE
 
     def update(self, link_rad_s: float, joint_rad_s: float) -> Estimate:
-        """Take in the rates of a tick."""
-        felt_rad_s = self._band.passed(link_rad_s - joint_rad_s)
-        self.now = Estimate(self.now.rad + felt_rad_s * self._tick_s, felt_rad_s)
+        """Integrate one tick's rates and return the new estimate."""
+        tilt_rad_s = self._band.passed(link_rad_s - joint_rad_s)
+        self.now = Estimate(self.now.rad + tilt_rad_s * self._tick_s, tilt_rad_s)
         return self.now
 
     def hold(self) -> Estimate:
-        """Nothing is known of this tick: it stays where it was."""
+        """Keep the angle and zero the rate, for a tick without valid input."""
         self.now = Estimate(self.now.rad, 0.0)
         return self.now
 
 
 class GravityEstimate:
-    """How far the carried mass leans, beyond what is not felt.
+    """Lean of the supported mass, after a dead band.
 
-    Ott et al. 2016, eq. 5, for small angles: K_p is m g h.
+    See Ott et al. 2016, eq. 5, for small angles and K_p = m g h.
     """
 
     def __init__(self, *, threshold_rad: float, smoothness: float) -> None:
         self._band = DeadBand(threshold_rad, smoothness)
 
     def update(self, sway_rad: float, sway_rad_s: float) -> Estimate:
-        """Take in the sway of a tick."""
+        """Return the estimate for one tick's sway."""
         rate_rad_s = self._band.slope(sway_rad) * sway_rad_s
         return Estimate(self._band.passed(sway_rad), rate_rad_s)
 
 
 class TorqueFeedback:
-    """Torque that lasts, as an angle: the body is moved over its joint until none has to last.
+    """Low-passed joint torque as an angle, which moves the body until no steady torque is left.
 
-    x' = (K T - x) / tau. A reading that no motor can have counts as the one before.
+    x' = (K T - x) / tau. A reading that is non-finite or exceeds the motor's limit is replaced by
+    the previous one.
     """
 
     def __init__(
@@ -115,7 +116,7 @@ class TorqueFeedback:
         self._torque_nm = self._rad = 0.0
 
     def update(self, torque_nm: float) -> Estimate:
-        """Take in the torque of a tick; what it asks for has the sign of the torque."""
+        """Filter one tick's torque and return the estimate, which has the torque's sign."""
         if isfinite(torque_nm) and fabs(torque_nm) <= self._limit_nm:
             self._torque_nm = torque_nm
         change_rad = self._share * (self._gain_rad_nm * self._torque_nm - self._rad)
@@ -124,9 +125,10 @@ class TorqueFeedback:
 
 
 class TwoLags:
-    """Two first-order lags, one after the other, in place of a delay.
+    """Two first-order lags in series, as an alternative to a pure delay.
 
-    Exact for what is held over a tick. They begin with what comes first, as if it had always been.
+    The discretisation is exact for an input that is constant over a tick. The lags start in the
+    steady state of their first input.
     """
 
     def __init__(
@@ -139,23 +141,23 @@ class TwoLags:
         self._twice_rad = 0.0
 
     def update(self, rad: float) -> Estimate:
-        """What comes out once an angle has been held for a tick, with its rate."""
+        """Apply an angle for one tick and return the output with its rate."""
         if self._once_rad is None:
             self._once_rad = self._twice_rad = rad
-        once_rad, twice_rad = self._once_rad - rad, self._twice_rad - rad
-        twice_rad = (twice_rad + self._ticks * once_rad) * self._keeps
-        once_rad *= self._keeps
-        self._once_rad, self._twice_rad = rad + once_rad, rad + twice_rad
-        return Estimate(self._twice_rad, (once_rad - twice_rad) / self._time_constant_s)
+        first_rad, second_rad = self._once_rad - rad, self._twice_rad - rad
+        second_rad = (second_rad + self._ticks * first_rad) * self._keeps
+        first_rad *= self._keeps
+        self._once_rad, self._twice_rad = rad + first_rad, rad + second_rad
+        return Estimate(self._twice_rad, (first_rad - second_rad) / self._time_constant_s)
 
 
 class DelayLine:
-    """What went in so many ticks ago; nothing before that."""
+    """A delay by a fixed number of ticks, whose output is zero until it has filled."""
 
     def __init__(self, ticks: int) -> None:
         self._line = deque([NONE] * ticks)
 
     def update(self, estimate: Estimate) -> Estimate:
-        """Put one in and take one out."""
+        """Append an estimate, and remove and return the oldest one."""
         self._line.append(estimate)
         return self._line.popleft()

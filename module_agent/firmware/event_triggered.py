@@ -1,8 +1,8 @@
 """Event-triggered max-consensus: a board sends only when its maximum has changed.
 
-Without loss and with the default parameters, each board knows in every round what it would know
+Without loss and with the default parameters, each board has the same maximum in every round as
 under plain max-consensus, because a repeated maximum carries no information. With loss, those
-repetitions are the redundancy that repairs a gap; `repeats` buys some of it back.
+repetitions are the redundancy that repairs a gap; `repeats` restores some of it.
 """
 
 from module_agent.firmware.consensus import HasIndex

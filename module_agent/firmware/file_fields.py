@@ -137,14 +137,14 @@ class _Cadence(NamedTuple):
 
 
 def _cadence(config: "BoardConfig") -> _Cadence:
-    near, cadence = config.neighbours, config.cadence
+    neighbours, cadence = config.neighbours, config.cadence
     if cadence is None:
-        return _Cadence(neighbour_periods=(1,) * len(near))
+        return _Cadence(neighbour_periods=(1,) * len(neighbours))
     periods = cadence.ticks_per_period
     return _Cadence(
         realtime=1,
         ticks_per_period=periods[config.index],
-        neighbour_periods=tuple(periods[other] for other in near),
+        neighbour_periods=tuple(periods[other] for other in neighbours),
         longest_period=max(periods[other] for other in (config.index, *config.above)),
         ticks_per_round=cadence.ticks_per_round,
         age_ticks_max=cadence.age_ticks_max,

@@ -1,7 +1,7 @@
-"""What a board is to whoever drives it, and what every board does with an observation.
+"""The interface between a board and its runtime, and the validation of observations.
 
-There are two: `Board` is written to be read, and takes any controller; `BoardInC` is the same for
-boards that have none, to the bit and many times as fast.
+There are two implementations. `Board` is the readable reference and accepts any controller.
+`BoardInC` supports only built-in controllers; it is bit-identical and many times faster.
 """
 
 from abc import ABC, abstractmethod
@@ -24,20 +24,20 @@ from protocol.wire.trace import HeardFrame
 
 
 class Actuation(Struct, frozen=True, gc=False):
-    """What a tick says: encoded frames, the links in the order of `BoardConfig.neighbours`."""
+    """The encoded frames of one tick. `links` is in the order of `BoardConfig.neighbours`."""
 
     torque: bytes
     links: tuple[bytes, ...]
     faults: tuple[bytes, ...] = ()
-    """What has failed in this tick; to be said before the torque."""
+    """Fault frames of this tick. They must be sent before the torque."""
 
 
 class AnsweredError(Exception):
-    """An observation of the tick that was answered last: the plant has not got the answer."""
+    """The last observation arrived again, so the plant has not received the torque frame."""
 
 
 class ReplacedError(Exception):
-    """The plant addresses another incarnation of this joint, or none (0)."""
+    """An observation is addressed to another incarnation of this joint, or to none (0)."""
 
     def __init__(self, incarnation: int) -> None:
         super().__init__(f"the plant addresses incarnation {incarnation}")
@@ -50,7 +50,7 @@ class Firmware(ABC):
     state: State = State.ENROLLING
     next_tick: int | None = None
     fault: FaultError | None = None
-    """What has put this board out of action."""
+    """The failure that put this board into the fault state, if any."""
 
     def __init__(self, config: BoardConfig, *, run_id: int, incarnation: int) -> None:
         self.config = config
@@ -59,32 +59,32 @@ class Firmware(ABC):
 
     @abstractmethod
     def hear(self, link: int, payload: bytes) -> int:
-        """Take a frame of a link, whenever it came; the tick said, `NO_TICK` if it is of no use."""
+        """Buffer a link frame. Return the tick in which it was sent, or `NO_TICK` if invalid."""
 
     @abstractmethod
     def observe(self, payload: bytes) -> int:
-        """Take the observation of the next tick, and tell which that is. Raises as `read`."""
+        """Store the observation of the next tick and return its tick. Raises like `read`."""
 
     @abstractmethod
     def awaited_link(self) -> int | None:
-        """The first link whose frame of the tick before has yet to arrive, if any."""
+        """Return the first link whose frame of the previous tick is still due, or None."""
 
     @abstractmethod
     def play(self) -> Actuation:
-        """Go through the tick that was observed last; they come without gaps."""
+        """Run the tick of the stored observation. Ticks must be consecutive."""
 
     @abstractmethod
     def refuse(self, reason: Reason, *, link: int | None = None, frames: int = 1) -> None:
-        """Count frames that were of no use: of a link, or None for observations."""
+        """Count rejected frames of a link, or rejected observations if `link` is None."""
 
     @abstractmethod
     def refusals(self, link: int | None = None) -> Mapping[Reason, int]:
-        """How many frames of a link were refused, or observations, by the reason."""
+        """Return the rejection counts of a link, or of observations if `link` is None."""
 
     def heard_frames(self, _link: int) -> list[HeardFrame]:
-        """What was taken of a link lately, each frame once.
+        """Remove and return a link's recent frames, wrapped for forwarding to the plant.
 
-        To be told when its sender cannot tell of it: it is gone, or it is another's program.
+        The recording needs them if the sender has left the run or is an external program.
         """
         return []
 
@@ -93,10 +93,10 @@ class Firmware(ABC):
         return None
 
     def read(self, payload: bytes) -> Observation:
-        """Check the observation of the next tick.
+        """Decode and validate the observation of the next tick.
 
-        Raises `ProtocolError`, `ReplacedError` when it is not for this incarnation, or
-        `AnsweredError` when it is of the last tick.
+        Raises `ProtocolError` if it is invalid, `ReplacedError` if it is for another incarnation,
+        or `AnsweredError` if it repeats the last tick.
         """
         observation = self.read_any(payload)
         tick = observation.tick
@@ -109,7 +109,7 @@ class Firmware(ABC):
         return observation
 
     def read_any(self, payload: bytes) -> Observation:
-        """Check an observation of whichever tick. Raises `ProtocolError` or `ReplacedError`."""
+        """Decode an observation of any tick. Raises `ProtocolError` or `ReplacedError`."""
         observation = decode(Observation, payload)
         if observation.run_id != self.run_id:
             raise ProtocolError(Reason.RUN, f"run {observation.run_id:08x}")
@@ -118,22 +118,22 @@ class Firmware(ABC):
         return observation
 
     def check_roster(self, observation: Observation) -> None:
-        """See whether a roster is of as many neighbours as there are. Raises `ProtocolError`."""
+        """Raise `ProtocolError` unless the roster has one entry per neighbour."""
         if len(observation.neighbours) != len(self.config.neighbours):
             raise ProtocolError(
                 Reason.RANGE, f"unexpected roster length {len(observation.neighbours)}"
             )
 
     def could_observe(self, payload: bytes) -> bool:
-        """Whether an observation may be of the tick to come, or of the one just answered."""
+        """Return whether an observation is valid, of this run, and of the last tick or later."""
         return self._is_news(Observation, payload)
 
     def could_hear(self, payload: bytes) -> bool:
-        """Whether a neighbour's frame may be of the tick before the one to come, or newer."""
+        """Return whether a link frame is valid, of this run, and of the last tick or later."""
         return self._is_news(LinkFrame, payload)
 
     def _is_news(self, kind: type[Observation] | type[LinkFrame], payload: bytes) -> bool:
-        if not is_sealed(payload):  # Most of a storm, and quickly seen.
+        if not is_sealed(payload):  # A cheap check that rejects most of a flood.
             return False
         try:
             frame = decode(kind, payload)

@@ -1,8 +1,8 @@
-"""Estimators of what accelerates and pushes a body: translation of the support, contact forces.
+"""Estimators for translation of the support and for contact forces.
 
-Both go by what the boards above and this one reckon of accelerations and forces (`dynamics`), are
-low-passed, since rates have been differentiated for them, and have a dead band behind that. What
-comes out is an angle to act on, as in `estimators`.
+Both use the accelerations and forces that this board and those above compute (`dynamics`). These
+contain differentiated rates, so they pass through a low-pass filter and then a dead band. The
+result is an equivalent angle, as in `estimators`.
 """
 
 from module_agent.firmware.estimators import NONE, DeadBand, Estimate
@@ -11,7 +11,10 @@ from protocol.robot.hardware import GRAVITY_M_S2
 
 
 class LowPass:
-    """A first-order lag from 0, exact for what is held over a tick; none with a time of 0."""
+    """A first-order lag that starts at 0. A time constant of 0 disables it.
+
+    The discretisation is exact for an input that is constant over a tick.
+    """
 
     def __init__(
         self, *, time_constant_s: float, tick_s: float, arithmetic: Arithmetic = LIBM
@@ -23,17 +26,17 @@ class LowPass:
         self.value = self.rate_per_s = 0.0
 
     def update(self, value: float) -> None:
-        """Take in the value of a tick."""
+        """Filter one tick's value."""
         change = self._share * (value - self.value)
         self.value += change
         self.rate_per_s = change * self._per_s
 
 
 class TranslationEstimate:
-    """How what the joint stands on is accelerated: Vest, less what the links turn by themselves.
+    """Linear acceleration of a joint's base: Vest, minus the effect of the segments' rotation.
 
-    A body of mass m whose centre is h away needs the torque m h cos(alpha) a to go along. As an
-    angle that is cos(alpha) a / g, since K_p is m g h.
+    A body of mass m with its centre of mass at distance h needs the torque m h cos(alpha) a to
+    follow the base. The equivalent angle is cos(alpha) a / g, because K_p is m g h.
     """
 
     def __init__(
@@ -49,29 +52,29 @@ class TranslationEstimate:
         self._felt = LowPass(time_constant_s=filter_s, tick_s=tick_s, arithmetic=arithmetic)
         self._cos = arithmetic.cos
         self.m_s2 = 0.0
-        """Forward, beyond what is not felt."""
+        """Forward acceleration after the dead band."""
 
     def update(self, joint_m_s2: float) -> None:
-        """Take in the acceleration of the joint in a tick."""
+        """Filter one tick's horizontal acceleration of the joint."""
         self._felt.update(joint_m_s2)
         self.m_s2 = self._band.passed(self._felt.value)
 
     def hold(self) -> None:
-        """Nothing is known of this tick: it stays as it was."""
+        """Keep the value and zero its rate, for a tick without valid input."""
         self._felt.rate_per_s = 0.0
 
     def lean(self, sway_rad: float) -> Estimate:
-        """The angle to act on, of a body that sways by so much."""
+        """Return the equivalent angle at the given body sway."""
         per_m_s2 = -self._cos(sway_rad) / GRAVITY_M_S2
         m_s3 = self._band.slope(self._felt.value) * self._felt.rate_per_s
         return Estimate(per_m_s2 * self.m_s2, per_m_s2 * m_s3)
 
 
 class ContactEstimate:
-    """What pushes from outside: the torque that the motion needs, less what the joint gives.
+    """External torque: the torque that the motion requires, minus the joint's actual torque.
 
-    tau_ext = J alpha'' - (actuator + passive + gravity + inertial torque), with the first and the
-    last two as the boards above and this one reckon them (`dynamics`).
+    tau_ext = J alpha'' - (actuator + passive + gravity + inertial torque). The first term and the
+    last two come from `dynamics`.
     """
 
     def __init__(
@@ -86,19 +89,19 @@ class ContactEstimate:
         self._band = DeadBand(threshold_nm, smoothness)
         self._felt = LowPass(time_constant_s=filter_s, tick_s=tick_s, arithmetic=arithmetic)
         self.nm = 0.0
-        """On all that the joint carries, forward, beyond what is not felt."""
+        """External torque on the supported mass after the dead band; positive is forward."""
 
-    def update(self, needed_nm: float, given_nm: float) -> None:
-        """Take in the torques of a tick."""
-        self._felt.update(needed_nm - given_nm)
+    def update(self, required_nm: float, actual_nm: float) -> None:
+        """Filter the difference of one tick's required and actual torque."""
+        self._felt.update(required_nm - actual_nm)
         self.nm = self._band.passed(self._felt.value)
 
     def hold(self) -> None:
-        """Nothing is known of this tick: it stays as it was."""
+        """Keep the value and zero its rate, for a tick without valid input."""
         self._felt.rate_per_s = 0.0
 
     def lean(self, load_nm_rad: float) -> Estimate:
-        """The angle to act on, of a body with so much m g h."""
+        """Return the equivalent angle for a load with the given m g h."""
         if load_nm_rad == 0.0:
             return NONE
         nm_s = self._band.slope(self._felt.value) * self._felt.rate_per_s

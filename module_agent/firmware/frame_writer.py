@@ -1,8 +1,9 @@
-"""Writes what a board says at the end of a tick: link frames, and the torque to the plant.
+"""Encoding of a board's output at the end of a tick: link frames and the torque frame.
 
-Rule 1: always exactly one frame to each neighbour, also without data: the frame is the barrier.
-Rule 2: the torque frame carries receipts: what was heard of each link, what was sent, and how long
-        ago each neighbour last heard this board (S18, S22).
+1. Each neighbour gets exactly one frame per tick, even without data, because the frame is the
+   lockstep barrier.
+2. The torque frame carries a receipt per link: the frames consumed, the frame sent, and the time
+   since the neighbour last received a frame from this board (S18, S22).
 """
 
 from collections.abc import Sequence
@@ -34,19 +35,21 @@ NOTHING_SEEN = (0.0, 0.0, *NOTHING, *UNLOADED)
 
 
 KnownBody = tuple[int, int, tuple[float, ...]]
-"""What a board knows of the body on one side of it, for the neighbour on the other: the tick of the
-sample (`NO_TICK`: nothing is known), and the fields of a `LinkFrame` that come after it."""
+"""Body data from one side of a board, for the neighbour on the other side.
+
+It holds the sample's tick (`NO_TICK` if there is none) and the `LinkFrame` fields that follow it.
+"""
 
 
 class Statement(NamedTuple):
-    """What a board has to say in a tick, to its neighbours and to the plant."""
+    """A board's output of one tick, before encoding."""
 
     gossip: Gossip
-    """Its round of the election, as the plant is told of it."""
+    """The latest vote, as reported to the plant."""
     said: Gossip
-    """And as the neighbours are."""
+    """The latest vote, as sent to the neighbours."""
     bodies: list[KnownBody]
-    """To each neighbour what lies on the other side of the board."""
+    """For each neighbour, the body data from the other side of the board."""
     torque_nm: float
     state: State
     enabled: bool
@@ -55,7 +58,7 @@ class Statement(NamedTuple):
 
 
 class FrameWriter:
-    """Frames of one board, of what it has to say; with `own_time`, in the plant's ticks."""
+    """Encoder of one board's frames. In realtime, `translator` converts slots to plant ticks."""
 
     def __init__(
         self,
@@ -75,7 +78,7 @@ class FrameWriter:
         self._on_bus = config.on_bus
         self._compact = config.compact_frames
         self._decided_round = None
-        """The round whose vote is left out: in lockstep, no round is left to consume it."""
+        """The round whose vote is omitted, because in lockstep no later round consumes it."""
         if config.compact_frames and own_time is None and config.election is not None:
             self._decided_round = config.election.rounds
         self._reports_votes = config.python_election
@@ -90,28 +93,30 @@ class FrameWriter:
 
     def bodies(self, state: State) -> list[KnownBody]:
         """Return the body state to send to each neighbour."""
-        return [known(state) for known in self._known]
+        return [get_body(state) for get_body in self._known]
 
-    def to_neighbours(self, tick: int, now: Statement) -> tuple[bytes, ...]:
+    def to_neighbours(self, tick: int, output: Statement) -> tuple[bytes, ...]:
         """Encode one frame for each neighbour."""
-        said = now.said
-        epoch = NO_EPOCH if said.round == self._decided_round else said.epoch
-        vote = epoch, said.round, *said.best
-        optional = said.payload, int(said.silent)
+        gossip = output.said
+        epoch = NO_EPOCH if gossip.round == self._decided_round else gossip.epoch
+        vote = epoch, gossip.round, *gossip.best
+        optional = gossip.payload, int(gossip.silent)
         payloads = []
-        for link, (sample_tick, felt, values) in zip(self._links, now.bodies, strict=True):
+        for link, (sample_tick, has_dynamics, values) in zip(
+            self._links, output.bodies, strict=True
+        ):
             head = self.run_id, self.incarnation, tick, link.newest_tick
-            frame = LinkFrame._make((*head, *vote, sample_tick, felt, *values, *optional))
+            frame = LinkFrame._make((*head, *vote, sample_tick, has_dynamics, *values, *optional))
             if self._own_time is not None:
                 frame = self._own_time.said(frame)
             payloads.append(encode_link(frame, compact=self._compact))
         return tuple(payloads)
 
     def to_plant(
-        self, tick: int, now: Statement, *, counter: int, counted: int, payloads: Sequence[bytes]
+        self, tick: int, output: Statement, *, counter: int, counted: int, payloads: Sequence[bytes]
     ) -> bytes:
-        """The torque, what the board is doing, and its receipts for `payloads` and what it used."""
-        epoch, round_, (urgency, candidate) = now.gossip[:3]
+        """Encode the torque frame, with the board's state and the receipts for `payloads`."""
+        epoch, round_, (urgency, candidate) = output.gossip[:3]
         receipts = [
             LinkUse(
                 link.heard_mask,
@@ -125,10 +130,10 @@ class FrameWriter:
             self.run_id,
             self.incarnation,
             tick if self._own_time is None else self._own_time.plant_tick(tick),
-            now.torque_nm,
-            int(now.state),
-            int(now.enabled),
-            now.controlled_rad,
+            output.torque_nm,
+            int(output.state),
+            int(output.enabled),
+            output.controlled_rad,
             epoch,
             round_,
             urgency,
@@ -136,16 +141,16 @@ class FrameWriter:
             counter,
             counted,
             tuple(receipts),
-            *(_vote_details(now.gossip) if self._reports_votes else ()),
+            *(_vote_details(output.gossip) if self._reports_votes else ()),
         )
         return encode(frame)
 
     def of_fault(self, tick: int, code: int, trace: str) -> tuple[bytes, ...]:
-        """What has failed: as many frames as the text takes, but not all of a long one."""
-        kept = trace[: FAULT_PARTS_MAX * FAULT_TEXT_BYTES_MAX]
+        """Encode a fault's text in as many frames as it needs, up to `FAULT_PARTS_MAX`."""
+        truncated = trace[: FAULT_PARTS_MAX * FAULT_TEXT_BYTES_MAX]
         text = "".join(
             char if " " <= char <= "~" or char == "\n" else char.encode("unicode_escape").decode()
-            for char in kept
+            for char in truncated
         )
         texts = [
             text[start : start + FAULT_TEXT_BYTES_MAX]
@@ -153,9 +158,9 @@ class FrameWriter:
         ][:FAULT_PARTS_MAX]
         if self._own_time is not None:
             tick = self._own_time.plant_tick(tick)
-        about = self.run_id, self.incarnation, tick, code
+        header = self.run_id, self.incarnation, tick, code
         return tuple(
-            encode(Fault(*about, part, len(texts), piece)) for part, piece in enumerate(texts)
+            encode(Fault(*header, part, len(texts), chunk)) for part, chunk in enumerate(texts)
         )
 
     def _for_below(self, state: State) -> KnownBody:

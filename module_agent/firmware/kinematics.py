@@ -1,10 +1,12 @@
-"""The body as one board knows it: its own link, and one lumped mass for all that it carries.
+"""One board's model of the body: its segment, and one lumped mass for everything above it.
 
-From the top down each board adds its own link to what it heard from above and passes the sum on
-(the paper's "variables are reconstructed locally using the exchanged sensory input"). So the
-ankle learns the sway of the whole body while every board knows the anthropometrics of one link.
+From the top down, each board adds its segment to the mass received from above and passes the sum on
+(the paper's "variables are reconstructed locally using the exchanged sensory input"). The ankle
+thus obtains the sway of the whole body, although each board knows the anthropometry of only one
+segment.
 
-Sagittal plane; x forward, y up, in metres; orientations from the vertical, forward positive.
+Coordinates are in the sagittal plane, in metres, with x forward and y up. Orientations are measured
+from the vertical; forward is positive.
 """
 
 from collections.abc import Sequence
@@ -15,7 +17,7 @@ from protocol.robot.hardware import Segment
 
 
 class CarriedMass(NamedTuple):
-    """Everything above a joint as one mass, seen from that joint, in space."""
+    """Everything above a joint as one point mass, relative to that joint, in world axes."""
 
     mass_kg: float
     x_m: float
@@ -24,14 +26,14 @@ class CarriedMass(NamedTuple):
     y_m_s: float
 
     def sway_rad(self) -> float:
-        """Angle of the centre of mass from the vertical through the joint (alpha_CoM; BS)."""
+        """Return the angle of the centre of mass from the vertical at the joint (alpha_CoM; BS)."""
         return LIBM.atan2(self.x_m, self.y_m)
 
     def sway_rad_s(self) -> float:
-        """Rate of `sway_rad`."""
+        """Return the rate of `sway_rad`."""
         distance_squared = self.x_m * self.x_m + self.y_m * self.y_m
         if distance_squared == 0.0:
-            return 0.0  # A mass on the joint itself has no angle to change.
+            return 0.0  # The angle of a mass at the joint itself is undefined.
         return (self.x_m_s * self.y_m - self.x_m * self.y_m_s) / distance_squared
 
 
@@ -58,16 +60,16 @@ def add_link(
     above: CarriedMass,
     arithmetic: Arithmetic = LIBM,
 ) -> CarriedMass:
-    """Lump a link with what it carries at its upper end; the result is seen from its lower end."""
+    """Lump a segment with the mass on its upper end. The result is relative to its lower end."""
     sine, cosine = arithmetic.sin(angle_rad), arithmetic.cos(angle_rad)
-    own, carried = link.mass_kg, above.mass_kg
-    mass = own + carried
-    x_m = own * link.com_m * sine + carried * (link.length_m * sine + above.x_m)
-    y_m = own * link.com_m * cosine + carried * (link.length_m * cosine + above.y_m)
+    segment_kg, carried_kg = link.mass_kg, above.mass_kg
+    mass = segment_kg + carried_kg
+    x_m = segment_kg * link.com_m * sine + carried_kg * (link.length_m * sine + above.x_m)
+    y_m = segment_kg * link.com_m * cosine + carried_kg * (link.length_m * cosine + above.y_m)
     across, along = cosine * rate_rad_s, -sine * rate_rad_s
-    x_m_s = own * link.com_m * across + carried * (link.length_m * across + above.x_m_s)
-    y_m_s = own * link.com_m * along + carried * (link.length_m * along + above.y_m_s)
-    ahead_kg_m = own * link.com_forward_m
+    x_m_s = segment_kg * link.com_m * across + carried_kg * (link.length_m * across + above.x_m_s)
+    y_m_s = segment_kg * link.com_m * along + carried_kg * (link.length_m * along + above.y_m_s)
+    ahead_kg_m = segment_kg * link.com_forward_m
     if ahead_kg_m != 0.0:
         x_m += ahead_kg_m * cosine
         y_m -= ahead_kg_m * sine
@@ -78,7 +80,7 @@ def add_link(
 
 
 def together(above: Sequence[CarriedMass]) -> CarriedMass:
-    """Lump what stands on the end of one link; all of it is seen from there."""
+    """Lump the masses on one segment's upper end. All positions are relative to that end."""
     if len(above) == 1:
         return above[0]
     mass = x_kg_m = y_kg_m = x_kg_m_s = y_kg_m_s = 0.0
@@ -94,7 +96,7 @@ def together(above: Sequence[CarriedMass]) -> CarriedMass:
 
 
 class CarriedShape(NamedTuple):
-    """Where the mass above was, relative to the link that carries it, when last heard of."""
+    """The last known position of the supported mass, in the axes of the segment below it."""
 
     mass_kg: float
     along_m: float
@@ -102,7 +104,7 @@ class CarriedShape(NamedTuple):
 
 
 def shape_of(above: CarriedMass, angle_rad: float, arithmetic: Arithmetic = LIBM) -> CarriedShape:
-    """Express what lies above in the frame of the link below it."""
+    """Express the supported mass in the axes of the segment below it."""
     sine, cosine = arithmetic.sin(angle_rad), arithmetic.cos(angle_rad)
     return CarriedShape(
         mass_kg=above.mass_kg,
@@ -114,7 +116,7 @@ def shape_of(above: CarriedMass, angle_rad: float, arithmetic: Arithmetic = LIBM
 def carried_rigidly(
     shape: CarriedShape, angle_rad: float, rate_rad_s: float, arithmetic: Arithmetic = LIBM
 ) -> CarriedMass:
-    """Turn a remembered shape with its link, as if it were bolted to it (S9)."""
+    """Rotate a stored shape with its segment, as if it were rigidly attached (S9)."""
     sine, cosine = arithmetic.sin(angle_rad), arithmetic.cos(angle_rad)
     x_m = shape.along_m * sine + shape.across_m * cosine
     y_m = shape.along_m * cosine - shape.across_m * sine

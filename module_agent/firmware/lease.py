@@ -1,11 +1,11 @@
 """Leases: the winner of a quorum election is enabled for a fixed time only.
 
-A lease starts at the latch and ends one round before the next latch, unless the board has won
-that election too by then. It ends by the board's own clock, so a winner that is cut off or has
-slept through an election gives way without any message.
+A lease starts at the latch and ends one round before the next latch, unless the board has won that
+election too by then. It ends by the board's own clock, so a winner that is cut off or has missed an
+election is disabled without any message.
 
-A late board repeats its last output, possibly for many ticks. A repeated y is therefore cleared
-at the latch, as by a hardware timer that does not depend on the control loop.
+A late board repeats its last output, possibly for many ticks. A repeated y is therefore cleared at
+the latch, as by a hardware timer that does not depend on the control loop.
 """
 
 from collections.abc import Sequence
@@ -41,21 +41,25 @@ class LeasedElection(Election):
         """The first round that the newest lease does not cover."""
 
     def tick(
-        self, now: int, urgency: float, heard: Sequence[ReceivedGossip], rostered: Sequence[int]
+        self,
+        round_: int,
+        urgency: float,
+        received: Sequence[ReceivedGossip],
+        present_links: Sequence[int],
     ) -> None:
         """Run the rounds that are due, then renew or end the lease."""
-        super().tick(now, urgency, heard, rostered)
+        super().tick(round_, urgency, received, present_links)
         if self.rule.has_won:
             next_latch = (self.gossip.epoch + 1) * self.config.period_rounds + self.config.rounds
             self.lease_end = next_latch - GUARD_ROUNDS
-        if now >= self.lease_end:
+        if round_ >= self.lease_end:
             self.enabled = False
 
     def relay(self, config: HasIndex) -> None:  # noqa: ARG002 - the rule stays the same
-        """Give up y after a fault, but keep voting, so that the others still have a majority."""
+        """Clear y after a fault, but keep voting, so that the others still have a majority."""
         self.enabled = False
 
 
 def revokes_repeated_y(config: ElectionConfig | None, tick: int) -> bool:
-    """Whether a y that a late board repeats is cleared from this lockstep tick on."""
+    """Return whether a y that a late board repeats is cleared from this lockstep tick on."""
     return config is not None and config.voters > 0 and tick % config.period_rounds == config.rounds

@@ -1,9 +1,9 @@
-"""Faults of a directed link, in logical time: what becomes of each frame.
+"""The fault model of a directed link, in logical time.
 
-Rule 1: the fate of a frame follows from (seed, sender, receiver, tick said) and the parameters in
-        force one tick later. It is drawn by the receiver, from bytes that did arrive: a faulty run
-        is as reproducible as a clean one, over any network (S14).
-Rule 2: one hash, specified with test vectors in `protocol/README.md`, is all the randomness.
+1. A frame's delivery depends only on the seed, sender, receiver and sending tick, and on the
+   parameters in force one tick later. The receiver draws it for a frame that has physically
+   arrived, so a run with faults is as deterministic as one without, on any network (S14).
+2. All randomness comes from one hash, which `protocol/README.md` specifies with test vectors.
 """
 
 from typing import NamedTuple
@@ -12,16 +12,16 @@ from protocol.robot.events import PERFECT, LinkParameters
 from protocol.robot.random_hash import draw
 
 BURST, LOSS, BURST_LOSS, CORRUPT, JITTER, REORDER, DUPLICATE, DUPLICATE_JITTER, BIT = range(9)
-"""What a draw is for; each has a number of its own, so that none disturbs another."""
+"""Purposes of the random draws. Each has its own number, so that the draws are independent."""
 
 
 class FrameDelivery(NamedTuple):
-    """What becomes of one frame."""
+    """The effect of the link faults on one frame."""
 
     late_ticks: tuple[int, ...]
-    """One entry for each copy that arrives: 0 is the tick after it was said. Empty: lost."""
+    """The delay of each copy that arrives; 0 is the tick after it was sent. Empty: lost."""
     flipped_bit: int | None = None
-    """Which bit of all is flipped, modulo the length of the frame; the receiver will refuse it."""
+    """Index of the flipped bit, modulo the frame's length. The receiver rejects such a frame."""
 
 
 ON_TIME = FrameDelivery((0,))
@@ -29,7 +29,7 @@ LOST = FrameDelivery(())
 
 
 class LinkModel:
-    """One directed link as its receiver lives through it."""
+    """The faults of one directed link, simulated at its receiver."""
 
     def __init__(self, *, seed: int, sender: int, receiver: int, standing: LinkParameters) -> None:
         self.seed = seed
@@ -39,37 +39,37 @@ class LinkModel:
         self._bad = False
 
     def change(self, parameters: LinkParameters) -> None:
-        """Put other parameters in force; a burst that was on is over."""
+        """Replace the fault parameters and end any current loss burst."""
         self.parameters = parameters
         self._bad = False
 
     def restart(self) -> None:
-        """Begin anew with a new incarnation at the other end."""
+        """End any current loss burst, because the sender has a new incarnation."""
         self._bad = False
 
-    def fate(self, said_tick: int) -> FrameDelivery:
-        """Draw what becomes of the frame said in `said_tick`; ticks come in order."""
-        now = self.parameters
-        if now == PERFECT:
+    def fate(self, sent_tick: int) -> FrameDelivery:
+        """Draw the delivery of the frame sent in `sent_tick`. Ticks must be ascending."""
+        faults = self.parameters
+        if faults == PERFECT:
             return ON_TIME
-        if self._lost(said_tick):
+        if self._lost(sent_tick):
             return LOST
-        if self._happens(now.corrupt, said_tick, CORRUPT):
-            return FrameDelivery((), self._draw(said_tick, BIT))
-        late = self._late_ticks(said_tick, JITTER)
-        late += self._happens(now.reorder, said_tick, REORDER)
-        if self._happens(now.duplicate, said_tick, DUPLICATE):
-            return FrameDelivery((late, self._late_ticks(said_tick, DUPLICATE_JITTER)))
+        if self._happens(faults.corrupt, sent_tick, CORRUPT):
+            return FrameDelivery((), self._draw(sent_tick, BIT))
+        late = self._late_ticks(sent_tick, JITTER)
+        late += self._happens(faults.reorder, sent_tick, REORDER)
+        if self._happens(faults.duplicate, sent_tick, DUPLICATE):
+            return FrameDelivery((late, self._late_ticks(sent_tick, DUPLICATE_JITTER)))
         return FrameDelivery((late,))
 
     def _lost(self, tick: int) -> bool:
-        now = self.parameters
-        if now.burst_start > 0.0:
-            turns = now.burst_end if self._bad else now.burst_start
-            self._bad ^= self._happens(turns, tick, BURST)
-        if now.cut or self._happens(now.loss, tick, LOSS):
+        faults = self.parameters
+        if faults.burst_start > 0.0:
+            switch_probability = faults.burst_end if self._bad else faults.burst_start
+            self._bad ^= self._happens(switch_probability, tick, BURST)
+        if faults.cut or self._happens(faults.loss, tick, LOSS):
             return True
-        return self._bad and self._happens(now.burst_loss, tick, BURST_LOSS)
+        return self._bad and self._happens(faults.burst_loss, tick, BURST_LOSS)
 
     def _late_ticks(self, tick: int, purpose: int) -> int:
         jitter = int(self.parameters.jitter_ticks)

@@ -1,13 +1,13 @@
-"""Hearing one neighbour: a bounded mailbox that trusts nothing, and the faults of its link.
+"""Reception of one neighbour's frames: validation, a bounded buffer and the link faults.
 
-Rule 1: said in tick k, heard in tick k+1 at the earliest. What arrives sooner waits here; what
-        nobody can have said yet does not.
-Rule 2: a frame is used only if its sender is the neighbour that the roster names, and completed
-        that tick. A death half way through a tick then has one meaning for everybody (S5).
-Rule 3: what cannot be used is counted by its reason and is no data; it never raises.
-Rule 4: frames that are here are lost, late, doubled or damaged by the link model, and by nothing
-        else: whatever the network did, the run is the same.
-Rule 5: on a bus, a frame is held until the plant reports its delivery. Its faults apply from then.
+1. A frame sent in tick k is consumed in tick k + 1 at the earliest. An early frame is buffered,
+   unless its tick is so far ahead that it cannot have been sent yet.
+2. A frame is used only if its sender is the incarnation on the roster and has completed that tick.
+   A crash in the middle of a tick then has the same outcome for all boards (S5).
+3. An invalid frame is counted by reason and discarded. It never raises an exception.
+4. Only the link model loses, delays, duplicates or corrupts buffered frames, so the result does not
+   depend on the real network.
+5. On a bus, a frame is held until the plant reports its delivery. Its faults apply from then.
 """
 
 from abc import ABC, abstractmethod
@@ -29,20 +29,23 @@ from protocol.wire.frames import (
 )
 
 KEPT_MAX = 32
-"""So many of the newest frames are kept to be told of when their sender cannot tell of them itself:
-more than its own account of its last periods can lack."""
+"""Number of recent frames kept for forwarding to the plant.
+
+It exceeds the number of periods that can be missing from the trace of a sender that has crashed.
+"""
 EARLY_TICKS_MAX = 2
-"""A neighbour is at most one tick ahead of this board, which has yet to hear the tick before."""
+"""A neighbour is at most one tick ahead, and this board has yet to consume the previous tick."""
 EARLY_FRAMES_MAX = 4
-"""A neighbour may be replaced in between; more is a storm."""
+"""Allows for a neighbour being replaced in between. More frames than this are a flood."""
 LATE_TICKS_MAX = 63
 """A receipt cannot name an older frame. Only bus delay and link delay together can exceed this."""
 
 
 class LinkEnd(ABC):
-    """This board's end of the link from one neighbour: what it takes, refuses, and knows of it.
+    """The receiving end of the link from one neighbour, with frame validation and statistics.
 
-    There are two: `LinkReceiver` waits for each tick's frame, `Mailbox` takes the newest ones.
+    `LinkReceiver` waits for each tick's frame (lockstep). `Mailbox` keeps the newest frames
+    (realtime).
     """
 
     def __init__(self, link: LinkModel, *, run_id: int, boards: int) -> None:
@@ -51,39 +54,40 @@ class LinkEnd(ABC):
         self.boards = boards
         self.refused: Counter[Reason] = Counter()
         self.newest_tick = NO_TICK
-        """The plant's tick in which the newest frame that was used was said."""
+        """The plant tick in which the newest consumed frame was sent."""
         self.unheard_ticks = 0
-        """How many own ticks ago the neighbour last heard this board, by its own words."""
+        """Local ticks since the neighbour last received a frame from this board, as it reports."""
         self.heard_mask = 0
-        """Of the last `take`: bit j is the frame said j ticks before the newest possible."""
+        """Result of the last `take`. Bit j: the frame sent j ticks before the newest possible one.
+        """
         self.delivered_mask = 1
-        """For the next `take`: the frames that the bus has delivered, in the same bits."""
+        """Input of the next `take`: the frames that the bus has delivered, with the same bits."""
         self.incarnation = 0
-        """Of the neighbour."""
+        """The neighbour's current incarnation."""
         self.kept: deque[bytes] = deque(maxlen=KEPT_MAX)
-        """The newest frames that were taken, as they came."""
+        """The most recently accepted frames, as received."""
 
     @abstractmethod
     def put(self, payload: bytes) -> int:
-        """Take what the network brought, in any order, any number of times.
+        """Buffer a received frame. Frames may arrive in any order and more than once.
 
-        Returns the tick in which it was said, `NO_TICK` if it cannot be used.
+        Returns the tick in which it was sent, or `NO_TICK` if it is invalid.
         """
 
     @abstractmethod
     def has(self, tick: int, neighbour: Neighbour) -> bool:
-        """Whether the frame that this neighbour said in `tick` is here."""
+        """Return whether the frame that this neighbour sent in `tick` has arrived."""
 
     @abstractmethod
     def take(self, tick: int, neighbour: Neighbour) -> list[LinkFrame]:
-        """Hear: the frames that arrive in an own tick, the newest ones last but for late ones."""
+        """Consume and return the frames that are due in a local tick."""
 
     @abstractmethod
     def check_tick(self, tick: int) -> None:
-        """See whether a frame can have been said in this tick. Raises `ProtocolError`."""
+        """Raise `ProtocolError` if a frame with this sending tick is not acceptable."""
 
     def read(self, payload: bytes) -> LinkFrame | None:
-        """Read a frame and check it; one that cannot be used is counted by its reason."""
+        """Decode and validate a frame. If it is invalid, count the reason and return None."""
         try:
             frame, out_of_range = receive(LinkFrame, payload)
             self.check_sender(frame)
@@ -95,7 +99,7 @@ class LinkEnd(ABC):
         return frame
 
     def check_sender(self, frame: LinkFrame) -> None:
-        """See whether a frame can be from the board at the other end. Raises `ProtocolError`."""
+        """Raise `ProtocolError` if the frame is of another run or an invalid incarnation."""
         if frame.run_id != self.run_id:
             raise ProtocolError(Reason.RUN, f"run {frame.run_id:08x}, not {self.run_id:08x}")
         if frame.incarnation <= 0:
@@ -104,14 +108,14 @@ class LinkEnd(ABC):
             raise ProtocolError(Reason.INCARNATION, f"stale incarnation {frame.incarnation}")
 
     def check_numbers(self, frame: LinkFrame, out_of_range: ProtocolError | None) -> None:
-        """See whether what a frame says can be true of this body. Raises `ProtocolError`."""
+        """Raise `ProtocolError` if a value in the frame is out of range for this body."""
         if out_of_range is not None:
             raise out_of_range
         if frame.candidate >= self.boards:
             raise ProtocolError(Reason.RANGE, f"candidate {frame.candidate}")
 
     def damage(self, payload: bytes, bit: int) -> None:
-        """Flip a bit and read the frame as it would have come: it must not pass."""
+        """Simulate corruption: flip one bit, decode the result and count its rejection."""
         damaged = bytearray(payload)
         damaged[bit // 8 % len(payload)] ^= 1 << bit % 8
         try:
@@ -121,7 +125,7 @@ class LinkEnd(ABC):
 
 
 class LinkReceiver(LinkEnd):
-    """Frames from one neighbour, kept until the tick that may use them."""
+    """The lockstep receiver, which buffers each frame until the tick that consumes it."""
 
     def __init__(self, link: LinkModel, *, run_id: int, boards: int) -> None:
         super().__init__(link, run_id=run_id, boards=boards)
@@ -131,28 +135,28 @@ class LinkReceiver(LinkEnd):
         self._used_tick = NO_TICK
 
     def put(self, payload: bytes) -> int:
-        """Take what the network brought, as `LinkEnd.put`."""
+        """Buffer a received frame; see `LinkEnd.put`."""
         frame = self.read(payload)
         if frame is None:
             return NO_TICK
         if frame.tick == self._used_tick:
-            return frame.tick  # Said again, as when a link comes back: harmless, nobody's fault.
+            return frame.tick  # A retransmission, e.g. after a reconnection, is not an error.
         self._waiting[frame.tick, frame.incarnation] = frame, payload
         if len(self._waiting) > EARLY_FRAMES_MAX:
-            # A board that has yet to be admitted hears the others go on: the newest count. Later
-            # nobody can be far ahead.
-            waits = self._used_tick == NO_TICK
-            del self._waiting[min(self._waiting) if waits else max(self._waiting)]
+            # Before admission, the neighbour runs ahead of this board, so keep the newest frames.
+            # Afterwards no valid frame can be far ahead, so keep the oldest.
+            before_admission = self._used_tick == NO_TICK
+            del self._waiting[min(self._waiting) if before_admission else max(self._waiting)]
             self.refused[Reason.TICK] += 1
         return frame.tick
 
     def has(self, tick: int, neighbour: Neighbour) -> bool:
-        """Whether the frame that this neighbour said in `tick` is here."""
+        """Return whether the frame that this neighbour sent in `tick` has arrived."""
         return (tick, neighbour.incarnation) in self._waiting
 
     def take(self, tick: int, neighbour: Neighbour) -> list[LinkFrame]:
-        """Hear: the frames that arrive in `tick`, the late after the one that overtakes them."""
-        said_tick = tick - 1
+        """Consume the frames due in `tick`: first the one that is on time, then delayed ones."""
+        sent_tick = tick - 1
         if neighbour.incarnation != self.incarnation and neighbour.incarnation:
             self.incarnation = neighbour.incarnation
             self._late.clear()
@@ -160,69 +164,69 @@ class LinkReceiver(LinkEnd):
             self.link.restart()
         arrived = self._late.pop(tick, []) if self._late else []
         if self._on_bus:
-            arrived += self._from_bus(said_tick)
+            arrived += self._from_bus(sent_tick)
             arrived.sort(key=attrgetter("tick"))
-        frame = self._usable(said_tick, neighbour)
+        frame = self._usable(sent_tick, neighbour)
         if frame is not None:
             arrived.insert(0, frame)
-        self._used_tick = said_tick
+        self._used_tick = sent_tick
         self.heard_mask, self.delivered_mask = 0, 1
         for frame in arrived:
-            self.heard_mask |= 1 << (said_tick - frame.tick)
+            self.heard_mask |= 1 << (sent_tick - frame.tick)
             if frame.tick > self.newest_tick:
                 self.newest_tick = frame.tick
-                unheard = frame.tick - 1 - frame.heard_tick
-                self.unheard_ticks = min(max(unheard, 0), UNHEARD_TICKS_MAX)
+                ack_age = frame.tick - 1 - frame.heard_tick
+                self.unheard_ticks = min(max(ack_age, 0), UNHEARD_TICKS_MAX)
         return arrived
 
-    def _usable(self, said_tick: int, neighbour: Neighbour) -> LinkFrame | None:
-        """The frame said in the tick before, unless the link model has other plans for it."""
-        entry = self._waiting.pop((said_tick, neighbour.incarnation), None)
+    def _usable(self, sent_tick: int, neighbour: Neighbour) -> LinkFrame | None:
+        """Return the frame sent in `sent_tick`, unless it is missing, void, lost or delayed."""
+        entry = self._waiting.pop((sent_tick, neighbour.incarnation), None)
         if self._waiting:
-            self._drop_stale(said_tick)
-        if entry is None or said_tick > neighbour.completed_tick:
+            self._drop_stale(sent_tick)
+        if entry is None or sent_tick > neighbour.completed_tick:
             return None
         frame, payload = entry
         self.kept.append(payload)
-        if said_tick < 0:
-            return frame  # Warm-up knows no faults.
-        fate = self.link.fate(said_tick)
+        if sent_tick < 0:
+            return frame  # There are no link faults during warm-up.
+        delivery = self.link.fate(sent_tick)
         if not self.delivered_mask & 1:
-            self._on_bus[said_tick] = frame, payload, fate
+            self._on_bus[sent_tick] = frame, payload, delivery
             return None
-        return self._with_faults(said_tick + 1, frame, payload, fate)
+        return self._with_faults(sent_tick + 1, frame, payload, delivery)
 
-    def _from_bus(self, said_tick: int) -> Iterator[LinkFrame]:
-        """Release the older frames that the bus has delivered, and forget those that timed out."""
+    def _from_bus(self, sent_tick: int) -> Iterator[LinkFrame]:
+        """Release the older frames that the bus has delivered, and drop those that timed out."""
         for age in range(self.delivered_mask.bit_length() - 1, 0, -1):
-            if self.delivered_mask >> age & 1 and said_tick - age in self._on_bus:
-                frame = self._with_faults(said_tick + 1, *self._on_bus.pop(said_tick - age))
+            if self.delivered_mask >> age & 1 and sent_tick - age in self._on_bus:
+                frame = self._with_faults(sent_tick + 1, *self._on_bus.pop(sent_tick - age))
                 if frame is not None:
                     yield frame
-        self._on_bus.pop(said_tick - AGE_TICKS_MAX + 1, None)
+        self._on_bus.pop(sent_tick - AGE_TICKS_MAX + 1, None)
 
     def _with_faults(
-        self, tick: int, frame: LinkFrame, payload: bytes, fate: FrameDelivery
+        self, tick: int, frame: LinkFrame, payload: bytes, delivery: FrameDelivery
     ) -> LinkFrame | None:
         """Apply the faults of a frame that is delivered in `tick`; return it if it is due now."""
-        if fate.flipped_bit is not None:
-            self.damage(payload, fate.flipped_bit)
+        if delivery.flipped_bit is not None:
+            self.damage(payload, delivery.flipped_bit)
             return None
         on_time = None
-        for late_ticks in fate.late_ticks:
+        for late_ticks in delivery.late_ticks:
             if late_ticks == 0:
                 on_time = frame
             elif tick - 1 - frame.tick + late_ticks <= LATE_TICKS_MAX:
                 self._late.setdefault(tick + late_ticks, []).append(frame)
         return on_time
 
-    def _drop_stale(self, said_tick: int) -> None:
-        for key in [key for key in self._waiting if key[0] <= said_tick]:
+    def _drop_stale(self, sent_tick: int) -> None:
+        for key in [key for key in self._waiting if key[0] <= sent_tick]:
             del self._waiting[key]
-            self.refused[Reason.INCARNATION if key[0] == said_tick else Reason.TICK] += 1
+            self.refused[Reason.INCARNATION if key[0] == sent_tick else Reason.TICK] += 1
 
     def check_tick(self, tick: int) -> None:
-        """See whether it can have been said by now, and not too long ago."""
+        """Raise `ProtocolError` if the tick is in the past or too far ahead."""
         if tick < self._used_tick:
             raise ProtocolError(Reason.TICK, f"tick {tick} is past")
         if tick > self._used_tick + EARLY_TICKS_MAX and self._used_tick != NO_TICK:

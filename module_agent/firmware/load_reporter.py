@@ -22,7 +22,7 @@ class MemoryUse(NamedTuple):
 
 
 class LoadReporter:
-    """Holds at most one frame's ticks. The profile is spread over consecutive frames."""
+    """A buffer for one frame's ticks. The profile is spread over consecutive frames."""
 
     def __init__(self, run_id: int, incarnation: int) -> None:
         self._sender = run_id, incarnation
@@ -36,11 +36,11 @@ class LoadReporter:
         self._first_tick = tick + 1 - len(self._ticks)
 
     def is_due(self, *, final: bool) -> bool:
-        """Whether a frame is full or, if `final`, has any tick."""
+        """Return whether a frame is full or, if `final`, has any tick."""
         return len(self._ticks) >= (1 if final else TICKS_PER_FRAME)
 
     def frame(self, memory: MemoryUse, profile: Callable[[], Mapping[str, int]]) -> bytes:
-        """Take the counted ticks. `profile` returns the instructions so far by function."""
+        """Encode and clear the counted ticks. `profile` returns the instructions by function."""
         if not self._lines:
             self._lines.extend(_most_expensive(profile()))
         lines = [self._lines.popleft() for _ in range(min(FUNCTIONS_PER_FRAME, len(self._lines)))]

@@ -1,13 +1,13 @@
-"""Lateness: what a board says in a tick that its loop has not finished when the tick ends.
+"""The output of a lockstep board in a tick whose deadline it misses.
 
-Rule 1: a late board still says one frame to each neighbour and a torque, with the number of the
-        tick: the frame is the barrier. But what they hold is what it said in the tick before.
-Rule 2: it has gone through the tick all the same. It has sensed, heard and played its round of the
-        election; only that nobody learns of it before the next tick.
-Rule 3: in a quorum election, a repeated y is cleared at the latch (`lease`).
+1. A late board still sends a torque frame and one frame to each neighbour, with the current tick
+   number, because the frames are the barrier. Their content is that of the previous tick.
+2. The board still computes the tick: it reads its sensors, consumes frames and runs its election
+   round. The results become visible only in the next tick that is on time.
+3. In a quorum election, a repeated y is cleared at the latch (`lease`).
 
-So a late tick is to a neighbour as if the board's frame had stayed out, and to the motor as if its
-command had: it goes on with the last. What was heard of the neighbours, and how long ago, is true.
+To a neighbour, a late tick therefore looks like a missing frame. To the motor it looks like a
+missing command, so the last torque stays in force. The link receipts are always current.
 """
 
 from module_agent.firmware.config import ElectionConfig
@@ -17,17 +17,17 @@ from protocol.robot.clocks import Clock
 
 
 class MissedDeadline:
-    """What a board that is late now and then says: this tick's statement, or the one before."""
+    """Selector of a board's output: the current one, or the previous one in a late tick."""
 
     def __init__(self, clock: Clock, election: ElectionConfig | None = None) -> None:
         self._clock = clock
         self._election = election
         self._last: Statement | None = None
 
-    def statement(self, tick: int, now: Statement) -> Statement:
-        """What is said in a tick; they come one after the other."""
+    def statement(self, tick: int, computed: Statement) -> Statement:
+        """Return the output to send in `tick`. Ticks must be consecutive."""
         if self._last is None or not self._clock.late(tick):
-            self._last = now
+            self._last = computed
         elif revokes_repeated_y(self._election, tick):
             self._last = self._last._replace(enabled=False)
         return self._last

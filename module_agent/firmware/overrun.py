@@ -1,6 +1,6 @@
-"""The overrun rule of `lateness`, applied on the host to the encoded frames of any firmware.
+"""The rule of `missed_deadline`, applied on the host to the encoded frames of any firmware.
 
-The firmware is not told that it is late. It computes every tick, and the host replaces the payload
+The firmware is unaware that it is late. It computes every tick, and the host replaces the payload
 of its frames with that of the last tick that ended in time. Ticks, receipts and counters stay
 current.
 """
@@ -18,7 +18,7 @@ _TORQUE_PAYLOAD = TorqueFrame._fields[
 
 
 class OverrunRule:
-    """Remembers the last output that was on time."""
+    """The last output that was on time, and its substitution into late frames."""
 
     def __init__(self, election: ElectionConfig | None = None) -> None:
         self._election = election
@@ -34,8 +34,8 @@ class OverrunRule:
         if self._last is None:
             return self.on_time(computed)
         links = tuple(map(_repeated_link, computed.links, self._last.links))
-        now, last = decode(TorqueFrame, computed.torque), decode(TorqueFrame, self._last.torque)
-        if revokes_repeated_y(self._election, now.tick):
+        current, last = decode(TorqueFrame, computed.torque), decode(TorqueFrame, self._last.torque)
+        if revokes_repeated_y(self._election, current.tick):
             last = last._replace(enabled=0)
             self._last = Actuation(encode(last), self._last.links)
         repeated = {name: getattr(last, name) for name in _TORQUE_PAYLOAD}
@@ -44,9 +44,9 @@ class OverrunRule:
                 sent_crc=int.from_bytes(frame[-CRC_BYTES:], "little"),
                 sent_bytes=receipt.sent_bytes and len(frame),
             )
-            for receipt, frame in zip(now.links, links, strict=False)
+            for receipt, frame in zip(current.links, links, strict=False)
         )
-        torque = now._replace(links=receipts, **repeated)
+        torque = current._replace(links=receipts, **repeated)
         return Actuation(encode(torque), links, computed.faults)
 
     def as_recorded(self, computed: Actuation, recorded_torque: bytes) -> Actuation:
@@ -58,9 +58,12 @@ class OverrunRule:
         return self.on_time(computed)
 
 
-def _repeated_link(now: bytes, last: bytes) -> bytes:
-    head, payload = decode(LinkFrame, now)[:_LINK_PAYLOAD], decode(LinkFrame, last)[_LINK_PAYLOAD:]
-    return encode_link(LinkFrame._make((*head, *payload)), compact=is_compact(now))
+def _repeated_link(current: bytes, last: bytes) -> bytes:
+    head, payload = (
+        decode(LinkFrame, current)[:_LINK_PAYLOAD],
+        decode(LinkFrame, last)[_LINK_PAYLOAD:],
+    )
+    return encode_link(LinkFrame._make((*head, *payload)), compact=is_compact(current))
 
 
 def _sent(torque: bytes) -> bytes:

@@ -1,27 +1,26 @@
-"""Plausibility: which readings of an angle and its rate a sensor that works cannot have made.
+"""Plausibility checks: detection of angle and rate readings that no working sensor produces.
 
-    nonsense        no number, or more turns than a joint has
-    inconsistent    the angle is not where the rate says that it has gone: one of them lies, be it
-                    that the angle has jumped or that the rate says anything at all
-    stuck           the angle is the same to the bit, while something else says that the joint turns
+    invalid         NaN, or outside the range of any joint
+    inconsistent    the angle disagrees with the integrated rate: the angle has jumped, or the
+                    rate is wrong
+    stuck           the angle stays bit-identical while another signal shows that the joint turns
 
-Rule 1: a sensor that works is not accused, unless a joint turns at 40 rad/s, or a brake stops one
-        of a body that turns at 10 rad/s, which nobody saw coming: there is room for the
-        steps, noise and bias of its data sheet, a body that stands still to the bit is no
-        witness against its sensors, and neither is a reading that leaps as garbage does, or that
-        changes only a few times, as by a glitch.
-Rule 2: a reading that says nothing wrong passes by a sum and some comparisons. Thinking begins with
-        a doubt, or when the same number comes again.
+1. A working sensor is not flagged, unless a joint turns at 40 rad/s, or a brake suddenly stops a
+   joint of a body that turns at 10 rad/s. The tolerances allow for the quantisation, noise and bias
+   in the sensor's specification. A perfectly motionless body does not count as stuck. A cross-check
+   signal is ignored if it jumps like garbage, or changes only a few times, as in a glitch.
+2. A normal reading takes a fast path of one sum and a few comparisons. The full check runs only
+   after a suspect reading, or when the same angle repeats.
 
-What the rate makes of an angle is kept as one number, `off`: how far the angle is from where the
-rate has taken it. Between two readings the joint has turned by something between what the one rate
-and what the other says: a brake may have stopped it at any time. What is beyond that adds up, and
-fades away in an eighth of a second, so that small errors of the rate do not. While there is a doubt
-it does not fade: an angle that comes back from a glitch is where it should be.
+The residual is the difference between the integrated rate and the angle. Between two readings, the
+joint can have turned at any rate between the two measured ones, because a brake may have stopped it
+at any time. Any excess is added to the residual. The residual decays with a time constant of an
+eighth of a second, so that small rate errors do not accumulate. It does not decay while the sensor
+is suspect, so an angle that recovers from a glitch is consistent again.
 
-A rate that is the encoder's own difference is no second opinion. Then an angle is inconsistent when
-it is farther from the last than a joint can turn. And a stuck encoder with steps, whose rate is its
-own difference, looks like a joint that stands still.
+A rate that is differentiated from the encoder is not independent evidence. In that case an angle is
+inconsistent if it has changed faster than a joint can turn, and a stuck quantised encoder looks
+like a joint at rest.
 """
 
 from enum import IntEnum
@@ -30,32 +29,34 @@ from typing import NamedTuple
 
 RAD_MAX = 100.0
 RAD_S_MAX = 1000.0
-"""A joint that turned 16 times, or turns 160 times a second, is a sensor that lies."""
+"""Range of a valid reading: about 16 turns, and 160 turns per second."""
 JUMP_RAD_S_MAX = 100.0
-"""No joint turns so fast."""
+"""Upper bound of a real joint's speed."""
 LEAP_RAD_S2_MAX = 1e4
-"""While a sensor is in doubt its rate must not change faster: garbage would agree by luck."""
+"""Limit of a suspect sensor's rate change. Without it, garbage could be consistent by chance."""
 OFF_RAD = 1e-3
 OFF_RAD_S = 2.5
-"""How far an exact angle may be from where its exact rate has taken it, and so much more in a tick
-of a second: a body that flails turns unevenly within a tick."""
+"""The residual of an exact sensor is at most `OFF_RAD` + `OFF_RAD_S` * tick length.
+
+The second term allows for a flailing body, whose rate varies within a tick.
+"""
 FADES_S = 0.128
 NOISE_DEVIATIONS = 10.0
-"""Noise is never so many standard deviations large (`protocol.robot.random_hash.RandomStream.normal`: 6.7)."""
+"""Noise bound in standard deviations. `RandomStream.normal` never exceeds 6.7."""
 UNEVEN_RAD_S = 20.0
-"""Readings taken at uneven times differ by the turning in between, up to this rate."""
+"""Joint speed up to which the tolerance covers uneven sampling times."""
 STUCK_RAD = 1e-4
-"""An angle may stay the same to the bit while the joint turns by so much, and by two steps."""
+"""A joint may turn this far, plus two encoder steps, while its angle stays bit-identical."""
 STUCK_TICKS = 20
-"""A witness is believed when it has gone on changing for so long: no tick counts for more."""
+"""Minimum ticks over which a cross-check signal must change. It caps each tick's contribution."""
 WINDOW_TICKS = 250
-"""Evidence that an angle is stuck is forgotten after so long."""
+"""Evidence that an angle is stuck expires after this many ticks."""
 NEVER_TICKS = FOR_GOOD_TICKS = 10**9
-"""Since the last good reading, before there was any: the first may be anywhere."""
+"""An effectively infinite tick count. With no previous good reading, any angle is in reach."""
 
 
 class ReadingVerdict(IntEnum):
-    """What is wrong with a reading, the worst last."""
+    """The result of a plausibility check, in order of severity."""
 
     FINE = 0
     STUCK = 1
@@ -67,144 +68,149 @@ FINE = ReadingVerdict.FINE
 
 
 class AngleSpec(NamedTuple):
-    """An angle and its rate, as the data sheet has them. All zero: exact."""
+    """Specification of an angle sensor and its rate. The defaults describe an exact sensor."""
 
     step_rad: float = 0.0
     noise_rad_per_sqrt_hz: float = 0.0
     rate_noise_rad_s_per_sqrt_hz: float = 0.0
     rate_bias_rad_s: float = 0.0
     own_rate: bool = True
-    """The rate is measured by a sensor of its own."""
+    """Whether a separate sensor measures the rate."""
     uneven: bool = False
-    """Readings are not taken exactly a tick apart."""
+    """Whether the interval between readings varies."""
     witness_change: float = 1.0
-    """How much a witness must change, while the angle stays the same, to be believed."""
+    """Change of the cross-check signal, at a constant angle, above which the angle is stuck."""
     witness_leap_per_s: float = inf
-    """A witness that changes faster is none, until it is steady again: it may be what lies."""
+    """A cross-check signal that changes faster may itself be faulty, and is ignored until steady.
+    """
 
 
 class Angle:
-    """One angle sensor with its rate, judged tick by tick."""
+    """The plausibility check of one angle sensor and its rate."""
 
-    def __init__(self, sheet: AngleSpec, *, tick_s: float) -> None:
+    def __init__(self, spec: AngleSpec, *, tick_s: float) -> None:
         self._jump_rad = JUMP_RAD_S_MAX * tick_s
-        self._slack_rad = _slack_rad(sheet, tick_s) if sheet.own_rate else self._jump_rad
-        self._slack_rad += 1.5 * sheet.step_rad
-        self._half_s = 0.5 * tick_s if sheet.own_rate else 0.0
-        self._keeps_trusted = max(0.0, 1.0 - tick_s / FADES_S) if sheet.own_rate else 0.0
-        self._keeps_doubted = 1.0 if sheet.own_rate else 0.0
+        self._slack_rad = _slack_rad(spec, tick_s) if spec.own_rate else self._jump_rad
+        self._slack_rad += 1.5 * spec.step_rad
+        self._half_s = 0.5 * tick_s if spec.own_rate else 0.0
+        self._keeps_trusted = max(0.0, 1.0 - tick_s / FADES_S) if spec.own_rate else 0.0
+        self._keeps_doubted = 1.0 if spec.own_rate else 0.0
         self._keeps = self._keeps_doubted
-        noise_rad_s = NOISE_DEVIATIONS * sheet.rate_noise_rad_s_per_sqrt_hz * sqrt(2.0 / tick_s)
+        noise_rad_s = NOISE_DEVIATIONS * spec.rate_noise_rad_s_per_sqrt_hz * sqrt(2.0 / tick_s)
         leap_rad_s = LEAP_RAD_S2_MAX * tick_s + noise_rad_s
-        self._leap_rad_s = leap_rad_s if sheet.own_rate else inf
-        self._stillness = Stillness(sheet, tick_s=tick_s)
+        self._leap_rad_s = leap_rad_s if spec.own_rate else inf
+        self._stillness = Stillness(spec, tick_s=tick_s)
         self._rad, self._rad_s = nan, 0.0
         self._off_rad = 0.0
         self._good_rad = 0.0
         self._ticks = NEVER_TICKS
-        """Since the last good reading, which was `good_rad`."""
+        """Ticks since the last good reading, whose angle was `_good_rad`."""
         self._room_rad = -1.0
-        """What may be passed without thinking: the slack, or nothing while there is a doubt."""
-
-    def judge(self, tick: int, rad: float, rad_s: float, witness: float) -> ReadingVerdict:
-        """Judge the reading of a tick; to be called in every tick.
-
-        A `witness` is a reading that cannot change while an exact angle stays the same to the bit.
+        """Residual bound of the fast path: the tolerance, or negative while the sensor is suspect.
         """
-        beyond_rad = self._half_s * (rad_s + self._rad_s) - (rad - self._rad)
-        between_rad = self._half_s * fabs(rad_s - self._rad_s)
-        if beyond_rad > between_rad:
-            beyond_rad -= between_rad
-        elif beyond_rad < -between_rad:
-            beyond_rad += between_rad
-        elif -between_rad <= beyond_rad:  # Not so of a NaN.
-            beyond_rad = 0.0
-        off_rad = self._keeps * self._off_rad + beyond_rad
+
+    def judge(self, tick: int, rad: float, rad_s: float, cross_check: float) -> ReadingVerdict:
+        """Check one tick's reading. Must be called in every tick.
+
+        `cross_check` is another signal that cannot change while an exact angle stays bit-identical.
+        """
+        excess_rad = self._half_s * (rad_s + self._rad_s) - (rad - self._rad)
+        uncertainty_rad = self._half_s * fabs(rad_s - self._rad_s)
+        if excess_rad > uncertainty_rad:
+            excess_rad -= uncertainty_rad
+        elif excess_rad < -uncertainty_rad:
+            excess_rad += uncertainty_rad
+        elif -uncertainty_rad <= excess_rad:  # False for NaN.
+            excess_rad = 0.0
+        residual_rad = self._keeps * self._off_rad + excess_rad
         if (
-            -self._room_rad <= off_rad <= self._room_rad
+            -self._room_rad <= residual_rad <= self._room_rad
             and rad != self._rad
             and -RAD_S_MAX <= rad_s <= RAD_S_MAX
         ):
-            self._off_rad, self._rad, self._rad_s = off_rad, rad, rad_s
+            self._off_rad, self._rad, self._rad_s = residual_rad, rad, rad_s
             return FINE
-        doubted = self._room_rad < 0.0
-        if not doubted:
+        suspect = self._room_rad < 0.0
+        if not suspect:
             self._good_rad, self._ticks, self._room_rad = self._rad, 0, -1.0
             self._keeps = self._keeps_doubted
         self._ticks += 1
-        leaps = doubted and fabs(rad_s - self._rad_s) > self._leap_rad_s and not isnan(self._rad)
-        verdict = self._considered(tick, rad, rad_s, witness, off_rad)
-        if verdict is FINE and leaps:
+        rate_jumped = (
+            suspect and fabs(rad_s - self._rad_s) > self._leap_rad_s and not isnan(self._rad)
+        )
+        verdict = self._considered(tick, rad, rad_s, cross_check, residual_rad)
+        if verdict is FINE and rate_jumped:
             verdict = ReadingVerdict.INCONSISTENT
         if verdict is FINE:
             self._room_rad, self._keeps = self._slack_rad, self._keeps_trusted
         return verdict
 
     def restart(self) -> None:
-        """Judge anew from the last reading on, wherever that is: none before it counts any more."""
+        """Take the last reading as the new reference, and discard all earlier ones."""
         self._off_rad, self._ticks = 0.0, NEVER_TICKS
 
     def skip(self) -> None:
-        """Compare the next reading with none: readings are missing before it."""
+        """Mark a gap in the readings, so that the next one is not compared with the last."""
         self._rad = nan
 
     def _considered(
-        self, tick: int, rad: float, rad_s: float, witness: float, off_rad: float
+        self, tick: int, rad: float, rad_s: float, cross_check: float, residual_rad: float
     ) -> ReadingVerdict:
         if not (-RAD_MAX <= rad <= RAD_MAX and -RAD_S_MAX <= rad_s <= RAD_S_MAX):
-            self._rad = nan  # The next reading has nothing to be compared with.
+            self._rad = nan  # The next reading has no reference.
             return ReadingVerdict.NONSENSE
-        same = rad == self._rad
-        # A joint that turns round between two readings may well be where it was.
+        unchanged = rad == self._rad
+        # A joint that reverses between two readings can return to the same angle.
         onward_rad_s = 0.0 if rad_s * self._rad_s < 0.0 else rad_s
-        self._off_rad = 0.0 if isnan(self._rad) else off_rad
+        self._off_rad = 0.0 if isnan(self._rad) else residual_rad
         self._rad, self._rad_s = rad, rad_s
         reach_rad = self._jump_rad * self._ticks + self._slack_rad
         if fabs(self._off_rad) > self._slack_rad or fabs(rad - self._good_rad) > reach_rad:
             return ReadingVerdict.INCONSISTENT
-        if same and self._stillness.stuck(tick, onward_rad_s, witness):
+        if unchanged and self._stillness.stuck(tick, onward_rad_s, cross_check):
             return ReadingVerdict.STUCK
         return FINE
 
 
 class Stillness:
-    """An angle that stays the same to the bit, and what its rate and a witness say meanwhile."""
+    """Detector of a stuck angle, based on its rate and a cross-check signal."""
 
-    def __init__(self, sheet: AngleSpec, *, tick_s: float) -> None:
+    def __init__(self, spec: AngleSpec, *, tick_s: float) -> None:
         self._tick_s = tick_s
         window_s = WINDOW_TICKS * tick_s
-        noise_rad = NOISE_DEVIATIONS * sheet.rate_noise_rad_s_per_sqrt_hz * sqrt(window_s)
-        bias_rad = fabs(sheet.rate_bias_rad_s) * window_s
-        error_rad = 2.0 * sheet.step_rad + noise_rad + bias_rad
-        self._turn_rad = STUCK_RAD + error_rad if sheet.own_rate else inf
-        self._exact = sheet.step_rad == 0.0
-        self._witness_change = sheet.witness_change
-        self._witness_leap = sheet.witness_leap_per_s * tick_s
+        noise_rad = NOISE_DEVIATIONS * spec.rate_noise_rad_s_per_sqrt_hz * sqrt(window_s)
+        bias_rad = fabs(spec.rate_bias_rad_s) * window_s
+        error_rad = 2.0 * spec.step_rad + noise_rad + bias_rad
+        self._turn_rad = STUCK_RAD + error_rad if spec.own_rate else inf
+        self._exact = spec.step_rad == 0.0
+        self._witness_change = spec.witness_change
+        self._witness_leap = spec.witness_leap_per_s * tick_s
         self._next_tick: int | None = None
         self._ticks = 0
-        """Since the window began."""
+        """Ticks since the start of the window."""
         self._accused_ticks = 0
-        """For how long it still counts as stuck."""
+        """Remaining ticks for which the angle counts as stuck."""
         self._turned_rad = self._witness = 0.0
         self._way = self._least = self._most = 0.0
-        """How far the witness has gone since it leapt, as far as that counts; and its extremes."""
+        """The cross-check signal's capped travel since its last jump, and the extremes of it."""
 
-    def stuck(self, tick: int, rate_rad_s: float, witness: float) -> bool:
-        """Hear the witnesses of a tick with the same angle as in the one before.
+    def stuck(self, tick: int, rate_rad_s: float, cross_check: float) -> bool:
+        """Process a tick whose angle equals the previous one. Return whether it is stuck.
 
-        Accused by the witness it is stuck until it changes: the torque of a board that gives up its
-        sensors says nothing any more. Accused by the rate it is so for as long as evidence counts.
+        Evidence from the cross-check signal lasts until the angle changes, because the torque is
+        uninformative once the board has stopped driving. Evidence from the rate expires after
+        `WINDOW_TICKS`.
         """
         if tick != self._next_tick:
             self._accused_ticks = 0
         if tick != self._next_tick or self._ticks == WINDOW_TICKS:
             self._ticks, self._turned_rad, self._witness = 0, 0.0, nan
-        change, most = witness - self._witness, self._witness_change / STUCK_TICKS
-        if fabs(change) <= self._witness_leap:  # Not if one is a NaN.
-            self._way += min(max(change, -most), most)
+        change, change_max = cross_check - self._witness, self._witness_change / STUCK_TICKS
+        if fabs(change) <= self._witness_leap:  # False if either value is NaN.
+            self._way += min(max(change, -change_max), change_max)
         else:
             self._way = self._least = self._most = 0.0
-        self._next_tick, self._witness = tick + 1, witness
+        self._next_tick, self._witness = tick + 1, cross_check
         self._ticks += 1
         self._turned_rad += rate_rad_s * self._tick_s
         self._least, self._most = min(self._least, self._way), max(self._most, self._way)
@@ -216,13 +222,13 @@ class Stillness:
         return self._accused_ticks > 0
 
 
-def _slack_rad(sheet: AngleSpec, tick_s: float) -> float:
-    """How far an angle and a rate by this sheet can be off each other, but for steps."""
-    deviation_rad = sheet.noise_rad_per_sqrt_hz / sqrt(tick_s)
-    # White noise of the rate, summed up while it fades, as if it were there for half that time.
-    deviation_rad += sheet.rate_noise_rad_s_per_sqrt_hz * sqrt(0.5 * FADES_S)
-    slack_rad = OFF_RAD + OFF_RAD_S * tick_s + NOISE_DEVIATIONS * deviation_rad
-    slack_rad += fabs(sheet.rate_bias_rad_s) * FADES_S
-    if sheet.uneven:
-        slack_rad += 2.0 * UNEVEN_RAD_S * tick_s
-    return slack_rad
+def _slack_rad(spec: AngleSpec, tick_s: float) -> float:
+    """Return the largest residual of a working sensor, excluding quantisation."""
+    deviation_rad = spec.noise_rad_per_sqrt_hz / sqrt(tick_s)
+    # The leaky integral of white rate noise equals a plain integral over half the decay time.
+    deviation_rad += spec.rate_noise_rad_s_per_sqrt_hz * sqrt(0.5 * FADES_S)
+    tolerance_rad = OFF_RAD + OFF_RAD_S * tick_s + NOISE_DEVIATIONS * deviation_rad
+    tolerance_rad += fabs(spec.rate_bias_rad_s) * FADES_S
+    if spec.uneven:
+        tolerance_rad += 2.0 * UNEVEN_RAD_S * tick_s
+    return tolerance_rad

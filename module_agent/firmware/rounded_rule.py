@@ -1,4 +1,4 @@
-"""Keeps a custom rule's comparisons consistent when the compact frame rounds its urgency.
+"""Consistent comparisons for a custom rule whose urgency the compact frame rounds.
 
 A rule that claims 0.1 receives a neighbour's equal claim as 0.099999994, so both boards would win.
 Mapping a received urgency back to the exact value that this board sent makes it a tie, which the
@@ -10,7 +10,7 @@ from protocol.wire.compact import compact_urgency
 
 
 class RoundedRule:
-    """Wraps a rule whose urgencies are not necessarily exact in 32 bits."""
+    """A wrapper for a rule whose urgencies are not necessarily exact in 32 bits."""
 
     def __init__(self, rule: ElectionRule) -> None:
         self._rule = rule
@@ -21,9 +21,9 @@ class RoundedRule:
         """Return the rule's vote with the urgency that the neighbours will receive."""
         if now.number == 0:
             self._exact.clear()
-        heard = [*map(self._restored, now.heard)]
-        messages = [one._replace(best=self._restored(one.best)) for one in now.messages]
-        vote = self._rule.vote(now._replace(heard=heard, messages=messages))
+        received = [*map(self._restored, now.heard)]
+        messages = [message._replace(best=self._restored(message.best)) for message in now.messages]
+        vote = self._rule.vote(now._replace(heard=received, messages=messages))
         rounded = compact_urgency(vote.best.urgency)
         self._exact[rounded] = vote.best.urgency
         return vote._replace(best=Candidate(rounded, vote.best.board))

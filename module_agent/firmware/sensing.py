@@ -1,14 +1,13 @@
-"""A board's own sensors: what is no reading is held for a while, and then it is unsafe to drive.
+"""A board's own sensors: plausibility checks, and the handling of rejected readings.
 
-Rule 1: a value that no body can have is never used (`plausibility` says which). The
-        last good one stands in for it for at most 10 ticks; after that the sensors are given up,
-        and the board drives no more.
-Rule 2: sensors that were given up are back after 50 readings in a row that agree with each other,
-        wherever the joint is then. Short of that one good reading is enough.
-Rule 3: an observation that holds for several ticks, as it may on a board's own clock, is one
-        reading. That it says the same again is no sign of a sensor that is stuck.
-Rule 4: after a gap a reading is not compared with the one before it: how the joint has moved
-        meanwhile is not known well enough to accuse a sensor.
+1. A reading that fails the checks in `plausibility` is never used. The last good one replaces it
+   for at most 10 ticks. After that the sensors count as failed, and the board stops driving.
+2. Failed sensors recover after 50 consecutive, mutually consistent readings, at any joint angle.
+   Before they have failed, one good reading is enough.
+3. An observation that holds for several ticks, as it can in realtime, is a single reading. Its
+   repetition does not indicate a stuck sensor.
+4. After a gap, a reading is not compared with the previous one, because the joint's motion in
+   between is not known well enough.
 """
 
 from module_agent.firmware.body_view import LEVEL, UNKNOWN, AngleAndRate, MeasuredAngles
@@ -27,17 +26,17 @@ from protocol.wire.frames import NO_TICK, Observation
 HOLD_TICKS_MAX = 10
 BACK_TICKS = 50
 STUCK_TORQUE_NM = 1.0
-"""No load follows a change of torque so closely that an exact angle stays the same to the bit."""
+"""No load follows a torque change this large so closely that an exact angle stays identical."""
 LEAP_TORQUE_NM_S = 1e4
-"""Garbage changes faster from reading to reading, a torque that balances a body seldom does."""
+"""Garbage changes faster than this; the torque of a balancing body rarely does."""
 
 
 class Sensing:
-    """Readings that can be used."""
+    """The source of a board's validated sensor readings."""
 
     def __init__(
         self,
-        sheet: SensorSpec = EXACT,
+        spec: SensorSpec = EXACT,
         *,
         tick_s: float,
         has_imu: bool,
@@ -45,71 +44,71 @@ class Sensing:
     ) -> None:
         self._tick_s = tick_s
         self.implausible_samples = 0
-        """Readings that were no numbers, or too large."""
+        """Number of readings that were NaN or out of range."""
         self.inconsistent_samples = 0
-        """Angles and rates that contradict each other."""
+        """Number of readings whose angle and rate contradicted each other."""
         self.stuck_samples = 0
-        self._joint = Angle(joint_sheet(sheet, uneven=uneven), tick_s=tick_s)
-        self._imu = Angle(imu_sheet(sheet, uneven=uneven), tick_s=tick_s) if has_imu else None
+        self._joint = Angle(joint_sheet(spec, uneven=uneven), tick_s=tick_s)
+        self._imu = Angle(imu_sheet(spec, uneven=uneven), tick_s=tick_s) if has_imu else None
         self._last = MeasuredAngles(UNKNOWN, UNKNOWN)
         """The last good readings."""
         self._judged_tick = NO_TICK
-        """The tick that the last reading was taken in."""
+        """The sampling tick of the last checked reading."""
         self._held_ticks = 0
-        """Since then; or since the sensors were given up."""
+        """Ticks for which the last good reading has been held. Stops counting on failure."""
         self._good_ticks = 0
-        """Good readings in a row since they were."""
+        """Consecutive good readings since the last bad one."""
 
     @property
     def safe(self) -> bool:
-        """Whether the readings are recent enough to drive on."""
+        """Whether the readings are recent enough to drive the joint."""
         return self._held_ticks <= HOLD_TICKS_MAX
 
     def read(self, observation: Observation) -> MeasuredAngles:
-        """The readings of the tick that they were taken in, or those that stand in for them."""
-        tick, now = observation.tick, observation.readings
-        judged, self._judged_tick = self._judged_tick, tick
-        if tick != judged + 1:
-            if tick == judged:
+        """Check an observation's readings. Return them, or the last good ones if they fail."""
+        tick, readings = observation.tick, observation.readings
+        previous_tick, self._judged_tick = self._judged_tick, tick
+        if tick != previous_tick + 1:
+            if tick == previous_tick:
                 return self._last
             self._joint.skip()
             if self._imu is not None:
                 self._imu.skip()
-        joint = AngleAndRate(now.joint_rad, now.joint_rad_s)
-        imu = AngleAndRate(now.imu_rad, now.imu_rad_s)
-        verdict = self._joint.judge(tick, joint[0], joint[1], now.joint_torque_nm)
+        joint = AngleAndRate(readings.joint_rad, readings.joint_rad_s)
+        imu = AngleAndRate(readings.imu_rad, readings.imu_rad_s)
+        verdict = self._joint.judge(tick, joint[0], joint[1], readings.joint_torque_nm)
         if self._imu is not None:
             verdict = max(verdict, self._imu.judge(tick, imu[0], imu[1], joint[0]))
         if verdict is FINE and self._held_ticks == 0:
             accelerations = None
-            if tick == judged + 1:
-                accelerations = self._accelerations(now)
+            if tick == previous_tick + 1:
+                accelerations = self._accelerations(readings)
             self._last = MeasuredAngles(joint, imu, LEVEL, accelerations)
         else:
             self._doubt(verdict, MeasuredAngles(joint, imu))
         return self._last
 
-    def _accelerations(self, now: Readings) -> MeasuredAccelerations:
-        """Of angles by what their rates have gained since the tick before."""
+    def _accelerations(self, readings: Readings) -> MeasuredAccelerations:
+        """Differentiate the rates against the previous tick, and add the IMU's specific force."""
         last = self._last
         return MeasuredAccelerations(
-            (now.joint_rad_s - last.joint.rad_s) / self._tick_s,
-            (now.imu_rad_s - last.imu.rad_s) / self._tick_s,
-            now.imu_across_m_s2,
-            now.imu_along_m_s2,
+            (readings.joint_rad_s - last.joint.rad_s) / self._tick_s,
+            (readings.imu_rad_s - last.imu.rad_s) / self._tick_s,
+            readings.imu_across_m_s2,
+            readings.imu_along_m_s2,
         )
 
-    def _doubt(self, verdict: ReadingVerdict, now: MeasuredAngles) -> None:
-        """Count what is wrong; hold, give up, or take the sensors back."""
-        given_up = not self.safe
+    def _doubt(self, verdict: ReadingVerdict, measured: MeasuredAngles) -> None:
+        """Count a bad reading, and hold the last good one, fail the sensors or recover them."""
+        failed = not self.safe
         if verdict is FINE:
             self._good_ticks += 1
-            if not given_up or self._good_ticks >= BACK_TICKS:
-                self._last, self._held_ticks = now, 0
+            if not failed or self._good_ticks >= BACK_TICKS:
+                self._last, self._held_ticks = measured, 0
             return
         self._good_ticks = 0
         self._last = self._last._replace(accelerations=None)
-        if given_up:
+        if failed:
             self._joint.restart()
             if self._imu is not None:
                 self._imu.restart()
@@ -124,25 +123,25 @@ class Sensing:
                 self.stuck_samples += 1
 
 
-def joint_sheet(sheet: SensorSpec, *, uneven: bool) -> AngleSpec:
-    """The encoder and its rate; the witness is the joint's torque."""
+def joint_sheet(spec: SensorSpec, *, uneven: bool) -> AngleSpec:
+    """Return the encoder's specification, with the joint torque as the cross-check signal."""
     return AngleSpec(
-        step_rad=sheet.encoder_step_rad,
-        rate_noise_rad_s_per_sqrt_hz=sheet.joint_rate_noise_rad_s_per_sqrt_hz,
-        own_rate=not sheet.differentiates,
+        step_rad=spec.encoder_step_rad,
+        rate_noise_rad_s_per_sqrt_hz=spec.joint_rate_noise_rad_s_per_sqrt_hz,
+        own_rate=not spec.differentiates,
         uneven=uneven,
         witness_change=STUCK_TORQUE_NM,
         witness_leap_per_s=LEAP_TORQUE_NM_S,
     )
 
 
-def imu_sheet(sheet: SensorSpec, *, uneven: bool) -> AngleSpec:
-    """The IMU; the witness is the joint's angle."""
+def imu_sheet(spec: SensorSpec, *, uneven: bool) -> AngleSpec:
+    """Return the IMU's specification, with the joint angle as the cross-check signal."""
     return AngleSpec(
-        noise_rad_per_sqrt_hz=sheet.imu_noise_rad_per_sqrt_hz,
-        rate_noise_rad_s_per_sqrt_hz=sheet.imu_rate_noise_rad_s_per_sqrt_hz,
-        rate_bias_rad_s=sheet.imu_rate_bias_rad_s,
+        noise_rad_per_sqrt_hz=spec.imu_noise_rad_per_sqrt_hz,
+        rate_noise_rad_s_per_sqrt_hz=spec.imu_rate_noise_rad_s_per_sqrt_hz,
+        rate_bias_rad_s=spec.imu_rate_bias_rad_s,
         uneven=uneven,
-        witness_change=STUCK_RAD + 2.0 * sheet.encoder_step_rad,
+        witness_change=STUCK_RAD + 2.0 * spec.encoder_step_rad,
         witness_leap_per_s=JUMP_RAD_S_MAX,
     )

@@ -2,11 +2,11 @@
 
     tau = -[ G_g alpha_CoM + G_servo (K_p eps + K_d d(alpha)/dt + K_i integral(eps)) ]
 
-All of it seen through the lumped delay: the board passes samples that are that old. G_g is the
-gravity weight times the stiffness of the load, m g h of all that the joint carries. A board may be
-given that, or hear of it from above; then K_p may follow from it too (the paper's plug and play).
-The error eps is taken to the reference while the board is enabled, and to the value held since it
-was disabled while it is not.
+All inputs are one lumped delay old, because the board passes delayed samples. G_g is the gravity
+weight times the load stiffness, which is m g h of the supported mass. The load stiffness is either
+configured or computed from the data of the boards above. In the second case K_p can scale with it
+too (the paper's plug and play). The error eps is relative to the reference while the board is
+enabled, and relative to the held value while it is disabled.
 """
 
 from module_agent.firmware.config import BoardConfig
@@ -18,12 +18,12 @@ from protocol.robot.hardware import GRAVITY_M_S2
 
 
 def load_stiffness_nm_rad(carried: CarriedMass, arithmetic: Arithmetic = LIBM) -> float:
-    """M g h: by how much more torque gravity topples what leans a radian further."""
+    """Return m g h, the toppling torque of gravity per radian of lean."""
     return GRAVITY_M_S2 * carried.mass_kg * arithmetic.hypot(carried.x_m, carried.y_m)
 
 
 class Servo:
-    """Torque from delayed samples; its only memory is the integral of the error."""
+    """A PID servo with gravity compensation. Its only state is the integral of the error."""
 
     def __init__(self, config: BoardConfig) -> None:
         self._arithmetic = config.math
@@ -33,15 +33,15 @@ class Servo:
         gains, load_nm_rad = config.gains, config.gains.load_stiffness_nm_rad
         self._hears = gains.heard != "nothing"
         self._gains_heard = gains.heard == "gains"
-        given_nm_rad = gains.kp_nm_rad if load_nm_rad is None else load_nm_rad
-        self._gravity_nm_rad = gains.gravity_weight * given_nm_rad
-        """G_g, unless it is heard of."""
+        configured_nm_rad = gains.kp_nm_rad if load_nm_rad is None else load_nm_rad
+        self._gravity_nm_rad = gains.gravity_weight * configured_nm_rad
+        """G_g for a configured load stiffness."""
 
     def torque_nm(self, seen: ServoInput) -> float:
-        """Advance the integral by one tick and return the torque on the joint.
+        """Advance the integral by one tick and return the joint torque.
 
-        The integral stands still while the torque is at its limit and the error would push it
-        further out.
+        Anti-windup is by conditional integration: the integral is frozen while the torque is
+        saturated and the error would saturate it further.
         """
         error_rad = seen.error_rad
         gains = self.gains
@@ -60,20 +60,20 @@ class Servo:
         torque = -(gravity_nm_rad * carried.sway_rad() + gains.g_servo * servo)
         limit = gains.torque_limit_nm
         if torque > limit:
-            outwards, torque = error_rad < 0.0, limit
+            winds_up, torque = error_rad < 0.0, limit
         elif torque < -limit:
-            outwards, torque = error_rad > 0.0, -limit
+            winds_up, torque = error_rad > 0.0, -limit
         else:
-            outwards = False
-        if not outwards:
+            winds_up = False
+        if not winds_up:
             self.integral_rad_s = integral
         return torque
 
 
 class SlewingServo(Servo):
-    """A servo that knows how fast its motor's torque can change, and asks for no more.
+    """A servo that limits its torque to the motor's slew rate.
 
-    The integral stands still as well while the motor is on its way and the error would send it
+    The integral is also frozen while the slew rate is saturated and the error would saturate it
     further.
     """
 
@@ -84,23 +84,23 @@ class SlewingServo(Servo):
         self._asked_nm = 0.0
 
     def torque_nm(self, seen: ServoInput) -> float:
-        """As `Servo.torque_nm`, but within reach of the last torque asked for."""
-        before = self.integral_rad_s
+        """Return the torque of `Servo`, limited to one tick's change from the previous one."""
+        previous_integral = self.integral_rad_s
         change = super().torque_nm(seen) - self._asked_nm
-        most = self._change_nm_max
-        if change > most:
-            change, outwards = most, seen.error_rad < 0.0
-        elif change < -most:
-            change, outwards = -most, seen.error_rad > 0.0
+        change_max = self._change_nm_max
+        if change > change_max:
+            change, winds_up = change_max, seen.error_rad < 0.0
+        elif change < -change_max:
+            change, winds_up = -change_max, seen.error_rad > 0.0
         else:
-            outwards = False
-        if outwards:
-            self.integral_rad_s = before
+            winds_up = False
+        if winds_up:
+            self.integral_rad_s = previous_integral
         self._asked_nm += change
         return self._asked_nm
 
 
 def servo(config: BoardConfig) -> Controller:
-    """The servo for the motor of a board."""
+    """Build the built-in servo for a board's motor and its configured variants."""
     plain = Servo(config) if config.torque_rate_nm_s is None else SlewingServo(config)
     return as_read(plain, config)

@@ -1,6 +1,6 @@
-"""What the paper's text can also mean by its servo; nothing of it is used unless a scenario asks.
+"""Alternative interpretations of the paper's servo, used only if a scenario selects them.
 
-Rule: each reading is a controller around another, which it tells something else, or does not ask.
+Each variant wraps another controller, and either modifies its input or bypasses it.
 """
 
 from module_agent.firmware.config import BoardConfig
@@ -8,11 +8,11 @@ from module_agent.firmware.controller import Controller, ServoInput
 
 
 class ErrorDerivative:
-    """K_d on d(eps)/dt, as the equation's `eps (K_p + s K_d)` has it to the letter.
+    """K_d applied to d(eps)/dt, the literal meaning of the equation's `eps (K_p + s K_d)`.
 
-    By differences from tick to tick. Before the release eps was 0, as it is for a body at rest in a
-    posture that was its reference until then. So where the reference jumps, at the release and
-    whenever the board is enabled or disabled, the torque has a spike of one tick.
+    The derivative is a difference between ticks. Before the release eps is 0, as for a body that
+    rests at its previous reference. Each step of the reference therefore causes a torque spike of
+    one tick: at the release, and whenever the board is enabled or disabled.
     """
 
     def __init__(self, inner: Controller, tick_s: float) -> None:
@@ -21,16 +21,17 @@ class ErrorDerivative:
         self._error_rad = 0.0
 
     def torque_nm(self, seen: ServoInput) -> float:
-        """Torque of the servo within, for the rate of the error."""
+        """Return the wrapped servo's torque, with the rate replaced by the error's derivative."""
         before_rad, self._error_rad = self._error_rad, seen.error_rad
         rate_rad_s = (seen.error_rad - before_rad) / self._tick_s
         return self._inner.torque_nm(seen._replace(rate_rad_s=rate_rad_s))
 
 
 class EmptyDelayLine:
-    """Nothing comes out of the delay line until one lumped delay after the release.
+    """A delay line that is empty until one lumped delay after the release.
 
-    A sample of the upright body at rest stands in it, so torque and integral are 0 until then.
+    This is equivalent to samples of an upright body at rest, so the torque and the integral are 0
+    until then.
     """
 
     def __init__(self, inner: Controller, lumped_delay_ticks: int) -> None:
@@ -38,17 +39,17 @@ class EmptyDelayLine:
         self._lumped_delay_ticks = lumped_delay_ticks
 
     def torque_nm(self, seen: ServoInput) -> float:
-        """Torque of the servo within, once there is a sample for it; 0 before."""
+        """Return 0 during the first lumped delay, and the wrapped servo's torque afterwards."""
         if seen.tick < self._lumped_delay_ticks:
             return 0.0
         return self._inner.torque_nm(seen)
 
 
 def as_read(plain: Controller, config: BoardConfig) -> Controller:
-    """The servo as a scenario reads the paper; the very same one by default."""
-    read = plain
+    """Wrap a servo in the configured variants. By default it is returned unchanged."""
+    servo = plain
     if config.gains.derives_error:
-        read = ErrorDerivative(read, config.tick_s)
+        servo = ErrorDerivative(servo, config.tick_s)
     if config.gains.starts_empty:
-        read = EmptyDelayLine(read, config.lumped_delay_ticks)
-    return read
+        servo = EmptyDelayLine(servo, config.lumped_delay_ticks)
+    return servo

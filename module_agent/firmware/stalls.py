@@ -1,36 +1,36 @@
-"""Whose frame a board has been missing for how long, in the tick that it is to play. Pure.
+"""The timing of stall reports for link frames that are missing in the pending tick.
 
-Rule 1: silence is judged by whom it concerns. What others say, or the plant once more of the same
-        tick, is no word of who is missing.
-Rule 2: whoever drives this says the time, and tells the plant, which decides (S6). The word may be
-        lost, so it is reported again.
+1. Each link is timed separately. Frames from other neighbours and repeated observations do not
+   restart the timer.
+2. The caller supplies the time and sends the report, and the plant decides (S6). A report can be
+   lost, so it is repeated.
 """
 
 from protocol.wire.frames import NO_TICK
 
 STALL_AFTER_S = 0.1
-"""A frame that is missing for longer is not merely late: the plant has to decide."""
+"""A frame that is missing for longer is reported, and the plant must decide."""
 TELL_AGAIN_S = 1.0
 
 
 class Stalls:
-    """Of one board."""
+    """The stall timers of one board."""
 
     def __init__(self) -> None:
         self.tick = NO_TICK
         self.since_s = 0.0
-        """When the tick was taken up."""
+        """The time at which the board started to wait in this tick."""
         self._reported_s: dict[int, float] = {}
 
     def begin(self, tick: int, now_s: float) -> None:
-        """An observation has come: of a new tick, or of the same once more."""
+        """Start the timers for a tick. A repeated call for the same tick has no effect."""
         if tick != self.tick:
             self.tick = tick
             self.since_s = now_s
             self._reported_s.clear()
 
     def is_news(self, link: int, now_s: float) -> bool:
-        """Whether the plant is to hear now that the frame of this link is missing."""
+        """Return whether to report this link's missing frame now, and if so record the time."""
         reported_s = self._reported_s.get(link)
         due_s = self.since_s + STALL_AFTER_S if reported_s is None else reported_s + TELL_AGAIN_S
         if now_s < due_s:

@@ -1,14 +1,15 @@
-"""The air at one receiver: all who may speak do so at once, and what arrives is their sum.
+"""The wireless channel at one receiver: simultaneous transmissions arrive as their sum.
 
-Rule 1: in a pair of slots everybody who is heard sends its level x, and then a one. Both pass
-        through the same fading, so the receiver gets sum(h x) and sum(h), and nothing else: neither
-        who spoke nor how many.
-Rule 2: a coefficient h > 0 follows from (seed, sender, receiver, slot pair), as the fate of a frame
-        does, and so does noise. Who lost its frame is absent from both sums.
-Rule 3: all of it are whole numbers. Sums of them do not depend on the order, and one speaker alone
-        arrives to the digit.
+1. In a pair of slots, each sender transmits its level x and then a one. Both pass through the same
+   fading, so the receiver gets only sum(h x) and sum(h). It learns neither the identity nor the
+   number of the senders.
+2. Each coefficient h > 0 and the noise are hashes of seed, sender, receiver and slot pair, like the
+   link faults. A sender whose frame is lost is absent from both sums.
+3. All values are integers, so the sums are independent of the order, and a single sender's level is
+   recovered exactly.
 
-After Molinari, Agrawal, Stanczak and Raisch 2021; whole numbers are our own.
+The model follows Molinari, Agrawal, Stanczak and Raisch 2021. The integer arithmetic is our
+addition.
 """
 
 from collections.abc import Iterable, Sequence
@@ -17,20 +18,20 @@ from typing import NamedTuple
 from protocol.robot.random_hash import draw
 
 FADING, LEVEL_NOISE, ONE_NOISE = 9, 10, 11
-"""What a draw is for; `link_model` has the numbers before these."""
+"""Purposes of the random draws. The lower numbers are in `link_model`."""
 FULL = 1024
-"""The coefficient of a sender that nothing weakens."""
+"""The channel coefficient without attenuation."""
 LEVELS_PER_RAD = 1 << 24
 BOARDS_MAX = (1 << 10) - 1
-"""A level ends with the number of its board, from 1, so that no two are equal, and none is 0."""
+"""A level's low bits are its board index plus 1, so that levels are distinct and non-zero."""
 NOISE_LEVEL = LEVELS_PER_RAD * (BOARDS_MAX + 1)
-"""Noise on the levels is counted in these: what an urgency of 1 rad brings."""
+"""The unit of the noise on levels: the level of an urgency of 1 rad."""
 URGENCY_MAX = 63.0
-"""Radians: ten turns of a joint; what is more urgent counts as much."""
+"""In radians, ten turns of a joint. Larger urgencies are clamped."""
 
 
 class Superposition(NamedTuple):
-    """What arrives in a pair of slots."""
+    """The two sums received in a pair of slots."""
 
     levels: int
     """sum(h x)."""
@@ -39,28 +40,28 @@ class Superposition(NamedTuple):
 
 
 class Air(NamedTuple):
-    """How well it carries: the same for everybody, and known to the boards."""
+    """The channel parameters, which are the same for all boards and known to them."""
 
     weakest: int = 1
-    """The least coefficient, from 1 to `FULL`."""
+    """The smallest channel coefficient, from 1 to `FULL`."""
     noise: int = 0
-    """Added to each sum, or taken away: at most so much; less than half the weakest."""
+    """The largest magnitude of the noise on each sum; less than half of `weakest`."""
 
 
 class Antenna:
-    """Sums up what reaches one board."""
+    """The superposition of the signals that reach one board."""
 
     def __init__(self, air: Air, *, seed: int, receiver: int, senders: Sequence[int]) -> None:
         self.air = air
         self.seed = seed
         self.receiver = receiver
         self.senders = senders
-        """Of each link, who is at its other end."""
+        """The board index of each link's sender."""
 
-    def receive(self, slot: int, said: Iterable[tuple[int, int]]) -> Superposition:
-        """Superpose levels, each with the link on which it came; 0 is silence."""
+    def receive(self, slot: int, signals: Iterable[tuple[int, int]]) -> Superposition:
+        """Superpose the given (link, level) pairs. A level of 0 is silence."""
         levels = ones = 0
-        for link, level in said:
+        for link, level in signals:
             if level > 0:
                 strength = self._strength(self.senders[link], slot)
                 levels += strength * level
@@ -76,16 +77,19 @@ class Antenna:
         return weakest + bits % (FULL + 1 - weakest)
 
     def _noise(self, slot: int, purpose: int) -> int:
-        """A board hears itself as noise: no link goes from a board to itself."""
-        most = self.air.noise
-        return draw(self.seed, self.receiver, self.receiver, slot, purpose) % (2 * most + 1) - most
+        """Draw the noise on the receiver's link to itself, which no fading draw uses."""
+        amplitude = self.air.noise
+        return (
+            draw(self.seed, self.receiver, self.receiver, slot, purpose) % (2 * amplitude + 1)
+            - amplitude
+        )
 
 
 def level(urgency: float, board: int) -> int:
-    """Write an urgency as a level, so that the larger (urgency, board) has the larger one."""
+    """Encode an urgency as a level that preserves the order of (urgency, board)."""
     return int(min(urgency, URGENCY_MAX) * LEVELS_PER_RAD) * (BOARDS_MAX + 1) + board + 1
 
 
 def level_said(urgency: float) -> int:
-    """Read the level in a frame: there it is an urgency, exactly."""
+    """Return the exact level that a frame carries in its urgency field."""
     return int(min(urgency, URGENCY_MAX + 1.0) * NOISE_LEVEL)

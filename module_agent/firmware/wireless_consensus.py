@@ -1,17 +1,18 @@
-"""Max-consensus over a channel that superposes: who may speak, and what a board makes of sums.
+"""Max-consensus over a wireless channel that superposes the transmissions.
 
-Theory: sum(h x) / sum(h) is a convex combination of what was said, so it is never more than the
-largest. A board keeps the larger of that and what it knows. Who is below what it hears loses its
-authorisation to speak, for as long as it is; the average of those who are left rises; in the end
-only the largest is said, and all hear it to the digit.
+The ratio sum(h x) / sum(h) is a convex combination of the transmitted levels, so it never exceeds
+the largest. A board keeps the maximum of that ratio and its own estimate. While it receives more
+than its estimate, it loses its authorisation to transmit. The average of the remaining senders
+therefore rises, until only the largest level is transmitted and all boards receive it exactly.
 
-Whole numbers make an end of it. A combination is rounded up, which leaves it at or below the
-largest. As long as not all know the same, some board hears more than it knows in one of any two
-pairs of slots: if nobody did, all may speak in the next, and then a board that knows least, next to
-one that knows more, does. So what is known rises by whole steps until it is the maximum everywhere.
+Integer arithmetic guarantees termination. The ratio is rounded up, which keeps it at or below the
+largest level. While the estimates differ, some board receives more than its estimate in at least
+one of any two consecutive slot pairs: if none does in the first, all may transmit in the second,
+and then a board with the smallest estimate next to one with a larger estimate does. The estimates
+thus rise in integer steps until all equal the maximum.
 
-The protocol is our reading of Molinari, Agrawal, Stanczak and Raisch 2021; rounding up, and the
-allowance for noise, are our own.
+The protocol is our interpretation of Molinari, Agrawal, Stanczak and Raisch 2021. The rounding and
+the allowance for noise are our additions.
 """
 
 from module_agent.firmware.controller import Candidate, Round, Vote
@@ -19,28 +20,28 @@ from module_agent.firmware.superposition import BOARDS_MAX, NOISE_LEVEL, Air, Su
 
 
 class AirConsensus:
-    """The largest level, as one board comes to know it by sums alone."""
+    """One board's estimate of the largest level, obtained from the sums alone."""
 
-    def __init__(self, air: Air, own: int) -> None:
+    def __init__(self, air: Air, own_level: int) -> None:
         self.air = air
-        self.own = own
-        self.known = own
+        self.own = own_level
+        self.known = own_level
         self.authorised = True
-        """Whether it speaks in the next pair of slots."""
+        """Whether the board transmits in the next pair of slots."""
 
     @property
     def enabled(self) -> bool:
-        """Whether it has heard of nothing larger than its own."""
+        """Whether the board has received nothing larger than its own level."""
         return self.known == self.own
 
     def hear(self, sums: Superposition) -> None:
-        """Take in a pair of slots."""
-        heard = self._surely_said(sums)
-        self.authorised = heard <= self.known
-        self.known = max(self.known, heard)
+        """Update the estimate and the authorisation from one pair of slots."""
+        received = self._surely_said(sums)
+        self.authorised = received <= self.known
+        self.known = max(self.known, received)
 
     def _surely_said(self, sums: Superposition) -> int:
-        """The least combination that can have given these sums with such noise; 0 is silence."""
+        """Return the smallest ratio consistent with the sums and the noise bound; 0 is silence."""
         noise = self.air.noise
         if sums.ones <= noise:
             return 0
@@ -48,7 +49,7 @@ class AirConsensus:
 
 
 class AirElection:
-    """The election of one board over the air, epoch after epoch."""
+    """The wireless election rule of one board."""
 
     def __init__(self, air: Air, *, board: int, boards: int) -> None:
         self.air = air
@@ -57,13 +58,13 @@ class AirElection:
         self._consensus = AirConsensus(air, level(0.0, board))
 
     def vote(self, now: Round) -> Vote:
-        """Open an epoch with the own urgency, or take in a pair of slots."""
+        """Open an epoch with the board's urgency, or process a pair of slots."""
         if now.sums is None:
             self._consensus = AirConsensus(self.air, level(now.urgency, self.board))
         else:
             self._consensus.hear(now.sums)
-        known = self._consensus.known
-        # An average is no board's own, and its last digits are anybody's.
-        whose = (known % (BOARDS_MAX + 1) - 1) % self.boards
-        best = Candidate(known / NOISE_LEVEL, whose)
+        estimate = self._consensus.known
+        # An average is not the level of any board, so its low bits are arbitrary.
+        board = (estimate % (BOARDS_MAX + 1) - 1) % self.boards
+        best = Candidate(estimate / NOISE_LEVEL, board)
         return Vote(best, self._consensus.enabled, self._consensus.authorised)

@@ -1,8 +1,8 @@
 """A lockstep board whose ticks are computed by firmware on an emulated chip.
 
-The host plays the network and its interface: it validates and buffers link frames, and applies the
-modelled link faults. Once per tick the chip gets the observation and the frames that arrive in
-that tick. Its instruction count therefore depends neither on the order in which the real network
+The host acts as the network interface: it validates and buffers link frames, and applies the
+modelled link faults. Once per tick the chip gets the observation and the frames that arrive in that
+tick. Its instruction count therefore depends neither on the order in which the real network
 delivered them nor on retransmissions, and includes no simulation.
 
 If the chip faults, the host board takes over in the fault state, as after a failed controller.
@@ -95,9 +95,9 @@ class EmulatedBoard(Board):
         records = [MailboxRecord(RecordKind.OBSERVATION, 0, encode(observation))]
         for link, neighbour in enumerate(observation.neighbours):
             frames = self.hearings[link].take(observation.tick, neighbour)
-            sent = (encode_link(one, compact=self.config.compact_frames) for one in frames)
-            records += [MailboxRecord(RecordKind.LINK_FRAME, link, one) for one in sent]
-        counts = [self.refused, *(end.refused for end in self.hearings)]
+            sent = (encode_link(frame, compact=self.config.compact_frames) for frame in frames)
+            records += [MailboxRecord(RecordKind.LINK_FRAME, link, payload) for payload in sent]
+        counts = [self.refused, *(receiver.refused for receiver in self.hearings)]
         totals = [sum(count.get(reason, 0) for count in counts) for reason in Reason]
         return [*records, MailboxRecord(RecordKind.REJECTED, 0, REJECTED.pack(*totals))]
 
@@ -107,16 +107,18 @@ class EmulatedBoard(Board):
         torque = payloads.get((RecordKind.TORQUE, 0), b"")
         links = [payloads.get((RecordKind.LINK_FRAME, i), b"") for i in range(len(self.hearings))]
         try:
-            answer = decode(TorqueFrame, torque)
+            torque_frame = decode(TorqueFrame, torque)
             frames = [decode(LinkFrame, payload) for payload in links]
         except ProtocolError as error:
             raise ChipFaultError(f"invalid or missing frame in the reply: {error}") from None
-        due = self.run_id, self.incarnation, tick
-        if answer[: len(due)] != due or any(frame[: len(due)] != due for frame in frames):
+        expected = self.run_id, self.incarnation, tick
+        if torque_frame[: len(expected)] != expected or any(
+            frame[: len(expected)] != expected for frame in frames
+        ):
             raise ChipFaultError("the reply has a frame of another run, incarnation or tick")
         if any(is_compact(frame) != self.config.compact_frames for frame in links):
             raise ChipFaultError("the encoding of a link frame differs from run.link_frame")
-        self.state = State(answer.state)
+        self.state = State(torque_frame.state)
         return Actuation(torque, tuple(links))
 
     def _take_over(self, tick: int, summary: str) -> Actuation:

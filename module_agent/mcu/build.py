@@ -22,7 +22,7 @@ CACHE = "DECMESH_CACHE"
 """Environment variable: the cache folder, instead of ~/.cache/decmesh."""
 
 ROOT = Path(__file__).parents[2]
-"""The folder that contains our packages, in a checkout or an installation."""
+"""The folder that contains decmesh's packages, in a checkout or an installation."""
 BOARD_SOURCES = "module_agent/c"
 ARITHMETIC = "protocol/arithmetic"
 LINKER_SCRIPT = "mcu/firmware.ld"
@@ -87,14 +87,14 @@ def buffer_sizes(*configs: BoardConfig) -> dict[str, int]:
 
 
 def _mailbox_for(board_file: bytes) -> int:
-    """Round up, with room for the other records, so that similar boards share one build."""
+    """Return a mailbox size with room for the other records, rounded up to share builds."""
     return (len(board_file) + 64 + 1023) // 1024 * 1024
 
 
 def source_files(root: Path = ROOT) -> list[Path]:
     """List the firmware's sources, headers and linker script, relative to `root`.
 
-    `root` contains our packages, or is a folder made by `export_sources`.
+    `root` contains decmesh's packages, or is a folder made by `export_sources`.
     """
     board = _board_folder(root)
     excluded = () if board == root else HOST_ONLY
@@ -108,12 +108,12 @@ def source_files(root: Path = ROOT) -> list[Path]:
 
 
 def has_sources(root: Path) -> bool:
-    """Whether `build_firmware` can build this folder."""
+    """Return whether `build_firmware` can build this folder."""
     return (_board_folder(root) / LINKER_SCRIPT).is_file()
 
 
 def export_sources(folder: Path) -> None:
-    """Copy the built-in firmware into a folder that builds without our packages. Raises OSError."""
+    """Copy the built-in firmware into a self-contained folder. Raises OSError."""
     for file in source_files():
         name = file.as_posix().removeprefix(f"{BOARD_SOURCES}/").removeprefix("protocol/")
         content = (ROOT / file).read_bytes().replace(b'#include "../../protocol/', b'#include "')
@@ -166,7 +166,7 @@ def build_firmware(
     with tempfile.TemporaryDirectory(dir=elf.parent.resolve(), prefix=".build-") as scratch:
         output = Path(scratch) / "firmware.elf"
         arguments = [*_arguments(root, core, options or {}), f"-ffile-prefix-map={root}=."]
-        done = subprocess.run(
+        result = subprocess.run(
             [compiler, *arguments, "-o", output],
             cwd=root,
             env={**os.environ, "LC_ALL": "C", "PWD": str(root)},
@@ -175,10 +175,12 @@ def build_firmware(
             errors="replace",
             check=False,
         )
-        if done.returncode != 0:
-            raise CompileError(f"cannot build for {core}: {_first_error(done.stderr)}", done.stderr)
+        if result.returncode != 0:
+            raise CompileError(
+                f"cannot build for {core}: {_first_error(result.stderr)}", result.stderr
+            )
         output.replace(elf)
-    return done.stderr
+    return result.stderr
 
 
 def _arguments(root: Path, core: CoreName, options: Mapping[str, int]) -> list[str]:

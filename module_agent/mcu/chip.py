@@ -27,7 +27,7 @@ INSTRUCTIONS_MAX = 20_000_000
 LOOP_SAMPLES = 500
 LOOP_SAMPLE_INSTRUCTIONS = 200
 LIBRARY_PREFIXES = ("__", "mem", "str")
-"""Of the routines of libgcc and libc. The user needs to know their caller."""
+"""Name prefixes of libgcc and libc routines, for which errors also name the caller."""
 PAGE_BYTES = 1024
 SYSTEM_CONTROL = MemoryRange(0xE000E000, 0xE000F000)
 """Mapped as plain memory, because start-up code writes to it to enable the FPU."""
@@ -45,7 +45,7 @@ EXCEPTIONS = {
     4: "invalid or unaligned memory access",
     7: "breakpoint",
 }
-"""By QEMU's exception number."""
+"""Fault descriptions by QEMU's exception number."""
 
 
 class ChipFaultError(Exception):
@@ -144,7 +144,7 @@ class Chip:
         self._engine.mem_write(image.flash_start, image.flash)
 
     def _add_counter(self) -> None:
-        """Unicorn's Python API takes only Python hooks, which are 15 times slower."""
+        """Install the C hook directly. Unicorn's API takes only Python hooks, 15 times slower."""
         from unicorn.unicorn_py3.unicorn import uclib  # noqa: PLC0415 - optional dependency
 
         hook, context = self._counter.attach(ctypes.cast(uclib.uc_emu_stop, ctypes.c_void_p).value)

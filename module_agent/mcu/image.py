@@ -18,7 +18,7 @@ FILE_BYTES_MAX = 32 << 20
 MEMORY_BYTES_MAX = 4 << 20
 """Limit of flash and of RAM: twice the flash of the largest STM32H7."""
 STACK_LIMIT_SYMBOLS = ("__stack_limit", "__StackLimit")
-"""The lowest address of the stack in our linker script and in those of CMSIS."""
+"""Symbols for the stack's lowest address, in the built-in linker script and in CMSIS."""
 ALLOCATORS = frozenset({"malloc", "_malloc_r", "sbrk", "_sbrk", "_sbrk_r"})
 
 ELF_MAGIC = b"\x7fELF"
@@ -228,7 +228,7 @@ def _mailbox(symbols: dict[str, Any], variables: list[MemoryRange]) -> MemoryRan
 
 
 def _stack(top: int, symbols: dict[str, Any], variables: list[MemoryRange]) -> MemoryRange:
-    """Without a limit symbol, the stack may grow down to the variables below it."""
+    """Return the stack's range. Without a limit symbol, it extends down to the variables."""
     limits = [symbols[name]["st_value"] for name in STACK_LIMIT_SYMBOLS if name in symbols]
     limit = limits[0] if limits else max((end for _, end in variables if end < top), default=top)
     if not 0 < top - limit <= MEMORY_BYTES_MAX:
@@ -240,13 +240,13 @@ def _stack(top: int, symbols: dict[str, Any], variables: list[MemoryRange]) -> M
 
 
 def _functions(symbols: list[Any]) -> tuple[FunctionSymbol, ...]:
-    """Bit 0 of a function's address marks Thumb code."""
-    found = {
+    """Return the sorted function symbols, without the Thumb bit (bit 0) in their addresses."""
+    functions = {
         FunctionSymbol(start := symbol["st_value"] & ~1, start + symbol["st_size"], symbol.name)
         for symbol in symbols
         if symbol["st_info"]["type"] == "STT_FUNC" and symbol["st_size"]
     }
-    return tuple(sorted(found))
+    return tuple(sorted(functions))
 
 
 def coalesced(ranges: list[MemoryRange]) -> tuple[MemoryRange, ...]:

@@ -1,7 +1,7 @@
-"""The configuration of one board as a file: all that its host has to know, and no more.
+"""The configuration file of one board, with only the data that its host needs.
 
-`decmesh deploy` writes it for boards that live on hosts of their own. It has the board's entry of
-the scenario, and where the board itself, the plant and its neighbours live.
+`decmesh deploy` writes it for boards that run on separate hosts. It contains the board's part of
+the scenario, and the addresses of the board, the plant and the board's neighbours.
 """
 
 from dataclasses import replace
@@ -18,42 +18,44 @@ from protocol.wire.wiring import Rig
 
 
 class Configuration(NamedTuple):
-    """What a board is started with."""
+    """The content of a board's configuration file."""
 
     version: int
-    """Of the wire."""
+    """Version of the wire protocol."""
     board: BoardConfig
     rig: Rig
 
 
 def encode(board: BoardConfig, rig: Rig) -> bytes:
-    """Write a board's configuration. Of `rig` it has the places that the board dials."""
-    known = {0, 1 + board.index, *(1 + other for other in board.neighbours)}
-    own = {process: one for process, one in rig.own_addresses.items() if process in known}
-    whole = Configuration(VERSION, board, rig._replace(own_addresses=own))
-    return msgspec.json.format(msgspec.json.encode(whole), indent=1) + b"\n"
+    """Encode a board's configuration, with only the addresses that the board uses."""
+    processes = {0, 1 + board.index, *(1 + other for other in board.neighbours)}
+    addresses = {
+        process: address for process, address in rig.own_addresses.items() if process in processes
+    }
+    configuration = Configuration(VERSION, board, rig._replace(own_addresses=addresses))
+    return msgspec.json.format(msgspec.json.encode(configuration), indent=1) + b"\n"
 
 
 def load(path: Path) -> Configuration:
-    """Read a board's configuration; its certificates and controllers lie beside it.
+    """Read a board's configuration. Paths of certificates and controllers are relative to it.
 
     Raises `ScenarioError`, with the file's name.
     """
     try:
-        whole = msgspec.json.decode(decode_text(path.read_bytes()), type=Configuration)
+        loaded = msgspec.json.decode(decode_text(path.read_bytes()), type=Configuration)
     except (OSError, TextFileError, msgspec.DecodeError) as error:
         raise ScenarioError(f"{path}: invalid board configuration: {error}") from error
-    if whole.version != VERSION:
-        line = f"is for protocol version {whole.version}, but this board uses version {VERSION}"
+    if loaded.version != VERSION:
+        line = f"is for protocol version {loaded.version}, but this board uses version {VERSION}"
         raise ScenarioError(f"{path}: {line}; run decmesh deploy again")
-    board, keys = whole.board, whole.rig.keys
-    return whole._replace(
+    board, keys = loaded.board, loaded.rig.keys
+    return loaded._replace(
         board=replace(
             board,
             controller=_beside(path, board.controller),
             rule=_beside(path, board.rule),
         ),
-        rig=whole.rig._replace(keys=keys and str(path.absolute().parent / keys)),
+        rig=loaded.rig._replace(keys=keys and str(path.absolute().parent / keys)),
     )
 
 

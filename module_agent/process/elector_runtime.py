@@ -1,8 +1,8 @@
-"""Drives one board without a body with Zenoh (`python -m module_agent.process.elector_runtime`).
+"""Zenoh runtime of an election-only board (`python -m module_agent.process.elector_runtime`).
 
-It waits until each neighbour hears it, then ticks as fast as the neighbours' frames come, and
-writes what it has to say of every epoch as a line of JSON: the fields of `Ballot`, then when the
-epoch began and when the board knew its best, on this machine's monotonic clock.
+It waits until all its links are up, then ticks as fast as the neighbours' frames arrive. After each
+epoch it prints a line of JSON: the fields of `Ballot`, then the start of the epoch and the time at
+which the board received its best candidate, both on this machine's monotonic clock.
 """
 
 import argparse
@@ -34,13 +34,13 @@ from protocol.wire import keys
 from protocol.wire.wiring import Rig, elector_session, set_runtime_threads
 
 SAY_AGAIN_AFTER_S = 0.5
-"""A frame that is missing for longer may have been lost with a connection: all say theirs again."""
+"""A frame missing for longer may have been lost with its connection, so boards retransmit."""
 LINGER_S = 1.0
-"""How long a board that is done stays for neighbours that are not."""
+"""Time for which a finished board waits for its unfinished neighbours."""
 
 
 def main() -> int:
-    """Elect until all epochs are over, and return the exit code."""
+    """Run all epochs and return the exit code."""
     arguments = _arguments()
     config = _config(arguments)
     rig = Rig(RIG, arguments.host, arguments.base_port, config.boards)
@@ -66,23 +66,26 @@ def main() -> int:
 
 
 class ElectorRuntime:
-    """One process, from its session to the end of the last epoch."""
+    """The loop of one elector process, from its open session to the end of the last epoch."""
 
     def __init__(self, session: zenoh.Session, config: ElectorConfig, *, epochs: int) -> None:
         self.config = config
         self.elector = Elector(config, run_id=_run_id(config, epochs))
         self.ticks = epochs * config.period_ticks
-        me, others = joint(config.index), [joint(board) for board in config.neighbours]
-        self.heard: list[SimpleQueue[zenoh.Sample]] = [SimpleQueue() for _ in others]
-        """Frames of each neighbour. Every tick needs all, so one is waited for at a time."""
+        name, neighbours = joint(config.index), [joint(board) for board in config.neighbours]
+        self.heard: list[SimpleQueue[zenoh.Sample]] = [SimpleQueue() for _ in neighbours]
+        """Received frames per neighbour. A tick needs all, so the queues are awaited in turn."""
         self._matching: SimpleQueue[Any] = SimpleQueue()
-        self._links = [publisher(session, keys.link(RIG, me, other)) for other in others]
+        self._links = [
+            publisher(session, keys.link(RIG, name, neighbour)) for neighbour in neighbours
+        ]
         self._declared = [
             *(
                 session.declare_subscriber(
-                    keys.link(RIG, other, me), zenoh.handlers.Callback(frames.put, indirect=False)
+                    keys.link(RIG, neighbour, name),
+                    zenoh.handlers.Callback(frames.put, indirect=False),
                 )
-                for other, frames in zip(others, self.heard, strict=True)
+                for neighbour, frames in zip(neighbours, self.heard, strict=True)
             ),
             *(
                 link.declare_matching_listener(
@@ -95,31 +98,31 @@ class ElectorRuntime:
         self._begun_ns = self._learned_ns = 0
 
     def run(self) -> None:
-        """Play all epochs."""
+        """Run all epochs."""
         self._meet()
         while self.elector.next_tick < self.ticks:
             self._gather(forever=True)
             self._tick()
-        self._gather(forever=False)  # Who is here has all that it needs of this board.
+        self._gather(forever=False)  # A neighbour's last frame shows that it needs no more.
 
     def _meet(self) -> None:
-        """Wait until whatever is said is heard at the other end of every link."""
+        """Wait until every link has a subscriber at its other end."""
         while not all(map(is_up, self._links)):
             with suppress(Empty):
                 self._matching.get(timeout=SAY_AGAIN_AFTER_S)
 
     def _gather(self, *, forever: bool) -> None:
-        """Wait for the neighbours' frames of the tick before: the barrier."""
+        """Wait for the neighbours' frames of the previous tick, which are the barrier."""
         elector, begun_s = self.elector, time.monotonic()
-        said_s = begun_s
+        sent_s = begun_s
         while (link := elector.missing()) is not None:
             with suppress(Empty):
                 elector.hear(
                     link, self.heard[link].get(timeout=SAY_AGAIN_AFTER_S).payload.to_bytes()
                 )
             now_s = time.monotonic()
-            if now_s - said_s >= SAY_AGAIN_AFTER_S:  # Whatever has come meanwhile.
-                said_s = now_s
+            if now_s - sent_s >= SAY_AGAIN_AFTER_S:  # Even if other frames have arrived.
+                sent_s = now_s
                 self._say()
             if not forever and now_s - begun_s > LINGER_S:
                 return
@@ -143,9 +146,9 @@ class ElectorRuntime:
 
 
 def _run_id(config: ElectorConfig, epochs: int) -> int:
-    """Name the run after all that its boards must have in common; others refuse its frames."""
-    own = {"index": 0, "neighbours": [], "deaf_rounds": []}
-    common = {**asdict(config), **own, "epochs": epochs}
+    """Derive the run ID from the shared settings, so that mismatched boards reject frames."""
+    per_board = {"index": 0, "neighbours": [], "deaf_rounds": []}
+    common = {**asdict(config), **per_board, "epochs": epochs}
     return run_id(hashlib.sha256(canonical_json(common)).digest())
 
 
@@ -222,12 +225,12 @@ def _arguments() -> argparse.Namespace:
 
 
 def indices(text: str) -> tuple[int, ...]:
-    """Read `0,2`. Raises ValueError."""
+    """Parse board indices such as `0,2`. Raises ValueError."""
     return tuple(sorted({int(word) for word in text.split(",")}))
 
 
 def deaf_rounds(text: str) -> dict[int, tuple[int, ...]]:
-    """Read `0:1+3,2:1`. Raises ValueError."""
+    """Parse the cut rounds per neighbour, such as `0:1+3,2:1`. Raises ValueError."""
     parts = [word.split(":") for word in text.split(",") if word]
     return {int(board): tuple(map(int, rounds.split("+"))) for board, rounds in parts}
 

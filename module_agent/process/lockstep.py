@@ -1,8 +1,8 @@
-"""Drives one board with Zenoh in lockstep.
+"""The lockstep loop of a board process over Zenoh.
 
-Everything that the network brings, on whichever thread, is left for the one thread that thinks.
-That thread waits for one thing at a time: to be enrolled, for an observation, for the neighbours'
-frames of the tick before; then it ticks.
+Zenoh's threads only enqueue incoming data, and the main thread does all the processing. It waits
+for enrolment, then in each tick for the observation and for the neighbours' frames of the previous
+tick, and then runs the tick.
 """
 
 import time
@@ -29,14 +29,14 @@ from protocol.wire.timing import Timing
 from protocol.wire.wiring import Rig
 
 LOOK_EVERY_S = 0.1
-"""How often it is looked who is missing, however much comes from others meanwhile."""
+"""Interval of the check for missing frames, regardless of other traffic."""
 LOOK_AGAIN_S = 20e-6
 LOOK_AGAIN_S_MAX = 5e-3
-"""How often a board with an observation looks for a neighbour's frame that is not here yet."""
+"""Bounds of the polling interval while a neighbour's frame for the pending tick is missing."""
 
 
 class BoardLockstepLoop:
-    """One board process, from its place on the network to the end of the run."""
+    """The main loop of a lockstep board, from its first session to the end of the run."""
 
     def __init__(
         self,
@@ -53,7 +53,7 @@ class BoardLockstepLoop:
         self._take_up(inbox)
         self.member = Membership(self, network, config, rig, trouble=trouble)
         self.pending_tick: int | None = None
-        """The tick that was observed, and has yet to be played."""
+        """The tick whose observation has arrived, but which has not run yet."""
         self.timing = BoardTiming(clock=clock_id(), links=len(config.neighbours))
         self.effort = EffortMeter()
         self.stalls = Stalls()
@@ -62,10 +62,10 @@ class BoardLockstepLoop:
         self._early: bytes | None = None
         self._rounds = 0
 
-    def move(self, network: BoardNetwork, inbox: LockstepInbox, trouble: str | None) -> None:
-        """Go on from another place on the network."""
+    def move(self, network: BoardNetwork, inbox: LockstepInbox, problem: str | None) -> None:
+        """Continue in a new Zenoh session."""
         self._take_up(inbox)
-        self.member.move(network, trouble)
+        self.member.move(network, problem)
 
     def _take_up(self, inbox: LockstepInbox) -> None:
         self.inbox = inbox
@@ -73,13 +73,13 @@ class BoardLockstepLoop:
         inbox.on_dropped = self._dropped
 
     def run(self) -> NoReturn:
-        """Enrol, then tick until the run is over. Raises `FinishedError`, or `UnansweredError`."""
+        """Enrol, then tick until the run ends. Raises `FinishedError` or `UnansweredError`."""
         self.member.enrol()
         with Watchdog(lambda: self._rounds, self._report_stuck, on_quiet=self._relieve):
             self._loop()
 
     def _relieve(self) -> bool:
-        """Keep what waits while this board hangs within bounds (on the watchdog's thread)."""
+        """Bound the backlog while the main thread hangs. Runs on the watchdog's thread."""
         return self.inbox.relieve()
 
     def _could_observe(self, sample: zenoh.Sample) -> int | None:
@@ -87,7 +87,7 @@ class BoardLockstepLoop:
         return None if board and not board.could_observe(sample.payload.to_bytes()) else 0
 
     def _dropped(self, link: int, count: int) -> None:
-        """Count what was let go of: nearly all of it is what no board has said."""
+        """Count dropped backlog as corrupt, because nearly all of it is not from any board."""
         if self.member.board is not None:
             self.member.board.refuse(Reason.CORRUPT, link=link, frames=count)
 
@@ -95,27 +95,27 @@ class BoardLockstepLoop:
         board = self.member.board
         return board is not None and board.could_hear(payload)
 
-    def begins_anew(self, board: Firmware, answer: EnrolmentReply) -> bool:
-        """Whether the plant means another run than the one that this board is in."""
-        return self.member.last is None and board.run_id != answer.run_id
+    def begins_anew(self, board: Firmware, reply: EnrolmentReply) -> bool:
+        """Return whether the reply is for another run, and this board has not ticked yet."""
+        return self.member.last is None and board.run_id != reply.run_id
 
     def make_board(self, run_id: int, incarnation: int) -> Firmware:
-        """Make the board that has been let in."""
+        """Build the firmware for a newly admitted incarnation."""
         self.timing.begin(run_id, incarnation)
         return build_board(self.config, run_id=run_id, incarnation=incarnation)
 
     def begin(self, _board: Firmware) -> None:
-        """Take up an observation that has overtaken the answer to the enrolment."""
+        """Process an observation that arrived before the enrolment reply."""
         if self._early is not None:
             self._observe(self._early)
 
     def leave(self) -> None:
-        """Forget what this board was about to do."""
+        """Discard the pending tick."""
         self.pending_tick = self._early = None
         self.stalls = Stalls()
 
     def end(self) -> None:
-        """Tell the rest of when this board did what."""
+        """Send the remaining timing and load reports."""
         while self.timing.ticks:
             self._report_timing()
         self._report_load(final=True)
@@ -126,10 +126,10 @@ class BoardLockstepLoop:
             self.take_next()
 
     def take_next(self) -> None:
-        """Take one thing that has come, if one has; tick, if nothing is missing any more."""
-        patience_s = ASK_EVERY_S if self.pending_tick is None else self._look_again_s()
+        """Handle the next event, if any, and run the pending tick once its frames are complete."""
+        timeout_s = ASK_EVERY_S if self.pending_tick is None else self._look_again_s()
         try:
-            event = self.inbox.events.get(patience_s)
+            event = self.inbox.events.get(timeout_s)
         except Empty:
             pass
         else:
@@ -151,7 +151,7 @@ class BoardLockstepLoop:
             self._look(board, now_s)
 
     def _look_again_s(self) -> float:
-        """A neighbour's frame wakes nobody, but is here in no time: look ever more rarely."""
+        """Return the polling interval. Link frames do not wake the loop, so poll with backoff."""
         waited_s = time.monotonic() - self.stalls.since_s
         return min(max(LOOK_AGAIN_S, waited_s / 4.0), LOOK_AGAIN_S_MAX)
 
@@ -159,22 +159,24 @@ class BoardLockstepLoop:
         actuation = board.play()
         decided_ns = time.monotonic_ns()
         if self._emulated:
-            self._report_load(final=False)  # First: after the torque this board may be unplugged.
+            # Before the torque, after which the plant may unplug this board.
+            self._report_load(final=False)
         self.member.say(actuation)
-        said_ns = time.monotonic_ns()
-        if self.timing.ticked(tick, self._taken_up_ns, decided_ns, said_ns):
+        sent_ns = time.monotonic_ns()
+        if self.timing.ticked(tick, self._taken_up_ns, decided_ns, sent_ns):
             self._report_timing()
         for link in self._foreign_links:
-            for heard in board.heard_frames(link):  # After the torque: nobody waits for it.
-                self.member.network.report_trace(encode(heard))
+            # After the torque, because no process waits for these.
+            for frame in board.heard_frames(link):
+                self.member.network.report_trace(encode(frame))
         if actuation.faults and board.fault is not None:
             fault = board.fault
             self.member.tell(f"fault {fault.code} in tick {tick}\n{fault.trace}")
         self.pending_tick = None
-        self.member.waiting_since_s = said_ns * 1e-9
+        self.member.waiting_since_s = sent_ns * 1e-9
 
     def _report_timing(self) -> None:
-        """Tell a plant that records when this board did what; another one need not know."""
+        """Send a timing frame if the plant records, and otherwise discard the timestamps."""
         network = self.member.network
         if network.records:
             network.report(Timing, self.timing.frame(self.effort.read()))
@@ -189,7 +191,7 @@ class BoardLockstepLoop:
     def _observe(self, payload: bytes) -> None:
         board = self.member.board
         if board is None:
-            self._early = payload  # It may overtake the answer that lets this board in.
+            self._early = payload  # An observation can overtake the enrolment reply.
             return
         try:
             self.pending_tick = board.observe(payload)
@@ -208,7 +210,7 @@ class BoardLockstepLoop:
             self._taken_up_ns = time.monotonic_ns()
 
     def _look(self, board: Firmware | None, now_s: float) -> None:
-        """Say once, and tell the plant, whose frame is missing; look for storms."""
+        """Periodically report missing frames to the user and the plant, and check for floods."""
         member, pending = self.member, self.pending_tick
         if board is None or pending is None:
             member.waited()

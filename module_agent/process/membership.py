@@ -1,7 +1,7 @@
-"""A board's membership in a run: it asks to be let in, hears of the end, and begins anew.
+"""A board's membership in a run: enrolment, re-enrolment and the end of the run.
 
-What a board does in between is up to a loop (`MemberLoop`): one that waits for each tick's
-observation, or one that wakes up by its own clock.
+A `MemberLoop` runs the ticks in between. The lockstep loop waits for each tick's observation, and
+the realtime loop wakes up by its own clock.
 """
 
 import math
@@ -26,44 +26,45 @@ from protocol.wire.frames import End, ProtocolError, StallReport, decode, encode
 from protocol.wire.wiring import Rig
 
 ASK_EVERY_S = 0.1
-"""How often a board that is not ticking yet asks the plant to be let in."""
+"""Interval between the enrolment requests of a board that has not started ticking."""
 REPLY_WITHIN_S = 5.0
 """Zenoh discards a later reply, so this must exceed the round-trip time."""
 PLANT_BACK_WITHIN_S = 5.0
 VERDICT_WITHIN_S = 15.0
 """The plant probes a joint's holder before it rejects another board."""
 TELL_AFTER_S = 2.0
-"""A wait shorter than this is not worth a line."""
+"""Shorter waits are not logged."""
 
 
 class MemberLoop(Protocol):
-    """What drives a board while it is a member."""
+    """The loop that drives an enrolled board."""
 
-    def begins_anew(self, board: Firmware, answer: EnrolmentReply) -> bool:
-        """Whether the plant means another part in a run than the one that this board plays."""
+    def begins_anew(self, board: Firmware, reply: EnrolmentReply) -> bool:
+        """Return whether an enrolment reply requires the current firmware to be replaced."""
         ...
 
     def make_board(self, run_id: int, incarnation: int) -> Firmware:
-        """Make the board that has been let in."""
+        """Build the firmware for a newly admitted incarnation."""
         ...
 
     def begin(self, board: Firmware, /) -> None:
-        """Take up what has come already for the board that was made."""
+        """Handle the input that arrived before the firmware was built."""
         ...
 
     def leave(self) -> None:
-        """Forget all that was seen: the board is to begin anew."""
+        """Discard all state of the run before the board enrols again."""
         ...
 
     def end(self) -> None:
-        """Send the reports that are left: the run is over."""
+        """Send the remaining reports at the end of the run."""
         ...
 
 
 class Membership:
-    """One board process as the plant knows it, from its place on the network to the end of the run.
+    """The enrolment state of a board process, from its first session to the end of the run.
 
-    With `trouble`, no neighbour can reach it: it asks the plant once, to learn why.
+    `problem` is the error message if the board cannot listen for its neighbours. It then enrols
+    only to learn whether another board holds the joint, and exits.
     """
 
     def __init__(
@@ -84,9 +85,9 @@ class Membership:
         self.enrolling = Enrolling(config, rig=rig.name, handshake_s=handshake_s)
         self.board: Firmware | None = None
         self.last: Actuation | None = None
-        """What was said in the last tick."""
+        """The output of the last tick."""
         self._before: Actuation | None = None
-        """And in the one before."""
+        """The output of the tick before the last."""
         self.waiting_since_s = time.monotonic()
         self._give_up_s = math.inf
         self._reach: Reach | None = None
@@ -102,25 +103,25 @@ class Membership:
 
     @property
     def ticking(self) -> bool:
-        """Whether the board has begun."""
+        """Whether the board has run its first tick."""
         return self.board is not None and self.board.next_tick is not None
 
-    def move(self, network: BoardNetwork, trouble: str | None) -> None:
-        """Go on from another place on the network."""
-        self.network, self.trouble = network, trouble
+    def move(self, network: BoardNetwork, problem: str | None) -> None:
+        """Continue in a new Zenoh session."""
+        self.network, self.trouble = network, problem
         self.enrolling.sees_plant = False
         self.waiting_since_s = time.monotonic()
 
     def enrol(self) -> None:
-        """Ask to be let in for the first time."""
+        """Send the first enrolment request of a session."""
         if self.state is State.BOOT:
             self._waiting_state = entered(self.state, State.ENROLLING)
         self.ask()
 
     def ask(self) -> None:
-        """Ask to be let in, or tell the plant that another link has come up.
+        """Send an enrolment request, which also reports the links that are up.
 
-        Raises `UnansweredError` when there has been no answer for long.
+        Raises `UnansweredError` if the reply timeout has expired.
         """
         self.enrolling.round_trip_s = self.network.round_trip_s
         request = self.enrolling.request(
@@ -132,17 +133,17 @@ class Membership:
         self.network.ask(request, REPLY_WITHIN_S)
 
     def say(self, actuation: Actuation) -> None:
-        """Send what a tick says."""
+        """Send a tick's output and keep it for retransmission."""
         self._before, self.last = self.last, actuation
         self.network.say(actuation)
 
     def say_again(self) -> None:
-        """Whoever is back may have missed it; to say it twice is harmless."""
+        """Retransmit the last output for peers that have reconnected. Duplicates are harmless."""
         if self.last is not None:
             self.network.say(self.last)
 
     def handle(self, event: Event) -> None:
-        """Take what the network brings besides observations and link frames."""
+        """Handle a network event other than an observation or a link frame."""
         kind, content = event
         if kind == END:
             self._end(content.payload.to_bytes())
@@ -151,7 +152,7 @@ class Membership:
         elif kind == MATCHING:
             self.ask()
             if self._before is not None and self.config.cadence is None:
-                # Who waits for a frame that was lost on this link is one tick behind.
+                # A neighbour that waits for a frame lost on this link is one tick behind.
                 self.network.say_to_neighbours(self._before.links)
             self.say_again()
         elif content.kind == zenoh.SampleKind.PUT:
@@ -161,9 +162,9 @@ class Membership:
             self.enrol_again(f"the plant is gone; waiting {PLANT_BACK_WITHIN_S:g} s for another")
             self._give_up_s, self._reach = time.monotonic() + PLANT_BACK_WITHIN_S, None
 
-    def enrol_again(self, why: str) -> None:
-        """Begin anew: what this board has seen so far means nothing any more."""
-        self.tell(why)
+    def enrol_again(self, reason: str) -> None:
+        """Log the reason, discard the firmware and all pending input, and enrol again."""
+        self.tell(reason)
         if self.last is not None and self.board is not None:
             self.enrolling.former_run = self.board.run_id
         if self.state is not State.ENROLLING:
@@ -174,7 +175,7 @@ class Membership:
         self.ask()
 
     def waited(self) -> None:
-        """Nothing came for a while: ask again if not let in yet, and say once what is missing."""
+        """Repeat the enrolment request if necessary, and log the reason for a long wait."""
         if not self.ticking:
             self.ask()
         now_s = time.monotonic()
@@ -197,7 +198,7 @@ class Membership:
             self.tell(f"enrolled; waiting for {others}")
 
     def _wait_longer_or_exit(self) -> None:
-        """Outlast a network outage, but not the plant. Raises `FinishedError`."""
+        """Keep waiting during a network outage. Raises `FinishedError` if the plant is gone."""
         plant = self.rig.address(0)
         before, self._reach = self._reach, reach(plant.host, plant.port)
         # An open port gets one more period: the outage may have ended a moment ago.
@@ -208,13 +209,13 @@ class Membership:
         self._give_up_s = time.monotonic() + PLANT_BACK_WITHIN_S
 
     def report_stall(self, board: Firmware, tick: int, sender: int) -> None:
-        """Tell the plant whose frame is not there; it decides what to do about it (S6)."""
+        """Report the sender of a missing frame to the plant, which decides the outcome (S6)."""
         self.network.report_stall(
             encode(StallReport(board.run_id, board.incarnation, tick, sender))
         )
 
     def report_stuck(self, where: str, pending_tick: int | None) -> None:
-        """Say, from another thread, that this board does not come back from something."""
+        """Log and report that the main thread is stuck. Called on the watchdog's thread."""
         board = self.board
         tick = "" if pending_tick is None else f" in tick {pending_tick}"
         self.tell(f"stuck{tick}, in {where}")
@@ -222,37 +223,37 @@ class Membership:
             self.report_stall(board, pending_tick, self.config.index)
 
     def look_for_storms(self, board: Firmware, now_s: float) -> None:
-        """Name, seldom, what brings frames by the thousand that are of no use."""
-        refused: Refused = {
+        """Log each source of a flood of rejected frames, with a rate limit."""
+        rejected: Refused = {
             "observations": board.refusals(),
             **{
                 f"frames of {joint}": board.refusals(link)
                 for link, joint in enumerate(self.config.neighbour_joints)
             },
         }
-        for storm in self.storms.look(now_s, board.next_tick or 0, refused):
-            self.tell(str(storm))
+        for flood in self.storms.look(now_s, board.next_tick or 0, rejected):
+            self.tell(str(flood))
 
     def tell(self, line: str) -> None:
-        """Say a line to the user, once."""
+        """Print a message for the user, unless it repeats the previous one."""
         if line != self._last_line:
             self._last_line = line
             print(f"{self.config.joint}: {line}", file=sys.stderr, flush=True)
 
     def _take_reply(self, reply: zenoh.Reply) -> None:
-        """Read the plant's answer to `ask`; a query that found no plant has none."""
+        """Handle the plant's enrolment reply. A query that reached no plant has no payload."""
         if reply.ok is None:
             return
         try:
-            answer = self.enrolling.answer(reply.ok.payload.to_bytes())
+            enrolment = self.enrolling.answer(reply.ok.payload.to_bytes())
         except ProtocolError as error:
             self.tell(f"invalid reply from the plant: {error}")
             return
         if self.trouble is not None:
             raise FinishedError(ExitCode.NO_NETWORK, self.trouble)
         self._give_up_s = math.inf
-        if self.board is None or self.loop.begins_anew(self.board, answer):
-            self.board = self.loop.make_board(answer.run_id, answer.incarnation)
+        if self.board is None or self.loop.begins_anew(self.board, enrolment):
+            self.board = self.loop.make_board(enrolment.run_id, enrolment.incarnation)
             self.loop.begin(self.board)
 
     def _end(self, payload: bytes) -> None:

@@ -1,9 +1,9 @@
-"""A board's place on the network: what it declares, and where it leaves what comes.
+"""A board's Zenoh publishers and subscribers, and the inboxes for incoming data.
 
-What comes each tick is left by a function written in C: a Python function, called from a thread
-that Python did not start, costs more than the tick. Observations go through `SimpleQueue.put`.
-Frames of neighbours are looked up in a dictionary that gives each key that it has not seen, and so
-each frame that comes, a reading of the clock: they are kept in order, with their times of arrival.
+The per-tick callbacks are C functions, because calling a Python function from a thread that Python
+did not start costs more than the tick. Observations go through `SimpleQueue.put`. Link frames are
+looked up in a `defaultdict` of `time.monotonic_ns`, which stores each new frame in order, together
+with its arrival time.
 """
 
 import time
@@ -25,81 +25,83 @@ from protocol.wire.timing import Timing
 
 END, PLANT, REPLY, MATCHING = range(4)
 Event = tuple[int, Any]
-"""A kind, and what the network brought of it."""
+"""An event kind, and the object that Zenoh delivered."""
 
 
 class Inbox(Protocol):
-    """Where observations and link frames are left for the loop of a board."""
+    """The buffers between Zenoh's callbacks and a board's loop."""
 
     events: ReceiveQueue
-    """Everything else, each with its kind."""
+    """The queue of all events other than observations and link frames."""
 
     def observation_handler(self) -> "zenoh.handlers.Callback[zenoh.Sample]":
-        """What leaves an observation."""
+        """Return the callback that buffers observations."""
         ...
 
     def frame_handler(self, link: int) -> "zenoh.handlers.Callback[zenoh.Sample]":
-        """What leaves a frame of a neighbour."""
+        """Return the callback that buffers one neighbour's frames."""
         ...
 
     def forget(self) -> None:
-        """Throw away what has come and was not looked at."""
+        """Discard all unprocessed input."""
         ...
 
 
 BACKLOG_MAX = 256
-"""Observations, or frames of a neighbour, that wait while a board hangs. It needs one of each."""
+"""Backlog limit for observations and for each link while a board hangs. It needs one of each."""
 
 
 class LockstepInbox:
-    """An inbox whose observations wake the loop; link frames wake nobody."""
+    """An inbox in which observations wake the loop, but link frames do not."""
 
     def __init__(self, links: int) -> None:
         self.events = ReceiveQueue(lambda _sample: 0, backlog_max=BACKLOG_MAX)
-        """Observations as they come, everything else with its kind."""
+        """Observations as bare samples, and all other events as `Event` tuples."""
         self.could_hear: Callable[[bytes], bool] = lambda _payload: False
-        """Whether a neighbour's frame may be one that this board needs."""
+        """Predicate for the link frames that the board may still need."""
         self.on_dropped: Callable[[int, int], None] = lambda _link, _count: None
-        """Gets how many frames of a link were dropped."""
+        """Called with a link and the number of its frames that were dropped."""
         self._frames = [
             (link, defaultdict[zenoh.Sample, int](time.monotonic_ns)) for link in range(links)
         ]
-        """Of each neighbour. Without an observation they are no use."""
+        """Each link's frames and arrival times. They are not needed before an observation."""
 
     def observation_handler(self) -> "zenoh.handlers.Callback[zenoh.Sample]":
-        """What leaves an observation."""
+        """Return the callback that enqueues observations."""
         return zenoh.handlers.Callback(self.events.put, indirect=False)
 
     def frame_handler(self, link: int) -> "zenoh.handlers.Callback[zenoh.Sample]":
-        """What leaves a frame of a neighbour, with its time of arrival."""
+        """Return the callback that stores one neighbour's frames with their arrival times."""
         _, frames = self._frames[link]
         return zenoh.handlers.Callback(frames.__getitem__, indirect=False)
 
     def hand_over(self, board: Firmware, timing: BoardTiming) -> None:
-        """Let a board hear what neighbours have said since the last look, and note when it came."""
+        """Pass the buffered link frames to the board, and their arrival times to `timing`."""
         for link, frames in self._frames:
-            for sample in [*frames]:  # At one go: more may come at any time.
+            for sample in [*frames]:  # Copy atomically, because more can arrive at any time.
                 arrived_ns = frames.pop(sample, None)
-                if arrived_ns is not None:  # Else it was let go of meanwhile.
+                if arrived_ns is not None:  # None if the watchdog has dropped it meanwhile.
                     timing.arrived(link, board.hear(link, sample.payload.to_bytes()), arrived_ns)
 
     def relieve(self) -> bool:
-        """Let go of what nobody could use, while the thread that thinks hangs; say if much."""
-        much = self.events.relieve()
+        """Drop useless backlog while the main thread hangs. Return whether there was much."""
+        overloaded = self.events.relieve()
         for link, frames in self._frames:
             if len(frames) > BACKLOG_MAX:
                 waiting = list(frames)
-                useful = [one for one in waiting if self.could_hear(one.payload.to_bytes())]
+                useful = [
+                    sample for sample in waiting if self.could_hear(sample.payload.to_bytes())
+                ]
                 newest = set(useful[-SAMPLES_MAX:])
                 for sample in waiting:
                     if sample not in newest:
                         frames.pop(sample, None)
                 self.on_dropped(link, len(waiting) - len(newest))
-                much = True
-        return much
+                overloaded = True
+        return overloaded
 
     def forget(self) -> None:
-        """Throw away what has come and was not looked at."""
+        """Discard all unprocessed input."""
         while not self.events.empty():
             self.events.get()
         for _, frames in self._frames:
@@ -124,7 +126,7 @@ class BoardNetwork:
         """The session's TCP connections, if they are supervised."""
         self._attachment = f"{session.zid()} {config.module}".rstrip()
         self.boot = boot
-        """Names this start of the firmware."""
+        """The random number that identifies this start of the process."""
         self.inbox = inbox
         self._neighbours = config.neighbour_joints
         fingerprint = "" if config.math.portable else libm_fingerprint(BOARD_FUNCTIONS)
@@ -137,13 +139,13 @@ class BoardNetwork:
             for kind in reports_of(emulated=config.mcu is not None)
         }
         self._fault = publisher(session, keys.fault(rig, joint))
-        tells = config.cadence is not None or config.foreign_links
-        self._trace = publisher(session, keys.trace(rig, joint)) if tells else None
+        sends_trace = config.cadence is not None or config.foreign_links
+        self._trace = publisher(session, keys.trace(rig, joint)) if sends_trace else None
         self._links = [
             publisher(session, keys.link(rig, joint, neighbour), datagram=datagram)
             for neighbour in config.neighbour_joints
         ]
-        self._puts = [(link, towards.put) for link, towards in enumerate(self._links)]
+        self._puts = [(link, link_publisher.put) for link, link_publisher in enumerate(self._links)]
         self._declared = [
             session.declare_subscriber(keys.observation(rig, joint), inbox.observation_handler()),
             session.declare_subscriber(keys.end(rig), self._left(END)),
@@ -159,8 +161,9 @@ class BoardNetwork:
         ]
 
     def say(self, actuation: Actuation) -> None:
-        """Send what a tick says."""
-        # Neighbours first: with its torque in hand, the plant may unplug this board (S10, S16).
+        """Send a tick's output."""
+        # Send to the neighbours first, because the plant may unplug this board as soon as it has
+        # the torque (S10, S16).
         for link, put in self._puts:
             put(actuation.links[link])
         for payload in actuation.faults:
@@ -173,29 +176,29 @@ class BoardNetwork:
             put(payloads[link])
 
     def report_trace(self, payload: bytes | None) -> None:
-        """Tell the plant what this board has gone through, if there is a frame."""
+        """Send a frame on the trace key, unless `payload` is None."""
         if payload is not None:
             assert self._trace is not None, "built-in boards in lockstep need no trace"
             self._trace.put(payload)
 
     def report(self, kind: type[Report], payload: bytes) -> None:
-        """Tell the plant what is for the recording alone."""
+        """Send the plant a report that is used only for the recording."""
         self._reports[kind].put(payload)
 
     @property
     def records(self) -> bool:
-        """Whether a plant wants to have reports of this board."""
+        """Whether a plant subscribes to this board's reports."""
         return is_up(self._reports[Timing])
 
     def report_stall(self, payload: bytes) -> None:
-        """Tell the plant that a neighbour's frame is missing."""
+        """Report a missing link frame to the plant."""
         self._stalled.put(payload)
 
     def ask(self, request: bytes, timeout_s: float) -> None:
         """Send an enrolment request; the reply arrives as an event.
 
-        The attachment tells the plant which connection to probe if another board claims the joint.
-        A socket's board appends a space and its module.
+        The attachment identifies the connection that the plant probes if another board claims the
+        joint. A socket's board appends a space and its module.
         """
         self.session.get(
             self._enrol_selector,
@@ -211,25 +214,27 @@ class BoardNetwork:
         return 0.0 if self.connections is None else self.connections.round_trip_s
 
     def links_down(self) -> list[str]:
-        """Neighbours that would not hear what is said to them."""
+        """Return the joints of the neighbours whose link is not up."""
         links = zip(self._neighbours, self.links_up(), strict=True)
         return [joint for joint, up in links if not up]
 
     def links_up(self) -> list[bool]:
-        """For each link, whether what is said on it is heard at the other end."""
+        """Return for each link whether the neighbour subscribes to it."""
         return [is_up(link) for link in self._links]
 
     def forget(self) -> None:
-        """Throw away what has come and was not looked at."""
+        """Discard all unprocessed input."""
         self.inbox.forget()
 
     def _left(self, kind: int) -> "zenoh.handlers.Callback[Any]":
-        leave = self.inbox.events.leave
-        return zenoh.handlers.Callback(lambda content: leave(kind, (kind, content)), indirect=False)
+        enqueue = self.inbox.events.leave
+        return zenoh.handlers.Callback(
+            lambda content: enqueue(kind, (kind, content)), indirect=False
+        )
 
 
 def publisher(session: zenoh.Session, key: str, *, datagram: bool = False) -> zenoh.Publisher:
-    """Declare a publisher that sends at once: reliably, or as datagrams that may be lost."""
+    """Declare a publisher that sends immediately, either reliably or as best-effort datagrams."""
     return session.declare_publisher(
         key,
         encoding=zenoh.Encoding.APPLICATION_OCTET_STREAM,
@@ -243,6 +248,6 @@ def publisher(session: zenoh.Session, key: str, *, datagram: bool = False) -> ze
 
 
 def is_up(link: zenoh.Publisher) -> bool:
-    """Whether what is said on a link is heard at its other end."""
-    untyped: Any = link  # The stub calls its status a bool; it is an object.
+    """Return whether a publisher has a matching subscriber."""
+    untyped: Any = link  # The stub declares the status as a bool, but it is an object.
     return bool(untyped.matching_status.matching)

@@ -1,13 +1,13 @@
-"""Drives one board with Zenoh on its own clock: its loop wakes up by that, and by nothing else.
+"""The realtime loop of a board process over Zenoh, woken only by the board's own clock.
 
-Rule 1: between two turns this thread sleeps. What the network brings is left for the next turn:
-        observations with the time at which they came, frames of neighbours in a bounded queue.
-Rule 2: what a turn says goes out before anything else is done: accounts, traces, complaints.
-Rule 3: a board that hears nothing of the plant for a while goes on by itself, and asks whether it
-        is still in. If the plant has given it up, it begins anew.
+1. The main thread sleeps between iterations. Zenoh's callbacks buffer the input for the next one:
+   observations with their arrival times, and link frames in a bounded queue.
+2. An iteration sends its output first. Statistics, traces and warnings follow.
+3. A board that receives no observations for a while keeps running, and repeats its enrolment
+   request. If the plant has evicted it, it restarts.
 
-The sleep ends about 0.1 ms late, which is in the account. To spin for the rest would take a core
-from the others: four processes share two.
+A sleep ends about 0.1 ms late, which the trace records. Busy-waiting for the remainder would take a
+core from the other processes, four of which may share two cores.
 """
 
 import gc
@@ -36,54 +36,54 @@ from protocol.wire.frames import ProtocolError
 from protocol.wire.wiring import Rig
 
 IDLE_S = 0.005
-"""How often a board that has no loop yet looks for its first observation."""
+"""Polling interval while the board waits for its first observation."""
 SILENT_NS = 1_000_000_000
-"""After so long without an observation a board asks whether it is still in."""
+"""After this time without an observation, the board checks that it is still enrolled."""
 OBSERVATIONS_MAX = 1024
 DELIVERY_S = 3.0
-"""How long a board waits for the plant to receive its last trace."""
+"""Timeout for the plant to receive the board's last trace."""
 PPM = 1e-6
 FRAMES_MAX = 16
-"""Per link and turn: more is a storm, and the newest count."""
+"""Limit per link and iteration. More frames are a flood, and only the newest are kept."""
 
 
 class RealtimeInbox:
-    """An inbox that wakes nobody, and has the board's own clock."""
+    """An inbox that does not wake the loop. It also provides the board's clock."""
 
     def __init__(self, config: BoardConfig) -> None:
         self.events = ReceiveQueue(lambda _sample: None)
         self.arrived: deque[tuple[int, zenoh.Sample]] = deque(maxlen=OBSERVATIONS_MAX)
-        """Observations, each with its time on the board's own clock, in ns."""
+        """Observations with their arrival times on the board's clock, in ns."""
         self.rate = 1.0 + config.clock.skew_ppm * PPM
-        """Of the board's own clock, as its scenario wants it."""
+        """Speed of the board's clock relative to the host's, from the scenario's skew."""
         self._frames: list[deque[zenoh.Sample]] = [
             deque(maxlen=FRAMES_MAX) for _ in config.neighbours
         ]
 
     def now_ns(self) -> int:
-        """The time on the board's own clock."""
+        """Return the time on the board's clock."""
         return int(time.monotonic_ns() * self.rate)
 
     def observation_handler(self) -> "zenoh.handlers.Callback[zenoh.Sample]":
-        """What leaves an observation, with its time of arrival."""
+        """Return the callback that stores observations with their arrival times."""
 
-        def left(sample: zenoh.Sample) -> None:
+        def store(sample: zenoh.Sample) -> None:
             self.arrived.append((self.now_ns(), sample))
 
-        return zenoh.handlers.Callback(left, indirect=False)
+        return zenoh.handlers.Callback(store, indirect=False)
 
     def frame_handler(self, link: int) -> "zenoh.handlers.Callback[zenoh.Sample]":
-        """What leaves a frame of a neighbour; when it arrived does not matter."""
+        """Return the callback that stores one neighbour's frames, without arrival times."""
         return zenoh.handlers.Callback(self._frames[link].append, indirect=False)
 
     def heard(self) -> Iterator[tuple[int, bytes]]:
-        """What neighbours have said since the last turn: link, frame."""
+        """Remove and yield the buffered link frames as (link, payload)."""
         for link, frames in enumerate(self._frames):
             while frames:
                 yield link, frames.popleft().payload.to_bytes()
 
     def forget(self) -> None:
-        """Throw away what has come and was not looked at."""
+        """Discard all unprocessed input."""
         while not self.events.empty():
             self.events.get()
         for frames in self._frames:
@@ -92,7 +92,7 @@ class RealtimeInbox:
 
 
 class BoardRealtimeLoop:
-    """One board process in realtime, from its place on the network to the end of the run."""
+    """The main loop of a realtime board, from its first session to the end of the run."""
 
     def __init__(
         self,
@@ -110,27 +110,27 @@ class BoardRealtimeLoop:
         self._asked_ns = self._observed_ns = inbox.now_ns()
         self._rounds = 0
 
-    def move(self, network: BoardNetwork, inbox: RealtimeInbox, trouble: str | None) -> None:
-        """Go on from another place on the network."""
+    def move(self, network: BoardNetwork, inbox: RealtimeInbox, problem: str | None) -> None:
+        """Continue in a new Zenoh session."""
         self.inbox = inbox
-        self.member.move(network, trouble)
+        self.member.move(network, problem)
 
     def run(self) -> NoReturn:
-        """Enrol, then turn by turn until the run is over. Raises as `LockstepLoop.run` does."""
+        """Enrol, then loop until the run ends. Raises like `BoardLockstepLoop.run`."""
         self.member.enrol()
-        gc.freeze()  # What is there now stays: no need to look through it again and again.
+        gc.freeze()  # Existing objects are long-lived, so exclude them from collections.
         with Watchdog(lambda: self._rounds, self._report_stuck):
             try:
                 self._loop()
             finally:
                 self._report_rest()
 
-    def begins_anew(self, board: Firmware, answer: EnrolmentReply) -> bool:
-        """Also a board that the plant has given up begins anew: it waits for nobody's word."""
-        return (board.run_id, board.incarnation) != (answer.run_id, answer.incarnation)
+    def begins_anew(self, board: Firmware, reply: EnrolmentReply) -> bool:
+        """Return whether the reply assigns another run or, after an eviction, incarnation."""
+        return (board.run_id, board.incarnation) != (reply.run_id, reply.incarnation)
 
     def make_board(self, run_id: int, incarnation: int) -> Board:
-        """Make the board that has been let in, and its loop."""
+        """Build the firmware and the cycle for a newly admitted incarnation."""
         if self.cycle is not None:
             self._report_rest()
             self.member.tell("evicted by the plant; restarting")
@@ -143,7 +143,7 @@ class BoardRealtimeLoop:
         self.inbox.arrived.clear()
 
     def leave(self) -> None:
-        """Tell the rest of what was played, and forget the loop."""
+        """Send the remaining trace and discard the cycle."""
         self._report_rest()
         self.cycle = None
 
@@ -178,7 +178,7 @@ class BoardRealtimeLoop:
             self.member.network.report_trace(self.cycle.rest())
 
     def _wait(self) -> None:
-        """Sleep until the next turn; without a loop, until something happens."""
+        """Sleep until the next iteration. Before the loop has started, wait for an event."""
         next_ns = None if self.cycle is None else self.cycle.next_ns
         if next_ns is None:
             with suppress(Empty):
@@ -190,18 +190,18 @@ class BoardRealtimeLoop:
         if self.inbox.now_ns() - self._observed_ns > SILENT_NS:
             self._ask_again(self.member.ask)
 
-    def _ask_again(self, ask: Callable[[], None]) -> None:
+    def _ask_again(self, request: Callable[[], None]) -> None:
         now_ns = self.inbox.now_ns()
         if now_ns - self._asked_ns > ASK_EVERY_S * 1e9:
             self._asked_ns = now_ns
-            ask()
+            request()
 
     def _handle(self, event: "zenoh.Sample | Event") -> None:
         assert isinstance(event, tuple), "observations use a separate queue"
         self.member.handle(event)
 
     def _take_in(self) -> None:
-        """Look at all that has come since the last turn."""
+        """Process all input that has arrived since the last iteration."""
         while not self.inbox.events.empty():
             self._handle(self.inbox.events.get())
         cycle = self.cycle
@@ -215,7 +215,7 @@ class BoardRealtimeLoop:
                 with suppress(AnsweredError):
                     cycle.observed(sample.payload.to_bytes(), arrived_ns)
                 self._observed_ns = arrived_ns
-            except ProtocolError as error:  # Not a word of the plant, whoever has said it.
+            except ProtocolError as error:  # An invalid frame is no sign of life from the plant.
                 cycle.board.board.refused[error.reason] += 1
             except ReplacedError:
                 line = "the plant has given this joint to another process"
@@ -223,20 +223,20 @@ class BoardRealtimeLoop:
 
     def _turn(self, cycle: Cycle) -> None:
         started_ns = time.thread_time_ns()
-        turn = cycle.wake(self.inbox.now_ns())
-        if turn is None:
+        iteration = cycle.wake(self.inbox.now_ns())
+        if iteration is None:
             return
         member = self.member
-        for slot in turn.slots:
+        for slot in iteration.slots:
             member.say(cycle.board.play(slot))
             member.network.report_trace(cycle.said(slot, self.inbox.now_ns()))
-        for word in cycle.heard_frames():
-            member.network.report_trace(word)
+        for frame in cycle.heard_frames():
+            member.network.report_trace(frame)
         for report in cycle.link_reports():
             member.tell(report)
-        line = cycle.turned(self.inbox.now_ns(), time.thread_time_ns() - started_ns)
-        if line is not None:
-            member.tell(line)
+        warning = cycle.turned(self.inbox.now_ns(), time.thread_time_ns() - started_ns)
+        if warning is not None:
+            member.tell(warning)
         now_s = time.monotonic()
         if now_s > member.storms.due_s:
             member.look_for_storms(cycle.board.board, now_s)

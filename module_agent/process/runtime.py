@@ -1,4 +1,4 @@
-"""Brings one board onto the network and keeps it there until its part is over."""
+"""The lifecycle of a board process: its Zenoh sessions, reconnection and exit code."""
 
 import json
 import os
@@ -31,18 +31,22 @@ DRAIN_POLL_S = 0.05
 
 
 def serve(config: BoardConfig, rig: Rig) -> int:
-    """Run a board over Zenoh until its part is over; return the exit code.
+    """Run a board over Zenoh until it has finished, and return the exit code.
 
-    Raises `stopping.StoppedError` when it is to stop, and `ScenarioError` when a
-    controller's file is not the one that the scenario means or its firmware cannot be emulated.
+    Raises `StoppedError` on a request to stop. Raises `ScenarioError` if a controller's file does
+    not match the scenario, or if the firmware cannot be emulated.
     """
     sandbox.check(config)
     if config.mcu is not None:
         build_board(config, run_id=2**31, incarnation=1)  # Try the firmware before enrolling.
     if not rig.datagram:
         set_runtime_threads()
-    lower = [rig.address(1 + other).port for other in config.neighbours if other < config.index]
-    connections = Connections(rig.address(1 + config.index).port, rig.address(0).port, lower)
+    dialled_ports = [
+        rig.address(1 + other).port for other in config.neighbours if other < config.index
+    ]
+    connections = Connections(
+        rig.address(1 + config.index).port, rig.address(0).port, dialled_ports
+    )
     try:
         with connections.supervised():
             _live(config, rig, connections)
@@ -53,32 +57,32 @@ def serve(config: BoardConfig, rig: Rig) -> int:
 
 
 def _live(config: BoardConfig, rig: Rig, connections: Connections) -> NoReturn:
-    """Play the board's part, in one session after another if the plant does not answer."""
+    """Run the board's loop, and reopen the session whenever enrolment times out."""
     boot = int.from_bytes(os.urandom(8), "little") >> 1
     loop: BoardLockstepLoop | BoardRealtimeLoop | None = None
     while True:
         if loop is not None and rig.datagram:
             _wait_for_own_port(rig.address(1 + config.index))
         with restarted_when_stuck():
-            session, trouble = _join(config, rig)
+            session, problem = _join(config, rig)
         with session:
             try:
-                loop = _placed(loop, session, config, rig, boot=boot, trouble=trouble)
+                loop = _placed(loop, session, config, rig, boot=boot, problem=problem)
                 loop.member.network.connections = connections
                 loop.run()
             except UnansweredError:
-                trouble = refusal(rig, config.joint)
-                if trouble is not None:
-                    raise FinishedError(ExitCode.NO_NETWORK, trouble) from None
+                problem = refusal(rig, config.joint)
+                if problem is not None:
+                    raise FinishedError(ExitCode.NO_NETWORK, problem) from None
             except BaseException:
-                ignore_signals()  # Nothing may come between the end and the closing of the session.
+                ignore_signals()  # A signal must not interrupt the closing of the session.
                 raise
 
 
-def _wait_for_own_port(place: ProcessAddress) -> None:
+def _wait_for_own_port(address: ProcessAddress) -> None:
     """Wait until the previous session's QUIC connections have drained and released the port."""
     deadline_s = time.monotonic() + DRAIN_S_MAX
-    while udp_port_in_use(place.listens_on, place.port) and time.monotonic() < deadline_s:
+    while udp_port_in_use(address.listens_on, address.port) and time.monotonic() < deadline_s:
         time.sleep(DRAIN_POLL_S)
 
 
@@ -89,38 +93,38 @@ def _placed(
     rig: Rig,
     *,
     boot: int,
-    trouble: str | None,
+    problem: str | None,
 ) -> BoardLockstepLoop | BoardRealtimeLoop:
-    """The loop of this board at its place in a session: the one that it has had, or its first."""
+    """Attach the board's loop to a new session, and create the loop if there is none yet."""
     if config.cadence is None:
         inbox = LockstepInbox(len(config.neighbours))
         with restarted_when_stuck():
             network = BoardNetwork(session, inbox, config, rig=rig.name, boot=boot)
         if isinstance(loop, BoardLockstepLoop):
-            loop.move(network, inbox, trouble)
+            loop.move(network, inbox, problem)
             return loop
-        return BoardLockstepLoop(network, inbox, config, rig, trouble=trouble)
-    own_inbox = RealtimeInbox(config)
+        return BoardLockstepLoop(network, inbox, config, rig, trouble=problem)
+    realtime_inbox = RealtimeInbox(config)
     with restarted_when_stuck():
         network = BoardNetwork(
-            session, own_inbox, config, rig=rig.name, boot=boot, datagram=rig.datagram
+            session, realtime_inbox, config, rig=rig.name, boot=boot, datagram=rig.datagram
         )
     if isinstance(loop, BoardRealtimeLoop):
-        loop.move(network, own_inbox, trouble)
+        loop.move(network, realtime_inbox, problem)
         return loop
-    return BoardRealtimeLoop(network, own_inbox, config, rig, trouble=trouble)
+    return BoardRealtimeLoop(network, realtime_inbox, config, rig, trouble=problem)
 
 
 def _join(config: BoardConfig, rig: Rig) -> tuple[zenoh.Session, str | None]:
-    """A session; and with it what is wrong, if no neighbour can reach it."""
+    """Open a session. If the board cannot listen for its neighbours, also return the error."""
     try:
         return _open(board_session(rig, config.index, config.neighbours), config, rig), None
     except zenoh.ZError as error:
-        # Perhaps another process drives this joint already. The plant knows.
-        place = rig.address(1 + config.index)
-        trouble = network_trouble(place.listens_on, place.port, str(error))
+        # Another process may already drive this joint, so ask the plant.
+        address = rig.address(1 + config.index)
+        problem = network_trouble(address.listens_on, address.port, str(error))
         session = board_session(rig, config.index, config.neighbours, listens=False)
-        return _open(session, config, rig), trouble
+        return _open(session, config, rig), problem
 
 
 def _open(session: dict[str, Any], config: BoardConfig, rig: Rig) -> zenoh.Session:

@@ -1,10 +1,10 @@
-"""The watchdog: a thread beside the one that thinks, which says where that one is stuck.
+"""A watchdog thread that reports where the main thread is stuck.
 
-Rule 1: it looks at nothing but a count of how often the loop has gone round. A loop that waits goes
-        round as well, several times a second; one that hangs does not, whatever it hangs in.
-Rule 2: it decides nothing. In lockstep nobody's clock does: a controller may be in a debugger. Who
-        has deadlines to keep passes another `on_stuck`.
-Rule 3: it counts its own looks, not seconds: a process that was stopped and goes on is not stuck.
+1. It reads only the loop's iteration count. A loop that is waiting still iterates several times per
+   second. A loop that hangs does not, whatever the cause.
+2. It takes no action. In lockstep no clock may force a decision, because a controller may be
+   stopped in a debugger. A caller with deadlines passes its own `on_stuck`.
+3. It counts its checks, not seconds, so a process that was suspended and resumed is not reported.
 """
 
 import sys
@@ -17,31 +17,31 @@ from typing import Self
 
 PATIENCE_S = 1.0
 LOOKS = 10
-"""So many looks without a round are the patience."""
+"""Number of checks per timeout. If none of them sees an iteration, the loop is stuck."""
 TURNS = 10
-"""Of what is to be done while it is quiet, between two looks."""
+"""Maximum number of `on_quiet` calls between two checks."""
 FRAMES_SHOWN = 3
 PACKAGES = "-packages"
-"""In the path of whatever was installed, also where that is in the folder of Python's library."""
+"""Part of the path of installed packages, which can be inside the standard library's folder."""
 
 
 class Watchdog:
-    """A context, entered by the thread that is watched.
+    """A context manager that watches the thread that enters it.
 
-    `on_stuck` is called from the watchdog's own thread with where the other one is, once each time
-    that it gets stuck; `on_quiet` at each look that finds it where it was at the last, and again
-    and again until the next as long as it says that there is more to do.
+    Both callbacks run on the watchdog's thread. `on_stuck` receives the watched thread's location,
+    once each time that it gets stuck. `on_quiet` is called after each check that sees no progress,
+    and repeatedly until the next check while it returns True.
     """
 
     def __init__(
         self,
-        rounds: Callable[[], int],
+        iterations: Callable[[], int],
         on_stuck: Callable[[str], None],
         *,
         patience_s: float = PATIENCE_S,
         on_quiet: Callable[[], bool] = lambda: False,
     ) -> None:
-        self.rounds = rounds
+        self.rounds = iterations
         self.on_stuck = on_stuck
         self.on_quiet = on_quiet
         self.patience_s = patience_s
@@ -64,20 +64,20 @@ class Watchdog:
         self._thread.join()
 
     def _watch(self) -> None:
-        seen, looks, turns = -1, 0, 0
-        while not self._over.wait((self.patience_s / LOOKS) * (1 - turns / TURNS)):
-            now = self.rounds()
-            looks = looks + 1 if now == seen else 0
-            seen = now
-            if looks == LOOKS:
+        last_count, idle_checks, quiet_calls = -1, 0, 0
+        while not self._over.wait((self.patience_s / LOOKS) * (1 - quiet_calls / TURNS)):
+            count = self.rounds()
+            idle_checks = idle_checks + 1 if count == last_count else 0
+            last_count = count
+            if idle_checks == LOOKS:
                 self.on_stuck(self._where())
-            turns = 0
-            while looks and turns < TURNS and self.on_quiet():
-                turns += 1
+            quiet_calls = 0
+            while idle_checks and quiet_calls < TURNS and self.on_quiet():
+                quiet_calls += 1
                 self._over.wait(self.patience_s / LOOKS / TURNS)
 
     def _where(self) -> str:
-        """The innermost calls of the thread that is watched, without those of Python's library."""
+        """Return the watched thread's innermost calls, without those of the standard library."""
         frame = sys._current_frames().get(self._watched)  # noqa: SLF001 - its documented name
         stack = traceback.extract_stack(frame) if frame is not None else []
         calls = [call for call in reversed(stack) if not _is_of_python(call.filename)]

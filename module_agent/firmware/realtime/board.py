@@ -1,14 +1,15 @@
-"""One joint board on its own clock: the same firmware, at its own rate, waiting for nobody.
+"""A joint board in realtime: the same firmware at its own rate, without waiting for peers.
 
     board.observe(payload)          whenever an observation arrives
-    board.hear(link, payload)       whenever a frame of a neighbour does
-    actuation = board.play(slot)    once a period, with what there is
+    board.receive(link, payload)    whenever a neighbour's frame arrives
+    actuation = board.step(slot)    once per period, with the inputs that have arrived
 
-Rule 1: inside, a tick is an own period (a slot); `SlotTranslator` translates.
-Rule 2: slots only go on, but may leap. Between two observations the latest one holds.
-Rule 3: commands are obeyed in the next slot, also those in observations that have been overtaken.
-Rule 4: what a slot does follows from what was observed and heard before it, and from its number;
-        not from any clock. `used` says what that was, and a replay needs no more (S24).
+1. Inside the firmware, a tick is one loop period (a slot). `SlotTranslator` converts between slots
+   and plant ticks.
+2. Slots increase, but some may be skipped. The latest observation holds until the next arrives.
+3. Commands are applied in the next slot, including those of superseded observations.
+4. A slot's output depends only on its number and on the inputs received before it, not on any
+   clock. `used` identifies these inputs, which is all that a replay needs (S24).
 """
 
 from collections.abc import Sequence
@@ -24,7 +25,7 @@ from protocol.wire.trace import HeardFrame, Mark, TakenFrames
 
 
 class SlotInputs(NamedTuple):
-    """What a slot was played with."""
+    """The inputs that a slot used, and its election events."""
 
     seen_tick: int
     taken: tuple[TakenFrames, ...]
@@ -32,15 +33,15 @@ class SlotInputs(NamedTuple):
 
 
 class RealtimeBoard:
-    """A board, its translator, and what has arrived for its next slot."""
+    """A board, its slot translator, and the inputs for its next slot."""
 
     def __init__(
-        self, board: Board, own_time: SlotTranslator, mailboxes: Sequence[Mailbox]
+        self, board: Board, translator: SlotTranslator, mailboxes: Sequence[Mailbox]
     ) -> None:
         self.board = board
-        self.own_time = own_time
+        self.own_time = translator
         self.heard_frames: list[HeardFrame] = []
-        """What was heard of neighbours that do not tell it themselves, for whoever drives this."""
+        """Frames of departed or external neighbours, for the runtime to forward to the plant."""
         self._mailboxes = mailboxes
         self._latest: Observation | None = None
         self._commands: list[bytes] = []
@@ -53,10 +54,10 @@ class RealtimeBoard:
         return NO_TICK if self._latest is None else self._latest.tick
 
     def observe(self, payload: bytes) -> None:
-        """Take an observation.
+        """Store an observation and queue its command.
 
-        Raises `ProtocolError`, `ReplacedError` when it is not for this incarnation, or
-        `AnsweredError` when it is the latest one again.
+        Raises `ProtocolError` if it is invalid or outdated, `ReplacedError` if it is for another
+        incarnation, or `AnsweredError` if it repeats the latest one.
         """
         observation = self.board.read_any(payload)
         if observation.tick == self.seen_tick:
@@ -71,11 +72,11 @@ class RealtimeBoard:
             self._commands.append(observation.command)
 
     def hear(self, link: int, payload: bytes) -> int:
-        """Take a frame of a link, as `Board.hear`."""
+        """Buffer a link frame; see `Board.hear`."""
         return self.board.hear(link, payload)
 
     def play(self, slot: int) -> Actuation:
-        """Go through one own period; they come in order, but some may be left out."""
+        """Run one loop period. Slots must be ascending, but need not be consecutive."""
         board, latest = self.board, self._latest
         assert latest is not None, "the loop begins with an observation"
         assert board.next_tick is None or slot >= board.next_tick
@@ -83,14 +84,14 @@ class RealtimeBoard:
             board.obey(command)
         self._commands.clear()
         self._collect_last_frames(latest.neighbours)
-        said = board.step(slot, self.own_time.round(slot), self.own_time.observation(latest))
+        actuation = board.step(slot, self.own_time.round(slot), self.own_time.observation(latest))
         for link in board.config.foreign_links:
             self.heard_frames += board.heard_frames(link)
-        return said
+        return actuation
 
     @property
     def used(self) -> SlotInputs:
-        """What the last slot was played with."""
+        """The inputs that the last slot used."""
         taken = tuple(mailbox.taken for mailbox in self._mailboxes)
         election = self.board.election
         marks = NOTHING_MARKED if election is None else election.marks
@@ -102,10 +103,10 @@ class RealtimeBoard:
 
     def _collect_last_frames(self, roster: tuple[Neighbour, ...]) -> None:
         """Keep the last frames of neighbours that have left the roster."""
-        there = tuple(neighbour.incarnation for neighbour in roster)
-        if there == self._there:
+        incarnations = tuple(neighbour.incarnation for neighbour in roster)
+        if incarnations == self._there:
             return
-        for link, (before, now) in enumerate(zip(self._there, there, strict=False)):
+        for link, (before, now) in enumerate(zip(self._there, incarnations, strict=False)):
             if before not in (0, now):
                 self.heard_frames += self.board.heard_frames(link)
-        self._there = there
+        self._there = incarnations

@@ -1,15 +1,15 @@
-"""The cycle of a board in realtime: its firmware, its loop, and the account of both.
+"""The realtime cycle of a board: its firmware, its periodic loop, and the trace of both.
 
-    cycle.observed(payload, arrived_ns)      as things arrive
-    cycle.board.hear(link, payload)
-    turn = cycle.wake(now_ns)                at `cycle.next_ns`
-    for slot in turn.slots:
-        actuation = cycle.board.play(slot)   and say it
-        trace = cycle.said(slot, now_ns)     a frame for the plant when one is full
-    words = cycle.heard_frames()               frames for the plant when a neighbour is gone
-    line = cycle.turned(now_ns, spent_ns)    something to tell the user, seldom
+    cycle.observe(payload, arrived_ns)             as inputs arrive
+    cycle.board.receive(link, payload)
+    iteration = cycle.wake(now_ns)                 at `cycle.next_ns`
+    for slot in iteration.slots:
+        actuation = cycle.board.step(slot)         the caller sends it
+        trace = cycle.record_slot(slot, now_ns)    a trace frame, when one is full
+    frames = cycle.received_frames()               frames to forward to the plant
+    warning = cycle.end_iteration(now_ns, cpu_ns)  an occasional message for the user
 
-Rule: it has no clock. Whoever drives it brings the time, and does the waiting and the telling.
+This module reads no clock. The caller supplies the time, sleeps, and does all I/O.
 """
 
 from module_agent.firmware.config import BoardConfig
@@ -23,20 +23,20 @@ from protocol.wire.trace_differences import TraceWriter
 
 
 class Cycle:
-    """One board from its admission on, with a clock that is brought to it."""
+    """One realtime board from its admission on, driven by the caller's clock."""
 
     def __init__(self, board: RealtimeBoard, config: BoardConfig) -> None:
-        """`config` is the board's in the plant's ticks."""
-        own_time, tick_ns = board.own_time, round(config.tick_s * 1e9)
+        """Set up the loop. The times in `config` are in plant ticks, not in slots."""
+        translator, tick_ns = board.own_time, round(config.tick_s * 1e9)
         self.board = board
         self.loop = PeriodicLoop(
             tick_ns=tick_ns,
-            ticks_per_period=own_time.ticks_per_period,
+            ticks_per_period=translator.ticks_per_period,
             phase=(config.boards - config.index) / (config.boards + 1),
-            catches_up=own_time.cadence.catches_up,
+            catches_up=translator.cadence.catches_up,
         )
         self.deadline_reporter = DeadlineReporter(
-            period_ns=self.loop.period_ns, silent_ns_max=own_time.cadence.age_ticks_max * tick_ns
+            period_ns=self.loop.period_ns, silent_ns_max=translator.cadence.age_ticks_max * tick_ns
         )
         self._watches = [LinkWatch(config, link) for link in range(len(config.neighbours))]
         self._observed_ns = 0
@@ -52,46 +52,46 @@ class Cycle:
 
     @property
     def next_ns(self) -> int | None:
-        """When to wake up; None before the first observation."""
+        """The next wake-up time; None before the first observation."""
         return self.loop.next_ns
 
     def observed(self, payload: bytes, arrived_ns: int) -> None:
-        """Take an observation. Raises as `RealtimeBoard.observe` does."""
+        """Pass an observation to the board and the loop. Raises like `RealtimeBoard.observe`."""
         self.board.observe(payload)
         self.loop.observed(self.board.seen_tick, arrived_ns)
         self._observed_ns = arrived_ns
 
     def wake(self, now_ns: int) -> LoopTurn | None:
-        """What there is to play; None if nothing is due."""
-        turn = self.loop.wake(now_ns)
-        if turn is not None:
-            self._woke_ns, self._turn = now_ns, turn
-            self._skipped = self._missed = turn.skipped
-        return turn
+        """Start a loop iteration and return it, or return None if no period is due."""
+        iteration = self.loop.wake(now_ns)
+        if iteration is not None:
+            self._woke_ns, self._turn = now_ns, iteration
+            self._skipped = self._missed = iteration.skipped
+        return iteration
 
     def said(self, slot: int, now_ns: int) -> bytes | None:
-        """Write down what was played in a slot; its torque is on the way."""
-        turn, last = self._turn, self._turn.slots[-1]
+        """Trace a slot whose torque has just been sent. Return a trace frame if one is full."""
+        iteration, last = self._turn, self._turn.slots[-1]
         assert self.loop.next_ns is not None
         used = self.board.used
         late = slot != last or now_ns > self.loop.next_ns
         self._missed += late
-        lived = TickTrace(
+        trace = TickTrace(
             slot=slot,
             woke_us=self._woke_ns // 1000,
-            late_us=turn.late_ns // 1000,
+            late_us=iteration.late_ns // 1000,
             busy_us=(now_ns - self._woke_ns) // 1000,
-            phase_us=(turn.phase_ns + (last - slot) * self.loop.period_ns) // 1000,
+            phase_us=(iteration.phase_ns + (last - slot) * self.loop.period_ns) // 1000,
             seen_tick=used.seen_tick,
             skipped=self._skipped,
             marks=int(used.marks | (Mark.LATE if late else 0)),
             taken=used.taken,
         )
         self._skipped = 0
-        return self._writer.add(lived)
+        return self._writer.add(trace)
 
     def turned(self, now_ns: int, computing_ns: int) -> str | None:
-        """End a turn; return a line for the user if there is one, and it is time for it."""
+        """End a loop iteration. Return a warning for the user if one is due."""
         late_ns = self._turn.late_ns + now_ns - self._woke_ns - self.loop.period_ns
         silent_ns = now_ns - self._observed_ns
         return self.deadline_reporter.turned(
@@ -109,13 +109,13 @@ class Cycle:
         return lines
 
     def heard_frames(self) -> list[bytes]:
-        """Frames for the plant: what was heard last of neighbours that are gone."""
-        words = self.board.heard_frames
-        if not words:
+        """Remove and encode the frames of departed or external neighbours, for the plant."""
+        frames = self.board.heard_frames
+        if not frames:
             return []
         self.board.heard_frames = []
-        return [encode(word) for word in words]
+        return [encode(frame) for frame in frames]
 
     def rest(self) -> bytes | None:
-        """What has not been reported yet of what was played."""
+        """Return a trace frame with the slots that have not been reported yet, if any."""
         return self._writer.flush()

@@ -1,11 +1,11 @@
-"""Deadline misses of a board: how many, how late and why, in one line now and then.
+"""Rate-limited warnings about a board's deadline misses.
 
-Rule 1: a line says how many deadlines were missed since the last one, how late the worst was, why.
-Rule 2: lines are at least a second apart; while it goes on, twice as long each time, up to 8 s.
-Rule 3: a turn that computes for longer than a period has itself to blame. Otherwise the processor
-        was busy with something else: the turn began late, or was interrupted.
-Rule 4: observations that stay away until the board may not drive any more are reported alike; who
-        is to blame for that sits at the other end.
+1. A warning gives the number of misses since the previous one, the worst lateness and the cause.
+2. Warnings are at least 1 s apart. While the problem persists, the interval doubles up to 8 s.
+3. If an iteration needs more CPU time than a period, the computation is the cause. Otherwise the
+   host was busy: the iteration started late or was preempted.
+4. A gap in the observations that is long enough to stop the board from driving is reported in the
+   same way, and attributed to the plant or the network.
 """
 
 from collections.abc import Iterator
@@ -14,31 +14,31 @@ from typing import NamedTuple
 SHORTEST_NS = 1_000_000_000
 LONGEST_NS = 8 * SHORTEST_NS
 MS = 1e-6
-"""Milliseconds in a nanosecond."""
+"""Milliseconds per nanosecond."""
 
 
 class TurnAccount(NamedTuple):
-    """A turn of the loop, when it is done."""
+    """The timing of one completed loop iteration."""
 
     done_ns: int
     missed: int
-    """Periods whose torque was late, or never came."""
+    """Number of periods whose torque was late or not sent."""
     late_ns: int
-    """How long after the end of the first period that it is for."""
+    """Time from the end of the iteration's first period to its completion."""
     computing_ns: int
-    """Processor time that it took."""
+    """CPU time of the iteration."""
     silent_ns: int
-    """Time since the latest observation came."""
+    """Time since the latest observation arrived."""
 
 
 class DeadlineReporter:
-    """Missed deadlines of one board, for people."""
+    """Collects one board's deadline misses into warnings for the user."""
 
     def __init__(self, *, period_ns: int, silent_ns_max: int) -> None:
         self.period_ns = period_ns
         self.silent_ns_max = silent_ns_max
         self.missed = 0
-        """All of them."""
+        """Total number of missed deadlines."""
         self._reported = 0
         self._since_ns: int | None = None
         self._quiet_ns = SHORTEST_NS
@@ -46,22 +46,22 @@ class DeadlineReporter:
         self._computing_ns = 0
         self._silent_ns = 0
 
-    def turned(self, turn: TurnAccount) -> str | None:
-        """Take a turn; return a line if there is something to say and it is time to."""
-        self.missed += turn.missed
-        if turn.missed:
-            self._worst_ns = max(self._worst_ns, turn.late_ns)
-            self._computing_ns = max(self._computing_ns, turn.computing_ns)
-        if turn.silent_ns > self.silent_ns_max:
-            self._silent_ns = max(self._silent_ns, turn.silent_ns)
+    def turned(self, iteration: TurnAccount) -> str | None:
+        """Add a loop iteration. Return a warning if one is due."""
+        self.missed += iteration.missed
+        if iteration.missed:
+            self._worst_ns = max(self._worst_ns, iteration.late_ns)
+            self._computing_ns = max(self._computing_ns, iteration.computing_ns)
+        if iteration.silent_ns > self.silent_ns_max:
+            self._silent_ns = max(self._silent_ns, iteration.silent_ns)
         if self._since_ns is None:
-            self._since_ns = turn.done_ns
-        since_ns = turn.done_ns - self._since_ns
+            self._since_ns = iteration.done_ns
+        since_ns = iteration.done_ns - self._since_ns
         if since_ns < self._quiet_ns:
             return None
         lines = [*self._missed_lines(since_ns), *self._silent_lines()]
         self._quiet_ns = min(2 * self._quiet_ns, LONGEST_NS) if lines else SHORTEST_NS
-        self._reported, self._since_ns = self.missed, turn.done_ns
+        self._reported, self._since_ns = self.missed, iteration.done_ns
         self._worst_ns = self._computing_ns = self._silent_ns = 0
         return "; ".join(lines) or None
 
@@ -77,14 +77,14 @@ class DeadlineReporter:
         if not missed:
             return
         if self._computing_ns >= self.period_ns:
-            why = (
+            cause = (
                 f"a loop iteration takes up to {self._computing_ns * MS:.1f} ms, but the period "
                 f"is {self.period_ns * MS:g} ms; choose a lower rate_hz"
             )
         else:
-            why = "the host is busy"
+            cause = "the host is busy"
         plural = "deadline" if missed == 1 else "deadlines"
         yield (
             f"{missed} {plural} missed in the last {since_ns * 1e-9:.0f} s,"
-            f" worst {self._worst_ns * MS:.1f} ms late: {why}"
+            f" worst {self._worst_ns * MS:.1f} ms late: {cause}"
         )

@@ -1,7 +1,7 @@
-"""Reports when a neighbour's frames stop arriving, and when they arrive again.
+"""Detection of a neighbour whose frames stop arriving, and of its recovery.
 
 Time is the plant's tick in the latest observation, so a board that is itself stalled or cut off
-from the plant blames no link. Modelled faults apply after arrival and are not reported.
+from the plant reports no link failure. Modelled faults apply after arrival and are not reported.
 """
 
 from module_agent.firmware.config import BoardConfig
@@ -10,7 +10,7 @@ from protocol.wire.frames import NO_TICK
 
 
 class LinkWatch:
-    """Watches the link from one neighbour."""
+    """Failure detector for the link from one neighbour."""
 
     def __init__(self, config: BoardConfig, link: int) -> None:
         assert config.cadence is not None, "requires a realtime scenario"

@@ -1,14 +1,14 @@
-"""Hearing one neighbour in realtime: the latest frame counts, and nobody is waited for.
+"""Realtime reception of one neighbour's frames, without waiting for any of them.
 
-Rule 1: of the frames that a neighbour has said since the last period, the newest few are taken,
-        once, the oldest first: the newest has the last word, and no sample before it is lost.
-Rule 2: a frame that its sender cannot have said yet, or said too long ago, is refused. "Now" is
-        what the board knows of the plant's tick, and boards differ in that.
-Rule 3: what is taken suffers the faults of its link, as in lockstep. Delays are rounded up to whole
-        periods; what a newer frame has overtaken is dropped.
+1. In each period, the newest few of the frames that have arrived are consumed once, oldest first.
+   The newest thus takes precedence, and the samples before it are not lost.
+2. A frame whose tick is too far in the future or in the past is rejected. The reference is this
+   board's estimate of the plant's tick, which differs between boards.
+3. Accepted frames are subject to the link faults, as in lockstep. Delays are rounded up to whole
+   periods, and a frame that a newer one has overtaken is dropped.
 
-On the wire ticks are the plant's. What comes out of here counts in the board's own periods, by the
-board's `SlotTranslator`.
+Ticks on the wire are plant ticks. `SlotTranslator` converts the sample tick of each consumed frame
+to the board's own periods.
 """
 
 from typing import NamedTuple
@@ -27,40 +27,39 @@ from protocol.wire.frames import (
 from protocol.wire.trace import TakenFrames
 
 STALE_PERIODS = 64
-"""What was said longer ago is of no use to anybody: a backlog."""
+"""A frame older than this many sender periods is useless backlog."""
 BEFORE_PERIODS_MAX = 63
-"""Of what is taken in one period, all was said within so many of the sender's: a trace has no room
-for more (`TakenFrames.before`)."""
+"""Largest age range of one period's frames, in sender periods, that `TakenFrames.before` holds."""
 FRAMES_MAX = 4
-"""The newest ones of a neighbour; it says no more in a period unless it is faster, or storms."""
+"""Frames kept per neighbour. More arrive in one period only from a faster sender or in a flood."""
 INCARNATIONS_MAX = 2
-"""A neighbour, and the one that is about to take its place."""
+"""The current neighbour and its successor."""
 
 
 class ArrivedFrame(NamedTuple):
-    """A frame, and how it came."""
+    """A decoded frame and its original bytes."""
 
     frame: LinkFrame
     payload: bytes
 
 
 class Mailbox(LinkEnd):
-    """The latest word of one neighbour."""
+    """The realtime receiver, which keeps the newest frames of one neighbour."""
 
     def __init__(
-        self, link: LinkModel, own_time: SlotTranslator, *, run_id: int, boards: int
+        self, link: LinkModel, translator: SlotTranslator, *, run_id: int, boards: int
     ) -> None:
         super().__init__(link, run_id=run_id, boards=boards)
         self.taken = TakenFrames(NO_TICK, 0)
-        self._own_time = own_time
-        self._sender_period_ticks = own_time.cadence.ticks_per_period[link.sender]
+        self._own_time = translator
+        self._sender_period_ticks = translator.cadence.ticks_per_period[link.sender]
         self._arrived: dict[int, dict[int, ArrivedFrame]] = {}
-        """By incarnation and tick."""
+        """Buffered frames by incarnation and tick."""
         self._late: dict[int, list[LinkFrame]] = {}
-        """By the own period in which it is heard."""
+        """Accepted frames by the slot in which they are due."""
 
     def put(self, payload: bytes) -> int:
-        """Take what the network brought, as `LinkEnd.put`; only the newest frames are kept."""
+        """Buffer a received frame and keep only the newest ones; see `LinkEnd.put`."""
         frame = self.read(payload)
         if frame is None:
             return NO_TICK
@@ -74,11 +73,11 @@ class Mailbox(LinkEnd):
         return frame.tick
 
     def has(self, tick: int, neighbour: Neighbour) -> bool:
-        """Whether the frame that this neighbour said in `tick` is here."""
+        """Return whether the frame that this neighbour sent in `tick` has arrived."""
         return tick in self._arrived.get(neighbour.incarnation, {})
 
     def take(self, tick: int, neighbour: Neighbour) -> list[LinkFrame]:
-        """Hear what arrives in an own period; the oldest first."""
+        """Consume the frames that are due in the slot `tick`, oldest first."""
         if neighbour.incarnation != self.incarnation and neighbour.incarnation:
             self._replace(neighbour.incarnation)
         frames = self._arrived.pop(neighbour.incarnation, {})
@@ -100,57 +99,57 @@ class Mailbox(LinkEnd):
         due = [frame for slot in sorted(self._late) if slot <= tick for frame in self._late[slot]]
         for slot in [slot for slot in self._late if slot <= tick]:
             del self._late[slot]
-        heard = [self._use(frame, tick) for frame in due if frame.tick > self.newest_tick]
-        self.heard_mask = int(bool(heard))
-        return heard
+        consumed = [self._use(frame, tick) for frame in due if frame.tick > self.newest_tick]
+        self.heard_mask = int(bool(consumed))
+        return consumed
 
     def check_tick(self, tick: int) -> None:
-        """See whether it is one in which the sender says something."""
+        """Raise `ProtocolError` unless one of the sender's periods starts in `tick`."""
         if tick % self._sender_period_ticks:
             raise ProtocolError(Reason.TICK, f"tick {tick} is not the start of a period")
 
     def _age(self, arrived: ArrivedFrame, newest_tick: int) -> int:
-        """How many of its sender's periods before the newest one a frame was said."""
+        """Return the number of sender periods by which a frame precedes the newest one."""
         return (newest_tick - arrived.frame.tick) // self._sender_period_ticks
 
     def _replace(self, incarnation: int) -> None:
-        """Begin anew with another board at the other end."""
+        """Reset the link for a new incarnation of the neighbour."""
         self.incarnation = incarnation
         self._late.clear()
         self.link.restart()
         self.newest_tick, self.taken = NO_TICK, TakenFrames(NO_TICK, 0)
-        for gone in [known for known in self._arrived if known < incarnation]:
-            del self._arrived[gone]
+        for stale in [buffered for buffered in self._arrived if buffered < incarnation]:
+            del self._arrived[stale]
 
     def _is_current(self, arrived: ArrivedFrame, now_tick: int) -> bool:
-        said_tick = arrived.frame.tick
-        if said_tick <= self.taken.newest_tick:
-            return False  # Said again, or overtaken on the way: nobody's fault.
-        stale = said_tick < now_tick - STALE_PERIODS * self._sender_period_ticks
-        if stale or said_tick > now_tick + self._own_time.cadence.ahead_ticks_max:
+        sent_tick = arrived.frame.tick
+        if sent_tick <= self.taken.newest_tick:
+            return False  # A retransmitted or overtaken frame is not an error.
+        stale = sent_tick < now_tick - STALE_PERIODS * self._sender_period_ticks
+        if stale or sent_tick > now_tick + self._own_time.cadence.ahead_ticks_max:
             self.refused[Reason.TICK] += 1
             return False
         return True
 
     def _meet_fate(self, arrived: ArrivedFrame, tick: int) -> None:
-        """Put a frame where it is heard: now, later, twice, or not at all."""
+        """Apply the link faults: schedule a frame for now, later, twice or never."""
         frame, payload = arrived
         if frame.tick < 0:
-            self._late.setdefault(tick, []).append(frame)  # Warm-up knows no faults.
+            self._late.setdefault(tick, []).append(frame)  # There are no faults during warm-up.
             return
-        fate = self.link.fate(frame.tick)
-        if fate.flipped_bit is not None:
-            self.damage(payload, fate.flipped_bit)
-        for late_ticks in fate.late_ticks:
-            heard_in = tick + self._own_time.whole_periods(late_ticks)
-            self._late.setdefault(heard_in, []).append(frame)
+        delivery = self.link.fate(frame.tick)
+        if delivery.flipped_bit is not None:
+            self.damage(payload, delivery.flipped_bit)
+        for late_ticks in delivery.late_ticks:
+            due_slot = tick + self._own_time.whole_periods(late_ticks)
+            self._late.setdefault(due_slot, []).append(frame)
 
     def _use(self, frame: LinkFrame, tick: int) -> LinkFrame:
-        """Count the frame as heard; with its sample in own periods."""
+        """Mark a frame as consumed, and return it with its sample tick in local periods."""
         self.newest_tick = frame.tick
         if frame.heard_tick == NO_TICK:
             self.unheard_ticks = UNHEARD_TICKS_MAX
         else:
-            unheard = tick - 1 - self._own_time.slot(frame.heard_tick)
-            self.unheard_ticks = min(max(unheard, 0), UNHEARD_TICKS_MAX)
+            ack_age = tick - 1 - self._own_time.slot(frame.heard_tick)
+            self.unheard_ticks = min(max(ack_age, 0), UNHEARD_TICKS_MAX)
         return self._own_time.heard(frame)

@@ -1,14 +1,14 @@
-"""Pacing: a loop at a fixed rate on a board's own clock, and which slots of the run it plays.
+"""A fixed-rate loop on a board's own clock, and the choice of the slots that it runs.
 
-Rule 1: period n begins at start + n periods, on a clock that nobody corrects: lateness of one does
-        not delay the next.
-Rule 2: a deadline is missed when what a period has to say is said after its end, or never. Who
-        wakes up too late skips what was missed, or makes up for it (at most `CATCH_UP_MAX`).
-Rule 3: slots are the board's periods by the plant's ticks: slot s begins with tick s * (ticks per
-        period). A board counts slots along with its own periods. Its clock drifts against the
-        plant's: when the count is half a slot early or late, one is waited for or passed over.
+1. Period n begins at start + n periods, on a clock that is never corrected, so a late period does
+   not delay the next one.
+2. A deadline is missed if a period's output is sent after the period's end, or not at all. A loop
+   that wakes up late either skips the missed periods or catches up on at most `CATCH_UP_MAX`.
+3. Slots number the board's periods by the plant's ticks: slot s begins with tick s * (ticks per
+   period). The board advances one slot per period. Its clock drifts against the plant's, so when
+   the count is half a slot early or late, it waits for one slot or skips one.
 
-Pure: whoever drives this brings the time, in ns of one monotonic clock, and does the waiting.
+This module reads no clock. The caller supplies monotonic time in nanoseconds and does the sleeping.
 """
 
 from math import floor
@@ -17,14 +17,14 @@ from typing import NamedTuple
 from module_agent.firmware.realtime.plant_clock import PlantClock
 
 CATCH_UP_MAX = 10
-"""More than this is not worth making up for: the samples are too old."""
+"""Catching up on more periods is pointless, because their samples are too old."""
 EARLY_SLOTS_MAX = 0.5
 LATE_SLOTS_MAX = 1.5
-"""A slot is played within this of its beginning; from 0 to 1 if the clocks agreed."""
+"""Allowed offset from a slot's start, in slots. With equal clocks it would be from 0 to 1."""
 
 
 class DuePeriods(NamedTuple):
-    """Periods that have begun since the last time."""
+    """The periods that have begun since the previous wake-up."""
 
     periods: int
     late_ns: int
@@ -32,21 +32,21 @@ class DuePeriods(NamedTuple):
 
 
 class Deadlines:
-    """When periods begin and end."""
+    """The start and end times of a loop's periods."""
 
     def __init__(self, *, start_ns: int, period_ns: int) -> None:
         self.start_ns = start_ns
         self.period_ns = period_ns
         self._begun = 0
-        """How many periods have begun."""
+        """Number of periods that have begun."""
 
     @property
     def next_ns(self) -> int:
-        """When the next period begins, and the one before has to be done."""
+        """The start of the next period, which is the deadline of the current one."""
         return self.start_ns + self._begun * self.period_ns
 
     def wake(self, now_ns: int) -> DuePeriods | None:
-        """The periods that have begun; None if none has."""
+        """Return the periods that have begun since the last call, or None if there are none."""
         late_ns = now_ns - self.next_ns
         if late_ns < 0:
             return None
@@ -56,16 +56,16 @@ class Deadlines:
 
 
 class Slots:
-    """Counts slots along with a board's own periods."""
+    """A slot counter that advances with the board's periods and follows the plant."""
 
     def __init__(self) -> None:
         self.last: int | None = None
-        """The slot that was played last."""
+        """The last slot that was run."""
 
     def after(self, periods: int, position: float) -> int | None:
-        """The slot to play now, `periods` after the last one; None if it was played already.
+        """Return the slot to run `periods` after the last one, or None if it has already run.
 
-        `position` is where the plant is, in slots.
+        `position` is the plant's current time in slots.
         """
         if self.last is None:
             self.last = floor(position)
@@ -80,22 +80,23 @@ class Slots:
 
 
 class LoopTurn(NamedTuple):
-    """What a board has to do when it wakes up."""
+    """The work of one loop iteration."""
 
     slots: tuple[int, ...]
-    """To play, in order; only the last of them can be in time. Empty: the plant is not that far."""
+    """The slots to run, in order. Only the last can be on time. Empty if the plant is behind."""
     skipped: int
-    """Periods that are missed and not made up for."""
+    """Number of missed periods that are not caught up."""
     late_ns: int
     phase_ns: int
-    """Time since the last of the slots began, by the plant's ticks."""
+    """Time since the start of the last slot, on the plant's clock."""
 
 
 class PeriodicLoop:
-    """The loop of one board, from its first observation on.
+    """The periodic loop of one board, started by its first observation.
 
-    `phase` is where in the plant's period the own ones begin, as a share: boards that take turns
-    do not wait for each other's cores. It is chosen once; after that the clocks go as they go.
+    `phase` is the offset of the board's periods from the plant's, as a fraction of a period.
+    Staggered boards do not compete for CPU cores. The offset is set once, and the clocks drift
+    freely afterwards.
     """
 
     def __init__(
@@ -111,11 +112,11 @@ class PeriodicLoop:
 
     @property
     def next_ns(self) -> int | None:
-        """When to wake up, and by when to be done; None before the first observation."""
+        """The next wake-up time and current deadline; None before the first observation."""
         return None if self._deadlines is None else self._deadlines.next_ns
 
     def observed(self, tick: int, arrived_ns: int) -> None:
-        """An observation has come; the first one starts the loop."""
+        """Record the arrival of an observation. The first one starts the loop."""
         self.clock.hear(tick, arrived_ns)
         if self._deadlines is None:
             into_period_ns = tick % self._ticks_per_period * self.clock.tick_ns
@@ -123,7 +124,7 @@ class PeriodicLoop:
             self._deadlines = Deadlines(start_ns=start_ns, period_ns=self.period_ns)
 
     def wake(self, now_ns: int) -> LoopTurn | None:
-        """What there is to do; None if it is too early for anything."""
+        """Return the iteration that is due, or None if it is too early."""
         due = None if self._deadlines is None else self._deadlines.wake(now_ns)
         if due is None:
             return None

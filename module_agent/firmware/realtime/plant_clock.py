@@ -1,17 +1,17 @@
-"""The plant's clock as a board knows it: its ticks, by when they arrived on the board's own clock.
+"""A board's estimate of the plant's clock, from the arrival times of observations.
 
-Rule 1: an observation can be late, but not early. So the one that was least late in the last while
-        tells the time, and the others, or lost ones, change nothing.
-Rule 2: in between, and when nothing comes, the own clock goes on. It drifts, so the last while is
-        short.
-Rule 3: when the newest observation is late by more than `LATE_NS`, it is the plant that is behind,
-        for its host is busy. It is followed at that distance until it has caught up.
+1. An observation can be late, but never early. The least delayed one in a recent window therefore
+   determines the estimate; more delayed or lost ones have no effect.
+2. Between observations, the estimate advances with the board's clock. That clock drifts, so the
+   window is short.
+3. If the newest observation is more than `LATE_NS` late, the plant itself is behind, because its
+   host is busy. The estimate then stays that far ahead of it until it has caught up.
 
-No clocks are shared: the shortest time that an observation takes is taken for no time at all.
+The clocks are not synchronised, so the smallest observed latency is treated as zero.
 """
 
 BUCKET_NS = 250_000_000
-"""The last while is between one and two of these."""
+"""The window is between one and two buckets long."""
 LATE_NS = 10_000_000
 
 
@@ -21,13 +21,13 @@ class PlantClock:
     def __init__(self, *, tick_ns: int) -> None:
         self.tick_ns = tick_ns
         self._older_ns: int | None = None
-        """Least lateness of the bucket before, as the own time of tick 0."""
+        """The earliest local time of tick 0 that an observation in the previous bucket implies."""
         self._newer_ns = self._newest_ns = 0
-        """The same of this bucket, and that of the newest observation."""
+        """The same for the current bucket, and for the newest observation alone."""
         self._bucket_ends_ns: int | None = None
 
     def hear(self, tick: int, arrived_ns: int) -> None:
-        """Take the tick of an observation, newer than those before, and when it came."""
+        """Add an observation's tick and arrival time. Ticks must be ascending."""
         self._newest_ns = zero_ns = arrived_ns - tick * self.tick_ns
         if self._bucket_ends_ns is None or arrived_ns >= self._bucket_ends_ns:
             self._older_ns = zero_ns if self._bucket_ends_ns is None else self._newer_ns
@@ -36,7 +36,7 @@ class PlantClock:
             self._newer_ns = min(self._newer_ns, zero_ns)
 
     def tick_at(self, now_ns: int) -> float:
-        """The plant's tick at a time, with its fraction. Needs one observation before."""
+        """Return the plant's fractional tick at a local time. Requires one observation."""
         assert self._older_ns is not None, "no observation has been received"
         least_late_ns = min(self._older_ns, self._newer_ns)
         return (now_ns - max(least_late_ns, self._newest_ns - LATE_NS)) / self.tick_ns

@@ -1,11 +1,12 @@
-"""Own time: how a board on a clock of its own counts, and how others read that.
+"""Conversion between a realtime board's slots and the plant's ticks.
 
-Inside the board a tick is a slot: one of its own periods, numbered by the plant's ticks: slot s
-begins with tick s * (ticks per period). Delay line, integrator and extrapolation count in slots. On
-the wire ticks are the plant's. Here, and nowhere else, the one becomes the other.
+Inside the board a tick is a slot, i.e. one loop period. Slot s begins with plant tick s * (ticks
+per period). The delay line, the integrator and the extrapolation count in slots, whereas frames
+carry plant ticks. Only this module converts between the two.
 
-The lumped delay is from the sensor to the joint. One period of it goes by on the way, between the
-sample's arrival and the torque's effect; the delay line has the rest, in whole periods, at least 1.
+The lumped delay is measured from the sensor to the joint. One period of it elapses between the
+sample's arrival and the torque's effect. The delay line supplies the rest, in whole periods and at
+least one.
 """
 
 from dataclasses import replace
@@ -17,14 +18,14 @@ from protocol.wire.frames import NO_TICK, LinkFrame, Observation
 
 
 class SlotTranslator:
-    """Slots of one board, and ticks of the plant."""
+    """Converter between one board's slots and the plant's ticks."""
 
     def __init__(self, config: BoardConfig) -> None:
         assert config.cadence is not None, "requires a realtime scenario"
         self.cadence: Cadence = config.cadence
         self.ticks_per_period = self.cadence.ticks_per_period[config.index]
         self.config = self._in_own_periods(config)
-        """The same board with all times in its own periods, and those of elections in rounds."""
+        """The board's configuration with all times in slots, and election times in rounds."""
         self._epoch_ticks = 0 if config.election is None else config.election.period_rounds
 
     def _in_own_periods(self, config: BoardConfig) -> BoardConfig:
@@ -42,25 +43,25 @@ class SlotTranslator:
             lumped_delay_ticks=max(1, config.lumped_delay_ticks // period - 1),
             election=election,
             estimators=estimators,
-            clock=STEADY,  # Whoever drives the board has the clock, with all that is wrong with it.
+            clock=STEADY,  # In realtime, the runtime owns the clock and its imperfections.
         )
 
     def plant_tick(self, slot: int) -> int:
-        """The plant's tick with which a slot begins."""
+        """Return the plant tick with which a slot begins."""
         return slot * self.ticks_per_period
 
     def slot(self, tick: int) -> int:
-        """The slot that one of the plant's ticks is in."""
+        """Return the slot that contains a plant tick."""
         return tick // self.ticks_per_period
 
     def whole_periods(self, ticks: int) -> int:
-        """So many own periods make up for a delay: rounded up."""
+        """Convert a delay in plant ticks to periods, rounding up."""
         return -(-ticks // self.ticks_per_period)
 
     def round(self, slot: int) -> int:
-        """The round of the elections that a slot is in, numbered alike by every board.
+        """Return the election round that contains a slot. All boards use the same numbering.
 
-        What is left of an epoch that is no whole number of rounds belongs to its last one.
+        If an epoch is not a whole number of rounds, the remainder belongs to its last round.
         """
         if self._epoch_ticks == 0:
             return slot
@@ -69,18 +70,18 @@ class SlotTranslator:
         return epoch * rounds + min(ticks // self.cadence.ticks_per_round, rounds - 1)
 
     def observation(self, observation: Observation) -> Observation:
-        """An observation with the slot in which the plant took it. Its command is obeyed apart."""
+        """Convert an observation's tick to a slot, and remove its separately applied command."""
         return observation._replace(tick=self.slot(observation.tick), command=b"")
 
     def heard(self, frame: LinkFrame) -> LinkFrame:
-        """A neighbour's frame with its sample in own periods: in the nearest one."""
+        """Convert a received frame's sample tick to the nearest slot."""
         period = self.ticks_per_period
         if frame.sample_tick == NO_TICK:
             return frame
         return frame._replace(sample_tick=(frame.sample_tick + period // 2) // period)
 
     def said(self, frame: LinkFrame) -> LinkFrame:
-        """A frame of this board's as it goes out."""
+        """Convert an outgoing frame's slots to plant ticks."""
         sample_tick = frame.sample_tick
         if sample_tick != NO_TICK:
             sample_tick = self.plant_tick(sample_tick)
