@@ -1,4 +1,4 @@
-"""Our board in C without a network: compiled by what compiler there is, and played scripts to."""
+"""Helpers that compile the C board with a pipe transport and run scripts against it."""
 
 import shutil
 import subprocess
@@ -17,59 +17,59 @@ FOR_OTHERS = ("hal_zenoh.c", "hal_zenoh_c.c", "hal_zenoh_pico.c", "python.c")
 STRICT = ("-std=c11", "-pedantic", "-Wall", "-Wextra", "-Wshadow", "-Wconversion", "-Werror")
 SANITIZED = ("-O1", "-g", "-fsanitize=address,undefined", "-fno-sanitize-recover=all")
 NOTHING, OBSERVATION, END, REPLY, LINK = range(5)
-"""What the board is given, as `hal_kind_t` has it."""
+"""Kinds of input record, numbered as in `hal_kind_t`."""
 TORQUE, STALLED, ENROL, TO_LINK = range(4)
-"""Destinations of its frames, as `hal_pipe.c` numbers them."""
+"""Destinations of the board's frames, numbered as in `hal_pipe.c`."""
 TRACE, ASKS_FOR_MORE = 254, 255
 WAIT_NS = 100_000_000
 KINDS = {Cue.OBSERVE: OBSERVATION, Cue.END: END, Cue.ENROL: REPLY}
 COMPILER = shutil.which("cc")
-needs_compiler = pytest.mark.skipif(COMPILER is None, reason="there is no C compiler")
+needs_compiler = pytest.mark.skipif(COMPILER is None, reason="needs a C compiler")
 
 Said = dict[int, bytes]
-"""By place."""
+"""Output frames by destination."""
 
 
 def compiled(folder: Path, *options: str) -> Path:
-    """Compile the board for a network of pipes; no warning passes."""
+    """Compile the board with the pipe transport. Warnings are errors."""
     program = folder / "board"
     sources = [str(path) for path in SOURCES.glob("*.c") if path.name not in FOR_OTHERS]
     command = ["cc", *STRICT, "-ffp-contract=off", *options, *sources, "-o", str(program), "-lm"]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stderr
     return program
 
 
-def told(program: Path, board_file: Path, given: bytes) -> Iterator[Said]:
-    """Give a board in C all of these records; what it says at first, and to each of them."""
-    done = subprocess.run([program, board_file], input=given, capture_output=True, check=False)
-    assert b"Sanitizer" not in done.stderr, done.stderr.decode()
-    assert b"runtime error" not in done.stderr, done.stderr.decode()
-    return _parts(done.stdout)
+def told(program: Path, board_file: Path, records: bytes) -> Iterator[Said]:
+    """Feed records to the C board. Yield its initial output, then its output per record."""
+    result = subprocess.run([program, board_file], input=records, capture_output=True, check=False)
+    assert b"Sanitizer" not in result.stderr, result.stderr.decode()
+    assert b"runtime error" not in result.stderr, result.stderr.decode()
+    return _parts(result.stdout)
 
 
 def record(kind: int, at_ns: int, payload: bytes = b"") -> bytes:
-    """Something that the board is given; `NOTHING`: what time it is."""
+    """Encode one input record. The kind `NOTHING` only advances the time."""
     return pack("<BqH", kind, at_ns, len(payload)) + payload
 
 
 def played(program: Path, board_file: Path, steps: Sequence[Step]) -> Iterator[Reply]:
-    """Play a script to the board in C; what it makes of each step, until it leaves."""
-    parts = told(program, board_file, b"".join(_records(steps)))
-    request, last = next(parts)[ENROL], b""
+    """Run a script on the C board. Yield its reply to each step, until it exits."""
+    outputs = told(program, board_file, b"".join(_records(steps)))
+    request, last = next(outputs)[ENROL], b""
     for step in steps:
-        said = next(parts, None)
-        if said is None:
+        output = next(outputs, None)
+        if output is None:
             yield Reply(Reaction.LEAVES)
             return
         if step.due.reaction is Reaction.STALLS:
-            said = next(parts)
-        yield _reply(step, said, request=request, last=last)
-        request, last = said.get(ENROL, request), said.get(TORQUE, last)
+            output = next(outputs)
+        yield _reply(step, output, request=request, last=last)
+        request, last = output.get(ENROL, request), output.get(TORQUE, last)
 
 
 def _records(steps: Sequence[Step]) -> Iterator[bytes]:
-    """Time goes by only where a board has to notice that something is missing."""
+    """Encode a script. Time advances only where the board must detect a missing frame."""
     now_ns = 0
     for (cue, frame, link), due in steps:
         if cue in (Cue.HEAR, *KINDS):
@@ -79,39 +79,43 @@ def _records(steps: Sequence[Step]) -> Iterator[bytes]:
             yield record(NOTHING, now_ns)
 
 
-def _parts(told: bytes) -> Iterator[Said]:
-    """What was said each time before the board asked for more."""
-    at = 0
-    said: Said = {}
-    while at < len(told):
-        place, size = unpack_from("<BH", told, at)
-        if place == ASKS_FOR_MORE:
-            yield said
-            said = {}
+def _parts(stdout: bytes) -> Iterator[Said]:
+    """Split the board's standard output at its requests for more input."""
+    offset = 0
+    output: Said = {}
+    while offset < len(stdout):
+        destination, size = unpack_from("<BH", stdout, offset)
+        if destination == ASKS_FOR_MORE:
+            yield output
+            output = {}
         else:
-            said[place] = told[at + 3 : at + 3 + size]
-        at += 3 + size
+            output[destination] = stdout[offset + 3 : offset + 3 + size]
+        offset += 3 + size
 
 
-def _reply(step: Step, said: Said, *, request: bytes, last: bytes) -> Reply:
+def _reply(step: Step, output: Said, *, request: bytes, last: bytes) -> Reply:
     cue, due = step.given.cue, step.due.reaction
-    if due is Reaction.STALLS and STALLED in said:
-        return Reply(Reaction.STALLS, (), said[STALLED])
+    if due is Reaction.STALLS and STALLED in output:
+        return Reply(Reaction.STALLS, (), output[STALLED])
     if cue not in (Cue.HEAR, *KINDS):
         return Reply()
-    if TORQUE in said:
-        links = tuple(said[place] for place in sorted(said) if place >= TO_LINK)
-        again = said[TORQUE] == last
-        return Reply(Reaction.SAYS_AGAIN) if again else Reply(Reaction.SAYS, links, said[TORQUE])
+    if TORQUE in output:
+        links = tuple(
+            output[destination] for destination in sorted(output) if destination >= TO_LINK
+        )
+        repeated = output[TORQUE] == last
+        return (
+            Reply(Reaction.SAYS_AGAIN) if repeated else Reply(Reaction.SAYS, links, output[TORQUE])
+        )
     if cue is Cue.ENROL:
         return Reply(Reaction.ASKS, (), request)
-    if ENROL in said and decode_request(said[ENROL]).incarnation == 0:
+    if ENROL in output and decode_request(output[ENROL]).incarnation == 0:
         return Reply(Reaction.BEGINS_ANEW)
     return Reply(Reaction.IGNORES if due is Reaction.IGNORES else Reaction.WAITS)
 
 
 def read_steps(steps: Iterable[list[Any]]) -> list[Step]:
-    """Read the steps that `to_json` has written."""
+    """Decode the steps that `to_json` has written."""
     return [_read_step(Cue(cue), *rest) for cue, *rest in steps]
 
 
@@ -120,6 +124,8 @@ def _read_step(cue: Cue, *rest: Any) -> Step:
     given = Input(cue, bytes.fromhex(frame), link)
     if not due:
         return Step(given, Reply())
-    reaction, *said = due
-    links = tuple(map(bytes.fromhex, said[0])) if reaction == Reaction.SAYS else ()
-    return Step(given, Reply(Reaction(reaction), links, bytes.fromhex(said[-1] if said else "")))
+    reaction, *output = due
+    links = tuple(map(bytes.fromhex, output[0])) if reaction == Reaction.SAYS else ()
+    return Step(
+        given, Reply(Reaction(reaction), links, bytes.fromhex(output[-1] if output else ""))
+    )

@@ -1,4 +1,4 @@
-"""What tests of a board share."""
+"""Fixtures shared by the board tests."""
 
 from pathlib import Path
 
@@ -9,5 +9,5 @@ from tests.module_agent.c_board import SANITIZED, compiled
 
 @pytest.fixture(scope="session")
 def sanitized(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Our board in C; memory that is not its own, overflows and the like end it."""
+    """The C board, built with the address and undefined-behaviour sanitizers."""
     return compiled(tmp_path_factory.mktemp("c"), *SANITIZED)

@@ -1,4 +1,4 @@
-"""Controllers from outside for tests, written into files as a user would."""
+"""Helpers that write custom controllers and election rules to files, as a user would."""
 
 from hashlib import sha256
 from pathlib import Path
@@ -26,7 +26,7 @@ class Mine:
 
 
 def source(path: Path, name: str = "Mine") -> Source:
-    """A class in a file that is there."""
+    """Return the `Source` of a class in an existing file."""
     return Source(f"{path.stem}:{name}", str(path), sha256(path.read_bytes()).hexdigest())
 
 
@@ -36,10 +36,10 @@ def written(path: Path, text: str) -> Source:
 
 
 def servo(folder: Path, body: str) -> Source:
-    """A servo whose `torque_nm` has this body."""
+    """Write a controller whose `torque_nm` has this body."""
     return written(folder / "my_servo.py", SERVO.format(body=body))
 
 
 def election(folder: Path, body: str) -> Source:
-    """An election whose `vote` has this body."""
+    """Write an election rule whose `vote` has this body."""
     return written(folder / "my_election.py", ELECTION.format(body=body))

@@ -1,4 +1,4 @@
-"""One board's part of an election, played by hand: begin, hear, and end the round."""
+"""A driver that steps one board's election manually, round by round."""
 
 from dataclasses import replace
 
@@ -10,7 +10,7 @@ from tests.module_agent.robot import config
 
 
 class Player:
-    """Our rule in our election, with nobody on the roster."""
+    """An `Election` with the built-in rule and an empty roster."""
 
     def __init__(self, *, board: int, period_ticks: int, rounds: int) -> None:
         self.rule = MaxConsensus(replace(config(0), index=board))
@@ -25,12 +25,12 @@ class Player:
 
     @property
     def best(self) -> Candidate:
-        """As of the last round that has ended."""
+        """The best candidate after the last completed round."""
         return self.gossip.best
 
     @property
     def elected(self) -> bool:
-        """Whether it would enable itself if that round were the last."""
+        """Whether the board would enable itself if that round were the last."""
         return self.best == self.rule._own
 
     def begin(self, tick: int, urgency: float) -> None:
@@ -41,7 +41,7 @@ class Player:
         self._heard.append(ReceivedGossip(0, gossip))
 
     def advance(self) -> bool:
-        """End a round; tell whether it was the last one."""
+        """Complete a round, and return whether it was the last one."""
         before = self.gossip.round
         self._tick += 1
         self.election.tick(self._tick, 0.0, self._heard, [])

@@ -1,4 +1,4 @@
-"""A robot of three real boards for tests: sensors scripted, every frame heard in the next tick."""
+"""A test robot of three real boards with scripted sensors and perfect links."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -43,16 +43,16 @@ PROPORTIONAL = ServoGains(
     gravity_weight=0.0,
     torque_limit_nm=1e6,
 )
-"""Torque is -100 times the error, so it shows which error the servo took."""
+"""Gains for which the torque is -100 times the error, which reveals the servo's input."""
 FULL = structs.replace(PROPORTIONAL, kd_nm_s_rad=20.0, ki_nm_rad_s=5.0, gravity_weight=0.8)
 
 Sensors = Callable[[int, int], Readings]
-"""Board and tick to what the board senses."""
+"""A function from board index and tick to sensor readings."""
 UNSENSED = Readings(*(0.0,) * len(Readings._fields))
 
 
 def config(index: int, gains: ServoGains = FULL, **changes: Any) -> BoardConfig:
-    whole = BoardConfig(
+    defaults = BoardConfig(
         joint=JOINTS[index],
         index=index,
         boards=3,
@@ -73,7 +73,7 @@ def config(index: int, gains: ServoGains = FULL, **changes: Any) -> BoardConfig:
         has_force_plate=index == 0,
         election=ElectionConfig(PERIOD_TICKS, ROUNDS, keeps_last=False),
     )
-    return replace(whole, **changes)
+    return replace(defaults, **changes)
 
 
 def board(index: int, gains: ServoGains = FULL, **changes: Any) -> Board:
@@ -81,7 +81,7 @@ def board(index: int, gains: ServoGains = FULL, **changes: Any) -> Board:
 
 
 def moving(index: int, tick: int) -> Readings:
-    """Sensors of a body whose every joint moves in its own way, at the rate that it says."""
+    """Return readings in which each joint moves differently, with consistent rates."""
     joint = 0.1 * sin(0.03 * tick + index), 3.0 * cos(0.03 * tick + index)
     imu = (0.2 * sin(0.02 * tick), 4.0 * cos(0.02 * tick)) if index == 2 else (0.0, 0.0)
     foot = (490.0 + index, 0.01) if index == 0 else (0.0, 0.0)
@@ -90,7 +90,7 @@ def moving(index: int, tick: int) -> Readings:
 
 
 def still(index: int, _tick: int) -> Readings:
-    """Sensors of a body that stands still in a bow; the trunk is furthest from its reference."""
+    """Return readings of a motionless bow, in which the trunk is furthest from its reference."""
     return UNSENSED._replace(joint_rad=(-0.07, -0.07, 0.7)[index], imu_rad=(0.0, 0.0, 0.56)[index])
 
 
@@ -103,7 +103,7 @@ def observation(
 
 
 class Robot:
-    """Three boards, their sensors scripted, every frame heard in the next tick."""
+    """Three boards with scripted sensors. Every frame is consumed in the next tick."""
 
     def __init__(
         self, *, gains: ServoGains = FULL, sensors: Sensors = moving, **changes: Any
@@ -111,20 +111,22 @@ class Robot:
         self.boards = [board(index, gains, **changes) for index in range(3)]
         self.sensors = sensors
         self.heard: list[list[tuple[int, int, bytes]]] = []
-        """Of each tick: receiver, its link, frame."""
+        """Each tick's delivered frames as (receiver, link index, payload)."""
 
     def tick(self, tick: int, commands: dict[int, bytes] | None = None) -> list[Actuation]:
-        given = commands or {}
+        pending = commands or {}
         acts = [
-            one.tick(
-                one.read(observation(index, tick, self.sensors, command=given.get(index, b"")))
+            joint_board.tick(
+                joint_board.read(
+                    observation(index, tick, self.sensors, command=pending.get(index, b""))
+                )
             )
-            for index, one in enumerate(self.boards)
+            for index, joint_board in enumerate(self.boards)
         ]
         frames = [
-            (near, in_line(3).near[near].index(index), payload)
+            (neighbour, in_line(3).near[neighbour].index(index), payload)
             for index, act in enumerate(acts)
-            for near, payload in zip(in_line(3).near[index], act.links, strict=True)
+            for neighbour, payload in zip(in_line(3).near[index], act.links, strict=True)
         ]
         for receiver, link, payload in frames:
             self.boards[receiver].hear(link, payload)
@@ -139,5 +141,5 @@ def torque(act: Actuation) -> TorqueFrame:
     return decode(TorqueFrame, act.torque)
 
 
-def link(act: Actuation, place: int = 0) -> LinkFrame:
-    return decode(LinkFrame, act.links[place])
+def link(act: Actuation, link_index: int = 0) -> LinkFrame:
+    return decode(LinkFrame, act.links[link_index])

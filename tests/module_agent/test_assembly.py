@@ -1,4 +1,4 @@
-"""A board put together: each part is told what its data sheet says."""
+"""Assembly passes the board's specifications to its parts."""
 
 from random import Random
 
@@ -15,22 +15,22 @@ TURNS_RAD_S = 15.0
 
 
 def accused(sensing: Sensing, *, jitter_s: float) -> int:
-    """How often a joint is doubted that turns evenly, sampled up to so much too early or late."""
-    chance, seen = Random(1), decode(Observation, observation(1, 0))
+    """Count inconsistent readings of a steadily turning joint that is sampled with jitter."""
+    rng, template = Random(1), decode(Observation, observation(1, 0))
     for tick in range(300):
-        rad = TURNS_RAD_S * (1e-3 * tick + chance.uniform(-jitter_s, jitter_s)) - 2.0
-        told = UNSENSED._replace(joint_rad=rad, joint_rad_s=TURNS_RAD_S)
-        sensing.read(seen._replace(tick=tick, readings=told))
+        rad = TURNS_RAD_S * (1e-3 * tick + rng.uniform(-jitter_s, jitter_s)) - 2.0
+        readings = UNSENSED._replace(joint_rad=rad, joint_rad_s=TURNS_RAD_S)
+        sensing.read(template._replace(tick=tick, readings=readings))
     return sensing.inconsistent_samples
 
 
 @pytest.mark.parametrize(
-    ("clock", "jitter_s", "doubted"),
+    ("clock", "jitter_s", "flagged"),
     [(STEADY, 0.0, False), (STEADY, 0.5e-3, True), (UNEVEN, 0.5e-3, False)],
-    ids=["even", "even by its sheet alone", "uneven"],
+    ids=["even", "unspecified jitter", "uneven"],
 )
-def test_a_board_doubts_uneven_readings_unless_its_clock_is_uneven(
-    clock: ClockSpec, jitter_s: float, *, doubted: bool
+def test_jittered_readings_are_flagged_unless_the_clock_specifies_jitter(
+    clock: ClockSpec, jitter_s: float, *, flagged: bool
 ) -> None:
     sensing = assemble(config(1, clock=clock), run_id=RUN, incarnation=1).sensing
-    assert (accused(sensing, jitter_s=jitter_s) > 0) == doubted
+    assert (accused(sensing, jitter_s=jitter_s) > 0) == flagged

@@ -1,4 +1,4 @@
-"""Our board in C says what our firmware says, to the bit."""
+"""The standalone C board is bit-identical to the Python firmware in lockstep."""
 
 import json
 import subprocess
@@ -46,14 +46,14 @@ def test_the_state_of_a_chip_build_fits_its_budget():
 @pytest.mark.slow
 @needs_compiler
 @pytest.mark.parametrize("path", SCRIPTS, ids=lambda path: path.stem)
-def test_it_says_what_the_vectors_say(path: Path, sanitized: Path, tmp_path: Path) -> None:
-    """A board in any language can be tested so: nothing of ours is needed but the file."""
+def test_output_matches_the_vectors(path: Path, sanitized: Path, tmp_path: Path) -> None:
+    """A board in any language can be tested this way, using only the vector file."""
     vector = json.loads(path.read_text())
     assert vector["board"].pop("portable") == 0  # Optional: files of 0.1.0 lack it.
     (tmp_path / "board.json").write_bytes(canonical_json(vector["board"]))
     steps = read_steps(vector["steps"])
-    told = played(sanitized, tmp_path / "board.json", steps)
-    assert list(told) == [step.due for step in steps]
+    replies = played(sanitized, tmp_path / "board.json", steps)
+    assert list(replies) == [step.due for step in steps]
 
 
 def performed(program: Path, script: Script) -> Performance:
@@ -66,11 +66,11 @@ def performed(program: Path, script: Script) -> Performance:
 @needs_compiler
 @pytest.mark.slow
 @pytest.mark.parametrize("joint", ["ankle", "knee", "hip"])
-def test_it_keeps_every_clause(joint: str, sanitized: Path) -> None:
-    exam = Examination(
+def test_passes_every_conformance_clause(joint: str, sanitized: Path) -> None:
+    suite = Examination(
         ScriptedRobot("paper", (), joint), lambda script: performed(sanitized, script)
     )
-    assert [verdict for verdict in exam.examine([*CLAUSES], []) if verdict in exam.failed] == []
+    assert [verdict for verdict in suite.examine([*CLAUSES], []) if verdict in suite.failed] == []
 
 
 @needs_compiler
@@ -85,20 +85,20 @@ def test_it_keeps_every_clause(joint: str, sanitized: Path) -> None:
         ("hotplug", SHORT["hotplug"]),
     ],
 )
-def test_it_equals_the_twin_to_the_bit(
+def test_is_bit_identical_to_the_in_process_run(
     source: str, settings: Sequence[str], optimised: Path
 ) -> None:
-    """Each board, also one that is put in later, until all events are over."""
+    """This covers every board, including hot-plugged ones, until all events are over."""
     scenario = load(source, list(settings))
     for (joint, incarnation), script in overheard(scenario).items():
-        told = performed(optimised, script).replies
-        assert told == tuple(step.due for step in script.steps), f"{joint}, {incarnation}"
+        replies = performed(optimised, script).replies
+        assert replies == tuple(step.due for step in script.steps), f"{joint}, {incarnation}"
 
 
 @needs_compiler
 @pytest.mark.slow
 def test_small_buffers_give_the_same_frames(tmp_path: Path) -> None:
-    """At the longest delays that a chip build accepts, with gaps in the samples."""
+    """The delays are the longest that a chip build accepts, and the samples have gaps."""
     program = compiled(tmp_path, "-DBOARD_ON_CHIP=1")
     source, settings = FEATURES["estimators"]
     longest = ["board.*.lumped_delay_ms=39", "board.*.estimators.further_delay_ms=32"]
@@ -142,6 +142,6 @@ def test_each_feature_runs_under_the_sanitizers(feature: str, sanitized: Path) -
 )
 def test_a_rejection_names_the_cause(source, settings, changes, named, sanitized):
     text = encode_board_file(board_file(load(source, settings), "hip")._replace(**changes))
-    done = subprocess.run([sanitized, "/dev/stdin"], input=text, capture_output=True, check=False)
-    assert done.returncode == BAD_INPUT
-    assert named in done.stderr.decode()
+    result = subprocess.run([sanitized, "/dev/stdin"], input=text, capture_output=True, check=False)
+    assert result.returncode == BAD_INPUT
+    assert named in result.stderr.decode()

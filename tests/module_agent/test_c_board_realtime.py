@@ -1,4 +1,4 @@
-"""Our board in C says in realtime what our firmware says, to the bit, at the same times."""
+"""The standalone C board matches the Python firmware in realtime, in output and timing."""
 
 from collections.abc import Callable
 from functools import partial
@@ -35,7 +35,7 @@ pytestmark = [needs_compiler, pytest.mark.slow]
 
 
 class OverheardRobot(RealtimeRobot):
-    """A robot in realtime, and what each of its boards is given, and says."""
+    """A realtime robot that records each board's input and output."""
 
     def __init__(self, scenario: Scenario, host: Host) -> None:
         self.given: dict[Cycle, list[bytes]] = {}
@@ -45,10 +45,10 @@ class OverheardRobot(RealtimeRobot):
 
     def plug(self, board: int) -> None:
         super().plug(board)
-        own = self.ever[-1]
-        cycle = own.cycle
-        let_in = answered(self.run_id, own.incarnation).frame
-        given = self.given[cycle] = [record(REPLY, own.own_ns(self.now_ns), let_in)]
+        node = self.ever[-1]
+        cycle = node.cycle
+        admission = answered(self.run_id, node.incarnation).frame
+        inputs = self.given[cycle] = [record(REPLY, node.own_ns(self.now_ns), admission)]
         torques = self.torques[cycle] = []
 
         trace = self.entries[cycle] = []
@@ -57,24 +57,24 @@ class OverheardRobot(RealtimeRobot):
             trace.append(entry)
             return add(entry)
 
-        def noted(write: Callable[..., bytes], method: Method, *about: Any) -> Any:
-            given.append(write(*about))
-            return method(*about)
+        def record_input(write: Callable[..., bytes], method: Method, *arguments: Any) -> Any:
+            inputs.append(write(*arguments))
+            return method(*arguments)
 
-        def played(play: Method, slot: int) -> Any:
-            said = play(slot)
-            torques.append(said.torque)
-            return said
+        def record_torque(step: Method, slot: int) -> Any:
+            actuation = step(slot)
+            torques.append(actuation.torque)
+            return actuation
 
-        takes: dict[str, Callable[..., bytes]] = {
+        encoders: dict[str, Callable[..., bytes]] = {
             "observed": lambda payload, at_ns: record(OBSERVATION, at_ns, payload),
             "wake": lambda now_ns: record(NOTHING, now_ns),
         }
-        for name, write in takes.items():
-            around(cycle, name, partial(partial, noted, write))
-        hears = partial(noted, lambda link, payload: record(LINK + link, 0, payload))
-        around(cycle.board, "hear", partial(partial, hears))
-        around(cycle.board, "play", partial(partial, played))
+        for name, write in encoders.items():
+            around(cycle, name, partial(partial, record_input, write))
+        record_frame = partial(record_input, lambda link, payload: record(LINK + link, 0, payload))
+        around(cycle.board, "hear", partial(partial, record_frame))
+        around(cycle.board, "play", partial(partial, record_torque))
         around(cycle._writer, "add", partial(partial, traced))
 
 
@@ -93,21 +93,28 @@ def without_compute_time(entry: TickTrace) -> TickTrace:
         ("two-arms", Host(loss=0.02), ["run.duration_s=0.3"]),
     ],
 )
-def test_it_equals_our_board_to_the_bit(
+def test_is_bit_identical_to_the_python_board(
     source: str, host: Host, settings: list[str], sanitized: Path, tmp_path: Path
 ) -> None:
-    """Also where hosts are busy, clocks drift, and boards have rates of their own."""
+    """This holds on busy hosts, with drifting clocks and with different board rates."""
     scenario = load(source, ["run.mode=realtime", "run.duration_s=1", *settings])
     robot = OverheardRobot(scenario, host)
     robot.run()
-    for own in robot.ever:
-        joint = own.cycle.board.board.config.joint
+    for node in robot.ever:
+        joint = node.cycle.board.board.config.joint
         file = tmp_path / "board.json"
         file.write_bytes(encode_board_file(board_file(scenario, joint)))
-        said = list(told(sanitized, file, b"".join(robot.given[own.cycle])))
-        torques = [decode(TorqueFrame, one[TORQUE]) for one in said if TORQUE in one]
-        assert torques == [decode(TorqueFrame, one) for one in robot.torques[own.cycle]], joint
-        trace = [entry for one in said if TRACE in one for entry in decode_trace(one[TRACE]).lived]
-        expected = [without_compute_time(entry) for entry in robot.entries[own.cycle]]
+        outputs = list(told(sanitized, file, b"".join(robot.given[node.cycle])))
+        torques = [decode(TorqueFrame, output[TORQUE]) for output in outputs if TORQUE in output]
+        assert torques == [decode(TorqueFrame, payload) for payload in robot.torques[node.cycle]], (
+            joint
+        )
+        trace = [
+            entry
+            for output in outputs
+            if TRACE in output
+            for entry in decode_trace(output[TRACE]).lived
+        ]
+        expected = [without_compute_time(entry) for entry in robot.entries[node.cycle]]
         assert len(expected) - 20 < len(trace), "all but the last frame's entries"
         assert trace == expected[: len(trace)], joint

@@ -28,8 +28,8 @@ def parse(tmp_path_factory):
     parse_real.restype = ctypes.c_char_p
 
     def parsed(text):
-        value, given = ctypes.c_double(), f"{text},".encode()
-        return value.value.hex() if parse_real(given, ctypes.byref(value)) == b"," else None
+        value, encoded = ctypes.c_double(), f"{text},".encode()
+        return value.value.hex() if parse_real(encoded, ctypes.byref(value)) == b"," else None
 
     return parsed
 

@@ -78,8 +78,16 @@ def test_rounding_is_identical_around_binary16_ties(in_c):
     for bits in (*range(0, 0x7BFF, 37), 0x3FF, 0x400, 0x7FF, 0x7BFE):
         low, high = struct.unpack("<2e", struct.pack("<2H", bits, bits + 1))
         tie = (low + high) / 2
-        near = [low, nextafter(tie, 0), tie, nextafter(tie, inf)]
-        values = [*near, *(-value for value in near), 65519.0, 65520.0, -inf, -nan, 5e-324]
+        around_tie = [low, nextafter(tie, 0), tie, nextafter(tie, inf)]
+        values = [
+            *around_tie,
+            *(-value for value in around_tie),
+            65519.0,
+            65520.0,
+            -inf,
+            -nan,
+            5e-324,
+        ]
         frame = LinkFrame._make((*DOWN[:10], *values, (tie / 3, -1e300), 0))
         payload = encode(frame._replace(urgency=tie / 3))
         assert in_c(payload, compact=True) == in_python(payload, compact=True)
@@ -87,19 +95,19 @@ def test_rounding_is_identical_around_binary16_ties(in_c):
 
 @pytest.mark.parametrize("compact", [False, True])
 def test_valid_and_altered_frames_get_the_same_result(in_c, compact):
-    chance = Random(1)
-    frames = [one._replace(**values) for one in (UP, DOWN) for _, values in ELECTIONS]
+    rng = Random(1)
+    frames = [template._replace(**values) for template in (UP, DOWN) for _, values in ELECTIONS]
     for frame in frames:
         payload = encode_link(frame, compact=compact)
         assert in_c(payload, compact=compact) == (None, payload)
         for _ in range(200 * compact):
             body = bytearray(opened(payload))
-            body[chance.randrange(len(body))] = chance.choice((0x7C, 0xFF, chance.randrange(256)))
+            body[rng.randrange(len(body))] = rng.choice((0x7C, 0xFF, rng.randrange(256)))
             body[0] = body[0] & 0x1F | 0x60
             altered = seal(bytes(body))
-            reason, found = in_c(altered, compact=False)
+            reason, transcoded = in_c(altered, compact=False)
             assert reason == in_python(altered, compact=False)[0]
-            assert reason or found == in_python(altered, compact=False)[1]
+            assert reason or transcoded == in_python(altered, compact=False)[1]
 
 
 @pytest.mark.parametrize(

@@ -42,11 +42,11 @@ def file(scenario, tmp_path):
 
 def test_an_observation_for_the_predecessor_is_ignored(sanitized, scenario, file):
     inputs = overheard(scenario, ticks=1)["knee", 1].inputs
-    old = next(one.frame for one in inputs if one.cue is Cue.OBSERVE)
+    old = next(item.frame for item in inputs if item.cue is Cue.OBSERVE)
     new = encode(decode(Observation, old)._replace(incarnation=2))
     reply = answered(run_id(scenario.digest), 2).frame
-    given = record(OBSERVATION, 0, old) + record(REPLY, 0, reply) + record(OBSERVATION, 0, new)
-    *_, last = told(sanitized, file, given)
+    records = record(OBSERVATION, 0, old) + record(REPLY, 0, reply) + record(OBSERVATION, 0, new)
+    *_, last = told(sanitized, file, records)
     assert decode(TorqueFrame, last[TORQUE]).incarnation == 2
 
 
@@ -63,9 +63,9 @@ def test_it_declares_the_features_that_the_plant_requires(sanitized, tmp_path, s
 def test_a_board_without_an_answer_names_the_plant_and_the_security_key_once(
     sanitized, scenario, file
 ):
-    given = b"".join(record(NOTHING, seconds * 10**9) for seconds in range(20))
-    done = subprocess.run([sanitized, file], input=given, capture_output=True, check=True)
-    (line,) = done.stderr.decode().splitlines()
+    records = b"".join(record(NOTHING, seconds * 10**9) for seconds in range(20))
+    result = subprocess.run([sanitized, file], input=records, capture_output=True, check=True)
+    (line,) = result.stderr.decode().splitlines()
     assert board_file(scenario, "knee").dial[0] in line
     assert "rig.security" in line
 

@@ -1,8 +1,7 @@
-"""A robot in realtime, on a wall clock that the test moves: boards oversleep, clocks drift.
+"""A realtime robot on a simulated wall clock, with late wake-ups and clock drift.
 
-The plant and the boards are the product's own, and so is what lies between a board and its network
-(`Cycle`). Made up are time, the network's latency, and a host that is busy now and then. What comes
-out is what a run would have recorded.
+The plant, the boards and their `Cycle` are product code. Time, network latency and host load are
+simulated. The result is the recording that a real run would produce.
 """
 
 from collections.abc import Callable
@@ -32,23 +31,23 @@ US, MS = 1_000, 1_000_000
 
 @dataclass(kw_only=True)
 class Host:
-    """How quick and how busy the host is; times in ns."""
+    """The speed and load of the simulated host. Times are in ns."""
 
     seed: int = 1
     wake_ns: tuple[int, int] = (20 * US, 120 * US)
     turn_ns: tuple[int, int] = (150 * US, 300 * US)
     latency_ns: tuple[int, int] = (80 * US, 250 * US)
     plant_ns: tuple[int, int] = (60 * US, 120 * US)
-    """How long a tick of the plant takes; more than a tick: the host is too slow."""
+    """Duration of a plant tick. Above the tick length, the host is too slow."""
     stall: float = 0.0
-    """Probability that the plant is held up, by up to `busy_ns`."""
+    """Probability that the plant stalls for up to `busy_ns`."""
     busy: float = 0.0
-    """Probability that a board oversleeps by up to `busy_ns`."""
+    """Probability that a board wakes up late, by up to `busy_ns`."""
     busy_ns: int = 10 * MS
     loss: float = 0.0
-    """Probability that an observation never comes."""
+    """Probability that an observation is lost."""
     ppm: dict[int, float] = field(default_factory=dict)
-    """How fast the clocks of boards are."""
+    """Clock skew by board index."""
 
 
 @dataclass
@@ -65,12 +64,12 @@ class Own:
     def own_ns(self, now_ns: int) -> int:
         return self.boot_ns + now_ns + round(now_ns * self.ppm * 1e-6)
 
-    def wall_ns(self, own_ns: int) -> int:
-        return round((own_ns - self.boot_ns) / (1.0 + self.ppm * 1e-6))
+    def wall_ns(self, local_ns: int) -> int:
+        return round((local_ns - self.boot_ns) / (1.0 + self.ppm * 1e-6))
 
 
 class RealtimeRobot:
-    """Plant and boards; `run` plays until the run is over."""
+    """The plant and the boards in a discrete-event simulation."""
 
     def __init__(self, scenario: Scenario, host: Host | None = None) -> None:
         self.scenario = scenario
@@ -98,11 +97,11 @@ class RealtimeRobot:
 
     def run(self) -> tuple[list[TickRecord], Outcome]:
         while not self.running.plant.over:
-            self.now_ns, _, act = heappop(self._agenda)
-            act()
-        for board, own in enumerate(self.boards):
-            if own is not None:
-                self._trace(board, own, own.cycle.rest())
+            self.now_ns, _, action = heappop(self._agenda)
+            action()
+        for board, node in enumerate(self.boards):
+            if node is not None:
+                self._trace(board, node, node.cycle.rest())
         return self.records, self.running.plant.outcome((self.now_ns - self._release_ns) * 1e-9)
 
     def plug(self, board: int) -> None:
@@ -112,25 +111,25 @@ class RealtimeRobot:
         firmware = assemble_on_own_time(config, run_id=self.run_id, incarnation=incarnation)
         cycle = Cycle(firmware, config)
         boot_ns = self.random.randrange(10**12)
-        own = Own(cycle, boot_ns, self.host.ppm.get(board, 0.0), incarnation)
-        self.boards[board] = own
-        self.ever.append(own)
+        node = Own(cycle, boot_ns, self.host.ppm.get(board, 0.0), incarnation)
+        self.boards[board] = node
+        self.ever.append(node)
         self.running.plant.admit(board, incarnation)
 
     def unplug(self, board: int) -> None:
-        """Kill a board: what it has lived through of late, nobody will know."""
-        own = self.boards[board]
-        assert own is not None
-        own.dead = True
+        """Kill a board. The unsent part of its trace is lost."""
+        node = self.boards[board]
+        assert node is not None
+        node.dead = True
         self.boards[board] = None
         self.running.remove(board, "died")
 
     def spool(self) -> Spool:
-        """Play to the end; what a recording of it would hold."""
+        """Run to the end and return the run's recording."""
         records, outcome = self.run()
         pace = self.pace
-        account = {"behind_ms_max": pace.behind_s_max * 1e3, "slipped_s": pace.slipped_s}
-        realtime: list[tuple[int, Any]] = [*self.traces, (PLANT, account)]
+        pacing = {"behind_ms_max": pace.behind_s_max * 1e3, "slipped_s": pace.slipped_s}
+        realtime: list[tuple[int, Any]] = [*self.traces, (PLANT, pacing)]
         walls: list[TickWallTimes | None] = [None] * len(records)
         return Spool(
             self.scenario,
@@ -144,12 +143,12 @@ class RealtimeRobot:
         )
 
     def lived(self, board: int) -> list[TickTrace]:
-        own = self.boards[board]
-        assert own is not None
-        return own.lived
+        node = self.boards[board]
+        assert node is not None
+        return node.lived
 
-    def _at(self, when_ns: int, act: Callable[[], None]) -> None:
-        heappush(self._agenda, (when_ns, self._number, act))
+    def _at(self, when_ns: int, action: Callable[[], None]) -> None:
+        heappush(self._agenda, (when_ns, self._number, action))
         self._number += 1
 
     def _any(self, bounds_ns: tuple[int, int]) -> int:
@@ -174,68 +173,72 @@ class RealtimeRobot:
             now_ns + round(self.pace.wait_s(running.plant.tick, now_ns * 1e-9) * 1e9), self._tick
         )
 
-    def _send(self, after_ns: int, take: Any, *what: Any) -> None:
-        self._at(self.now_ns + after_ns, lambda: take(*what))
+    def _send(self, after_ns: int, handler: Any, *arguments: Any) -> None:
+        self._at(self.now_ns + after_ns, lambda: handler(*arguments))
 
     def _observe(self, board: int, payload: bytes) -> None:
-        own = self.boards[board]
-        if own is None:
+        node = self.boards[board]
+        if node is None:
             return
-        starts = own.cycle.next_ns is None
+        starts = node.cycle.next_ns is None
         try:
-            own.cycle.observed(payload, own.own_ns(self.now_ns))
+            node.cycle.observed(payload, node.own_ns(self.now_ns))
         except (AnsweredError, ProtocolError):
             return
         if starts:
-            self._sleep(board, own)
+            self._sleep(board, node)
 
-    def _sleep(self, board: int, own: Own) -> None:
-        assert own.cycle.next_ns is not None
-        wake_ns = max(self.now_ns, own.wall_ns(own.cycle.next_ns) + 1) + self._any(
+    def _sleep(self, board: int, node: Own) -> None:
+        assert node.cycle.next_ns is not None
+        wake_ns = max(self.now_ns, node.wall_ns(node.cycle.next_ns) + 1) + self._any(
             self.host.wake_ns
         )
         if self.random.random() < self.host.busy:
             wake_ns += self.random.randrange(self.host.busy_ns)
-        self._at(wake_ns, lambda: self._wake(board, own))
+        self._at(wake_ns, lambda: self._wake(board, node))
 
-    def _wake(self, board: int, own: Own) -> None:
-        if own.dead:
+    def _wake(self, board: int, node: Own) -> None:
+        if node.dead:
             return
-        turn = own.cycle.wake(own.own_ns(self.now_ns))
-        assert turn is not None
+        iteration = node.cycle.wake(node.own_ns(self.now_ns))
+        assert iteration is not None
         spent_ns = 0
-        for slot in turn.slots:
+        for slot in iteration.slots:
             spent_ns += self._any(self.host.turn_ns)
-            said = own.cycle.board.play(slot)
-            for near, payload in zip(
-                own.cycle.board.board.config.neighbours, said.links, strict=True
+            actuation = node.cycle.board.play(slot)
+            for neighbour, payload in zip(
+                node.cycle.board.board.config.neighbours, actuation.links, strict=True
             ):
                 self._send(
-                    spent_ns + self._any(self.host.latency_ns), self._hear, board, near, payload
+                    spent_ns + self._any(self.host.latency_ns),
+                    self._hear,
+                    board,
+                    neighbour,
+                    payload,
                 )
             self._send(
                 spent_ns + self._any(self.host.latency_ns),
-                self._answer, board, own.incarnation, said.torque,
+                self._answer, board, node.incarnation, actuation.torque,
             )  # fmt: skip
-            self._trace(board, own, own.cycle.said(slot, own.own_ns(self.now_ns + spent_ns)))
-        self.traces += ((board, word) for word in own.cycle.heard_frames())
-        line = own.cycle.turned(own.own_ns(self.now_ns + spent_ns), spent_ns)
-        if line is not None:
-            self.complaints.append((board, line))
+            self._trace(board, node, node.cycle.said(slot, node.own_ns(self.now_ns + spent_ns)))
+        self.traces += ((board, frame) for frame in node.cycle.heard_frames())
+        warning = node.cycle.turned(node.own_ns(self.now_ns + spent_ns), spent_ns)
+        if warning is not None:
+            self.complaints.append((board, warning))
         self.now_ns += spent_ns
-        self._sleep(board, own)
+        self._sleep(board, node)
         self.now_ns -= spent_ns
 
     def _hear(self, sender: int, receiver: int, payload: bytes) -> None:
-        own = self.boards[receiver]
-        if own is not None:
-            own.cycle.board.hear(own.cycle.board.board.config.neighbours.index(sender), payload)
+        node = self.boards[receiver]
+        if node is not None:
+            node.cycle.board.hear(node.cycle.board.board.config.neighbours.index(sender), payload)
 
     def _answer(self, board: int, incarnation: int, payload: bytes) -> None:
         if self.running.plant.roster.incarnations[board] == incarnation:
             self.running.answer(board, payload)
 
-    def _trace(self, board: int, own: Own, payload: bytes | None) -> None:
+    def _trace(self, board: int, node: Own, payload: bytes | None) -> None:
         if payload is not None:
             self.traces.append((board, payload))
-            own.lived += decode_trace(payload).lived
+            node.lived += decode_trace(payload).lived

@@ -1,6 +1,6 @@
-"""A whole robot in realtime, on a wall clock that the test moves: what holds however time goes.
+"""Invariants of a whole realtime robot on a simulated wall clock.
 
-Times, oversleeping and latencies are drawn from a seed, so a failure can be played again.
+Durations, wake-up delays and latencies are drawn from a seed, so a failure is reproducible.
 """
 
 from functools import cache
@@ -49,64 +49,64 @@ def summed_up(spool: Spool) -> dict[str, Any]:
     return {**realtime_summary(times, arrays(spool).joints)}
 
 
-def test_on_a_quiet_host_it_moves_as_in_lockstep() -> None:
-    """No sample is the same, and the movement is within half a degree (the body turns by 33)."""
-    found = arrays(played("quiet"))
+def test_motion_on_a_quiet_host_matches_lockstep() -> None:
+    """The samples differ, but the motion matches within 0.5 degrees of a 33 degree movement."""
+    actual = arrays(played("quiet"))
     twin = run("paper", "run.duration_s=1")
-    apart_rad = np.abs(found.orientations_rad - twin.orientations_rad).max()
+    apart_rad = np.abs(actual.orientations_rad - twin.orientations_rad).max()
     assert np.degrees(apart_rad) < 0.5
-    assert (found.state == State.RUNNING).mean() > 0.99
+    assert (actual.state == State.RUNNING).mean() > 0.99
 
 
 @pytest.mark.parametrize("rate_hz", [1000, 250, 200])
-def test_it_stands_at_other_rates(rate_hz: int) -> None:
-    found = arrays(played("quiet", f"realtime.rate_hz={rate_hz}"))
-    assert np.degrees(np.abs(found.orientations_rad[-1])).max() < 10.0
+def test_robot_stands_at_other_rates(rate_hz: int) -> None:
+    motion = arrays(played("quiet", f"realtime.rate_hz={rate_hz}"))
+    assert np.degrees(np.abs(motion.orientations_rad[-1])).max() < 10.0
 
 
 def test_boards_may_differ_in_their_rates() -> None:
     spool = played("quiet", "board.0.rate_hz=250", "board.2.rate_hz=1000")
-    found = arrays(spool)
-    assert np.degrees(np.abs(found.orientations_rad[-1])).max() < 10.0
-    assert (found.state == State.RUNNING).mean() > 0.95, "a slower board is no gap"
+    motion = arrays(spool)
+    assert np.degrees(np.abs(motion.orientations_rad[-1])).max() < 10.0
+    assert (motion.state == State.RUNNING).mean() > 0.95, "a slower board is no gap"
     rates = [board["rate_hz"] for board in summed_up(spool)["boards"].values()]
     assert rates == [250.0, 500.0, 1000.0]
 
 
 @pytest.mark.parametrize("host", ["quiet", "drifting"])
 def test_every_epoch_elects_exactly_one(host: str) -> None:
-    """Also with clocks that drift apart by a thousandth: epochs are the plant's."""
-    found = elections(arrays(played(host)))
-    assert found is not None
-    assert (found.epochs, found.enabled_1) == (10, 10)
-    assert found.rounds_to_agreement["never"] == 0
+    """This holds with clocks that drift apart by 0.1 %, because epochs follow the plant's ticks."""
+    statistics = elections(arrays(played(host)))
+    assert statistics is not None
+    assert (statistics.epochs, statistics.enabled_1) == (10, 10)
+    assert statistics.rounds_to_agreement["never"] == 0
     for board in summed_up(played(host))["boards"].values():
         assert (board["epochs_decided"], board["epochs_missed"]) == (10, 0)
         assert 8.0 <= board["decision_ms"]["p50"] <= 12.0, "two rounds of 4 ms and a period"
 
 
 @pytest.mark.parametrize("ppm", [500.0, -500.0])
-def test_no_board_is_in_another_epoch_for_a_drifting_clock_or_a_lost_observation(
+def test_boards_stay_in_the_right_epoch_under_drift_and_loss(
     ppm: float,
 ) -> None:
-    """But for half a period at its border, which is as well as clocks agree."""
+    """Ticks near an epoch boundary are excluded, because the clocks do not agree that closely."""
     host = Host(ppm={0: ppm, 1: -ppm, 2: 0.0}, loss=0.3)
     robot = RealtimeRobot(load("paper", [*SECOND, "run.duration_s=3"]), host)
-    found = arrays(robot.spool())
-    ticks = np.arange(found.ticks)
+    motion = arrays(robot.spool())
+    ticks = np.arange(motion.ticks)
     inside = (ticks % 100 >= 8) & (ticks % 100 < 97)
-    assert (found.epoch[inside] == (ticks[inside] // 100)[:, None]).all()
+    assert (motion.epoch[inside] == (ticks[inside] // 100)[:, None]).all()
 
 
 @pytest.mark.parametrize("missed", ["skip", "catch-up"])
 def test_every_deadline_is_accounted_for(missed: str) -> None:
-    """In time, late or skipped; by name of what was done, and as many as there was time for."""
+    """Each period counts as in time, late or skipped, and their total matches the duration."""
     spool = played("busy", f"realtime.missed={missed}")
-    found = summed_up(spool)
-    assert found["missed"] == missed
-    for board in found["boards"].values():
+    summary = summed_up(spool)
+    assert summary["missed"] == missed
+    for board in summary["boards"].values():
         assert board["in_time"] + board["late"] + board["skipped"] == board["periods"]
-        assert abs(board["periods"] - 500) <= 8, "a second at 500 Hz, and the ends of it"
+        assert abs(board["periods"] - 500) <= 8, "about one second at 500 Hz"
         assert 0.0 < board["missed_share"] < 0.5
         assert (board["skipped"] == 0) == (missed == "catch-up")
         assert board["late"] > 0
@@ -116,8 +116,8 @@ def test_every_deadline_is_accounted_for(missed: str) -> None:
         assert (slots == list(range(slots[0], slots[-1] + 1))) == (missed == "catch-up")
 
 
-def test_ages_are_those_of_the_made_up_network() -> None:
-    """Latency is 0.08 to 0.25 ms, a turn 0.15 to 0.3 ms; boards begin at their phases."""
+def test_ages_match_the_simulated_network() -> None:
+    """Latency is 0.08 to 0.25 ms, an iteration 0.15 to 0.3 ms, and boards are staggered."""
     boards = summed_up(played("quiet"))["boards"]
     for joint, phase_ms in (("hip", 0.5), ("knee", 1.0), ("ankle", 1.5)):
         board = boards[joint]
@@ -131,60 +131,62 @@ def test_ages_are_those_of_the_made_up_network() -> None:
     assert 0.0 < boards["knee"]["neighbour_age_ms"]["hip"]["max"] < 2.6
 
 
-def test_a_plant_that_is_held_up_catches_up() -> None:
+def test_stalled_plant_catches_up() -> None:
     host = Host(stall=0.01, busy_ns=40 * MS)
     spool = RealtimeRobot(load("paper", [*SECOND]), host).spool()
-    found = summed_up(spool)
-    assert found["behind_ms_max"] > 20.0
-    assert found["slipped_s"] == 0.0
+    summary = summed_up(spool)
+    assert summary["behind_ms_max"] > 20.0
+    assert summary["slipped_s"] == 0.0
     assert np.degrees(np.abs(arrays(spool).orientations_rad[-1])).max() < 10.0
     assert replay(spool).differences == ()
 
 
-@pytest.mark.parametrize("times", [1.2, 3.0])
-def test_a_host_that_is_too_slow_says_by_how_much_and_the_body_stands(times: float) -> None:
-    """Boards follow the plant's ticks, however slowly they come."""
-    tick_ns = round(times * MS)
+@pytest.mark.parametrize("slowdown", [1.2, 3.0])
+def test_slow_host_reports_its_slip_and_the_body_stands(slowdown: float) -> None:
+    """Boards follow the plant's ticks, however slowly they arrive."""
+    tick_ns = round(slowdown * MS)
     host = Host(plant_ns=(tick_ns, tick_ns + 1))
     spool = RealtimeRobot(load("paper", [*SECOND]), host).spool()
-    found = summed_up(spool)
-    assert found["slipped_s"] == pytest.approx((times - 1.0) * len(spool.ticks) / 1e3, abs=0.11)
-    assert "wall clock" in verdict(found)
+    summary = summed_up(spool)
+    assert summary["slipped_s"] == pytest.approx(
+        (slowdown - 1.0) * len(spool.ticks) / 1e3, abs=0.11
+    )
+    assert "wall clock" in verdict(summary)
     assert np.degrees(np.abs(arrays(spool).orientations_rad[-1])).max() < 10.0
-    assert all(board["epochs_decided"] >= 9 for board in found["boards"].values())
+    assert all(board["epochs_decided"] >= 9 for board in summary["boards"].values())
 
 
-def test_what_was_used_is_used_again() -> None:
-    """The same torques and link frames come out, to the bit, of what was recorded (S24)."""
+def test_replay_is_bit_identical() -> None:
+    """Replaying the recording gives bit-identical torques and link frames (S24)."""
     for host in HOSTS:
         spool = played(host)
-        found = replay(spool)
-        assert found.differences == ()
-        assert found.unplayed == 0
-        assert found.ticks == len(spool.ticks)
-        assert found.periods == sum(len(life) for (life,) in turns(spool))
-        assert found.torques > 1000
+        result = replay(spool)
+        assert result.differences == ()
+        assert result.unplayed == 0
+        assert result.ticks == len(spool.ticks)
+        assert result.periods == sum(len(life) for (life,) in turns(spool))
+        assert result.torques > 1000
 
 
-def test_a_replay_notices_what_is_not_as_it_was() -> None:
+def test_replay_detects_an_altered_recording() -> None:
     spool = played("quiet")
     ticks = list(spool.ticks)
-    one = ticks[800]
-    ticks[800] = one._replace(torques_nm=(one.torques_nm[0] + 1e-9, *one.torques_nm[1:]))
+    record = ticks[800]
+    ticks[800] = record._replace(torques_nm=(record.torques_nm[0] + 1e-9, *record.torques_nm[1:]))
     assert _differences(spool._replace(ticks=ticks)) != ()
-    told = list(spool.realtime)
-    del told[20]
-    gap = replay(spool._replace(realtime=tuple(told)))
+    traces = list(spool.realtime)
+    del traces[20]
+    gap = replay(spool._replace(realtime=tuple(traces)))
     assert gap.differences or gap.unplayed
 
 
 def _differences(spool: Spool) -> tuple[str, ...]:
-    found: RealtimeReplay = replay(spool)
-    return found.differences
+    result: RealtimeReplay = replay(spool)
+    return result.differences
 
 
-def test_links_fail_and_boards_come_and_go(tmp_path: Path) -> None:
-    """Faults, commands and hot-plug, played again to the bit."""
+def test_link_faults_and_hot_plug_replay_exactly(tmp_path: Path) -> None:
+    """A run with faults, commands and hot-plug replays bit-identically."""
     path = tmp_path / "rough.toml"
     path.write_text(
         """
@@ -227,27 +229,29 @@ def test_links_fail_and_boards_come_and_go(tmp_path: Path) -> None:
         encoding="utf-8",
     )
     spool = RealtimeRobot(load(str(path)), DRIFTING).spool()
-    found, boards = replay(spool), arrays(spool)
-    assert summed_up(spool)["boards"]["hip"]["period_ms"]["max"] < 100.0, "it was away for longer"
+    result, boards = replay(spool), arrays(spool)
+    assert summed_up(spool)["boards"]["hip"]["period_ms"]["max"] < 100.0, (
+        "the outage is not counted as a period"
+    )
     assert summed_up(spool)["boards"]["knee"]["neighbour_age_ms"]["hip"]["max"] < 100.0
-    assert (found.differences, found.unplayed) == ((), 0)
-    assert not boards.state[520:690, 2].any(), "nobody drives the hip"
-    assert (boards.state[800:, 2] > State.SYNCING).all(), "somebody does again"
+    assert (result.differences, result.unplayed) == ((), 0)
+    assert not boards.state[520:690, 2].any(), "the hip is undriven"
+    assert (boards.state[800:, 2] > State.SYNCING).all(), "the hip is driven again"
     assert State.RECKONING in boards.state[250:400, 0], "the ankle is cut off"
     assert abs(boards.controlled_rad[-1, 2]) < 0.2
 
 
 @pytest.mark.parametrize("seed", [1, 4, 5])
-def test_a_new_board_has_not_the_age_of_what_the_old_one_said(seed: int) -> None:
-    """Not even in a turn whose board has not been told yet that it is there: its news were lost."""
+def test_neighbour_age_does_not_span_incarnations(seed: int) -> None:
+    """This holds even if the observation that announces the new board to its neighbour is lost."""
     events = ["event.0.at_s=0.2", "event.1.at_s=0.5", "run.duration_s=0.7"]
     scenario = load("hotplug", ["run.mode=realtime", "unattended.how=braked", *events])
     spool = RealtimeRobot(scenario, Host(seed=seed, loss=0.3)).spool()
     assert summed_up(spool)["boards"]["knee"]["neighbour_age_ms"]["hip"]["max"] < 20.0
 
 
-def test_hardware_is_played_again_too(tmp_path: Path) -> None:
-    """Broken sensors, slow motors, a foot that tips, a board that takes its time to start."""
+def test_hardware_effects_replay_exactly(tmp_path: Path) -> None:
+    """The run has faulty sensors, slow motors, a tipping foot and a slowly starting board."""
     path = tmp_path / "hardware.toml"
     path.write_text(
         """
@@ -282,10 +286,10 @@ def test_hardware_is_played_again_too(tmp_path: Path) -> None:
     settings = ["board.1.clock.start_up_ms=100", "board.0.actuator.lag_ms=5"]
     settings += ["board.2.sensors.encoder_bits=12", "unattended.how=braked"]
     spool = RealtimeRobot(load(str(path), settings), QUIET).spool()
-    happened = [(record.tick, event) for record in spool.ticks for event in record.events]
-    what = {tag_of(event) for _, event in happened}
-    assert {"sensor", "tipping", "plug", "ready", "admitted"} <= what
-    (ready,) = [tick for tick, event in happened if isinstance(event, Ready)]
+    events = [(record.tick, event) for record in spool.ticks for event in record.events]
+    tags = {tag_of(event) for _, event in events}
+    assert {"sensor", "tipping", "plug", "ready", "admitted"} <= tags
+    (ready,) = [tick for tick, event in events if isinstance(event, Ready)]
     assert ready == 900
-    found = replay(spool)
-    assert (found.differences, found.unplayed) == ((), 0)
+    result = replay(spool)
+    assert (result.differences, result.unplayed) == ((), 0)

@@ -1,4 +1,4 @@
-"""Somebody else's controller: it drives its board, and whatever it does it harms no other."""
+"""A custom controller or rule drives its board, and its failures affect no other board."""
 
 import re
 from pathlib import Path
@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from module_agent.assembly import assemble
-from module_agent.custom import sandbox as foreign
+from module_agent.custom import sandbox
 from module_agent.custom.validation import valid_vote
 from module_agent.firmware.config import Source
 from module_agent.firmware.firmware import Actuation
@@ -30,28 +30,30 @@ from tests.module_agent.robot import (
 
 ANKLE, KNEE, HIP = range(3)
 FAILS = PERIOD_TICKS + 13
-"""Between two elections."""
-OURS = Path(foreign.__file__).parents[1] / "firmware"
+"""A tick between two elections."""
+OURS = Path(sandbox.__file__).parents[1] / "firmware"
 WRITTEN_OUT = "return Vote(Candidate(now.urgency, self.board), now.last)"
 
 
 def mixed(board: int, *, controller: Source | None = None, rule: Source | None = None) -> Robot:
-    """Three boards in a bow, one of them with something from outside."""
+    """Return a robot in a bowed posture, with a custom class on one of its three boards."""
     robot = Robot(sensors=still)
-    made = config(board, controller=controller, rule=rule)
-    robot.boards[board] = assemble(made, run_id=RUN, incarnation=1)
+    board_config = config(board, controller=controller, rule=rule)
+    robot.boards[board] = assemble(board_config, run_id=RUN, incarnation=1)
     return robot
 
 
 def failing(code: str) -> str:
-    """A servo that works until it does this."""
+    """Return the body of a servo that executes `code` from the tick `FAILS` on."""
     return f"if seen.tick >= {FAILS}: {code}\n        return -100.0 * seen.error_rad"
 
 
 def report(acts: dict[int, list[Actuation]], board: int) -> tuple[int, FaultCode, str]:
-    """The only report of a board: when, what, and where."""
+    """Return the tick, code and text of a board's only fault report."""
     ((tick, payloads),) = [
-        (tick, of_all[board].faults) for tick, of_all in acts.items() if of_all[board].faults
+        (tick, actuations[board].faults)
+        for tick, actuations in acts.items()
+        if actuations[board].faults
     ]
     parts = [decode(Fault, payload) for payload in payloads]
     assert [part.part for part in parts] == list(range(parts[0].parts))
@@ -59,20 +61,20 @@ def report(acts: dict[int, list[Actuation]], board: int) -> tuple[int, FaultCode
     return tick, FaultCode(parts[0].code), "".join(part.text for part in parts)
 
 
-# --- A controller that works ---------------------------------------------------------------------
+# --- Working controllers --------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("board", [ANKLE, KNEE, HIP])
-def test_our_own_classes_come_through_the_same_doors(board: int) -> None:
-    """Named as somebody else's, they say the same bytes."""
+def test_built_in_classes_work_as_custom_classes(board: int) -> None:
+    """Loaded as custom classes, they produce the same bytes."""
     controller = source(OURS / "servo.py", "Servo")
     rule = source(OURS / "consensus.py", "MaxConsensus")
-    named = mixed(board, controller=controller, rule=rule)
-    assert named.run(3 * PERIOD_TICKS) == Robot(sensors=still).run(3 * PERIOD_TICKS)
+    robot = mixed(board, controller=controller, rule=rule)
+    assert robot.run(3 * PERIOD_TICKS) == Robot(sensors=still).run(3 * PERIOD_TICKS)
 
 
-def test_a_servo_is_told_what_its_board_knows(tmp_path: Path) -> None:
-    """Error and rate of what it is to control, the body of one lumped delay ago, sensors of now."""
+def test_controller_receives_its_boards_servo_input(tmp_path: Path) -> None:
+    """The input has the control error and the body sample from one lumped delay ago."""
     body = "return seen.error_rad + 10 * seen.enabled + 100 * seen.body.joint.rad"
     robot = mixed(KNEE, controller=servo(tmp_path, body))
     acts = robot.run(PERIOD_TICKS)
@@ -81,10 +83,10 @@ def test_a_servo_is_told_what_its_board_knows(tmp_path: Path) -> None:
     assert disabled.torque_nm == pytest.approx(0.0 + 0 - 7), "it holds, so its error is 0"
 
 
-def test_an_election_is_told_each_round(tmp_path: Path) -> None:
-    """A board that claims more than it has wins, and all agree on it: what is said is what counts.
+def test_rule_is_called_once_per_round(tmp_path: Path) -> None:
+    """A board that overstates its urgency wins, because only the sent value counts.
 
-    It takes part in the rounds only, and its y counts at the end of the last.
+    The rule is called only in the rounds, and its y takes effect after the last one.
     """
     body = (
         "self.asked = [*getattr(self, 'asked', []), (now.tick, now.number, now.last)]\n"
@@ -97,25 +99,25 @@ def test_an_election_is_told_each_round(tmp_path: Path) -> None:
     y = [[torque(act).enabled for act in acts[tick]] for tick in range(2 * PERIOD_TICKS)]
     assert y[:ROUNDS] == [[1, 1, 1]] * ROUNDS
     assert y[ROUNDS:] == [[1, 0, 0]] * (2 * PERIOD_TICKS - ROUNDS)
-    part = robot.boards[ANKLE].election
-    assert part is not None
-    assert isinstance(part.rule, foreign.SandboxedRule)
-    assert part.rule._theirs.asked == [
+    board_election = robot.boards[ANKLE].election
+    assert board_election is not None
+    assert isinstance(board_election.rule, sandbox.SandboxedRule)
+    assert board_election.rule._theirs.asked == [
         (epoch * PERIOD_TICKS + number, number, number == ROUNDS)
         for epoch in range(2)
         for number in range(ROUNDS + 1)
     ]
 
 
-def test_numbers_of_other_kinds_are_numbers(tmp_path: Path) -> None:
-    """An int, a bool, a numpy scalar: what is sent is a float."""
+def test_torque_may_be_any_real_number_type(tmp_path: Path) -> None:
+    """An int, a bool or a numpy scalar is sent as a float."""
     for answer in ("3", "True", "__import__('numpy').float32(3.0)"):
         robot = mixed(HIP, controller=servo(tmp_path, f"return {answer}"))
         assert torque(robot.run(1)[0][HIP]).torque_nm == (1.0 if answer == "True" else 3.0)
 
 
-def test_each_board_has_a_memory_of_its_own(tmp_path: Path) -> None:
-    """Also in what lies outside of the class: in the twin as in processes."""
+def test_boards_share_no_controller_state(tmp_path: Path) -> None:
+    """Module globals are separate too, so an in-process run behaves like separate processes."""
     text = "count = 0\nclass Mine:\n    def __init__(self, config): pass\n"
     text += "    def torque_nm(self, seen):\n        global count\n        count += 1\n"
     counting = written(tmp_path / "my_servo.py", text + "        return count\n")
@@ -127,14 +129,14 @@ def test_each_board_has_a_memory_of_its_own(tmp_path: Path) -> None:
     assert [torque(act).torque_nm for act in acts[4]] == [5.0, 5.0, 5.0]
 
 
-def test_what_lies_beside_the_file_can_be_imported(tmp_path: Path) -> None:
+def test_controller_can_import_from_its_folder(tmp_path: Path) -> None:
     (tmp_path / "gains_beside_it.py").write_text("GAIN = 7.0\n")
     body = "from gains_beside_it import GAIN\n        return GAIN"
     assert torque(mixed(HIP, controller=servo(tmp_path, body)).run(1)[0][HIP]).torque_nm == 7.0
 
 
 def test_a_dataclass_may_be_a_controller(tmp_path: Path) -> None:
-    """Its module has to be known to Python while it is made."""
+    """A dataclass needs its module in `sys.modules` while it is defined."""
     text = "from __future__ import annotations\nfrom dataclasses import dataclass\n"
     text += "@dataclass\nclass Mine:\n    config: object\n    gain: float = 2.0\n"
     text += "    def torque_nm(self, seen): return self.gain\n"
@@ -142,7 +144,7 @@ def test_a_dataclass_may_be_a_controller(tmp_path: Path) -> None:
     assert torque(robot.run(1)[0][HIP]).torque_nm == 2.0
 
 
-# --- A servo that fails --------------------------------------------------------------------------
+# --- Failing controllers --------------------------------------------------------------------------
 
 
 FAILURES = [
@@ -162,32 +164,34 @@ FAILURES = [
 ]
 
 
-@pytest.mark.parametrize(("code", "number", "says"), FAILURES, ids=[case[0] for case in FAILURES])
-def test_a_servo_that_fails_puts_its_board_out_of_action_and_no_other(
-    tmp_path: Path, code: str, number: FaultCode, says: str
+@pytest.mark.parametrize(
+    ("code", "fault_code", "message"), FAILURES, ids=[case[0] for case in FAILURES]
+)
+def test_failing_controller_faults_only_its_own_board(
+    tmp_path: Path, code: str, fault_code: FaultCode, message: str
 ) -> None:
-    """The hip, which is elected. It answers on, without torque, and the others elect another."""
+    """The elected hip fails. It keeps sending frames with zero torque, and the knee is elected."""
     robot = mixed(HIP, controller=servo(tmp_path, failing(code)))
     acts = robot.run(4 * PERIOD_TICKS)
-    tick, found, text = report(acts, HIP)
-    assert (tick, found) == (FAILS, number)
-    assert says in text.splitlines()[0]
+    tick, reported_code, text = report(acts, HIP)
+    assert (tick, reported_code) == (FAILS, fault_code)
+    assert message in text.splitlines()[0]
     assert str(tmp_path) not in text, "the same on every machine"
     for tick in range(4 * PERIOD_TICKS):
         frames = [torque(act) for act in acts[tick]]
-        assert len(acts[tick][HIP].links) == 1, "its frames keep flowing"
+        assert len(acts[tick][HIP].links) == 1, "it still sends frames"
         if tick < FAILS:
             assert frames[HIP].state == State.RUNNING
             assert frames[HIP].torque_nm != 0.0
             continue
-        said = frames[HIP].state, frames[HIP].torque_nm, frames[HIP].enabled
-        assert said == (State.FAULT, 0.0, 0)
+        outputs = frames[HIP].state, frames[HIP].torque_nm, frames[HIP].enabled
+        assert outputs == (State.FAULT, 0.0, 0)
         assert [frame.state for frame in frames[:HIP]] == [State.RUNNING] * 2
         if tick >= 2 * PERIOD_TICKS + ROUNDS:
             assert [frame.enabled for frame in frames] == [0, 1, 0]
 
 
-def test_where_it_failed_is_told_with_the_line(tmp_path: Path) -> None:
+def test_fault_report_names_file_and_line(tmp_path: Path) -> None:
     text = "class Mine:\n    def __init__(self, config): pass\n    def torque_nm(self, seen):\n"
     text += "        return self.deeper()\n    def deeper(self):\n        raise KeyError('gain')\n"
     robot = mixed(KNEE, controller=written(tmp_path / "my_servo.py", text))
@@ -201,12 +205,12 @@ def test_where_it_failed_is_told_with_the_line(tmp_path: Path) -> None:
     ]
     fault = robot.boards[KNEE].fault
     assert fault is not None
-    assert str(tmp_path / "my_servo.py") in fault.trace, "for people, with the whole path"
+    assert str(tmp_path / "my_servo.py") in fault.trace, "the traceback has the full path"
     assert "foreign.py" not in fault.trace
 
 
-def test_a_controller_that_cannot_be_made_fails_when_it_is_first_asked(tmp_path: Path) -> None:
-    """Not before: the board syncs like any other."""
+def test_constructor_failure_is_reported_on_the_first_call(tmp_path: Path) -> None:
+    """Until then the board syncs normally."""
     text = "class Mine:\n    def __init__(self, config): raise ValueError('no gains')\n"
     robot = mixed(KNEE, controller=written(tmp_path / "my_servo.py", text))
     acts = robot.run(3)
@@ -214,15 +218,15 @@ def test_a_controller_that_cannot_be_made_fails_when_it_is_first_asked(tmp_path:
     assert report(acts, KNEE)[:2] == (0, FaultCode.CONTROLLER_RAISED)
 
 
-def test_a_long_text_is_cut(tmp_path: Path) -> None:
+def test_long_fault_text_is_truncated(tmp_path: Path) -> None:
     robot = mixed(HIP, controller=servo(tmp_path, failing("raise ValueError('x' * 10**6)")))
     _, _, text = report(robot.run(FAILS + 1), HIP)
     assert re.fullmatch(r"ValueError: x+", text)
     assert len(text) == 1600
 
 
-def test_who_ends_the_process_is_not_kept_from_it(tmp_path: Path) -> None:
-    """A signal comes in the middle of somebody's code, which may handle every Exception."""
+def test_stop_request_passes_through_the_sandbox(tmp_path: Path) -> None:
+    """A stop signal can interrupt custom code that catches every `Exception`."""
     body = "from protocol.process.stop_signals import StoppedError\n"
     body += "        try: raise StoppedError\n        except Exception: return 0.0"
     hip = mixed(HIP, controller=servo(tmp_path, body)).boards[HIP]
@@ -239,7 +243,7 @@ def test_without_elections_a_failed_board_is_not_enabled_either(tmp_path: Path) 
     assert [torque(act).enabled for act in robot.run(1)[0]] == [1, 1, 0]
 
 
-# --- An election that fails ----------------------------------------------------------------------
+# --- Failing election rules -----------------------------------------------------------------------
 
 
 VOTES = [
@@ -255,30 +259,30 @@ VOTES = [
 ]
 
 
-@pytest.mark.parametrize(("code", "number"), VOTES, ids=[case[0] for case in VOTES])
-def test_the_board_in_the_middle_passes_on_what_others_say_when_its_election_fails(
-    tmp_path: Path, code: str, number: FaultCode
+@pytest.mark.parametrize(("code", "fault_code"), VOTES, ids=[case[0] for case in VOTES])
+def test_middle_board_forwards_votes_after_its_rule_fails(
+    tmp_path: Path, code: str, fault_code: FaultCode
 ) -> None:
-    """In the very round in which it fails: the ends still agree, and exactly one is enabled."""
-    fails = PERIOD_TICKS + 1
-    body = f"if now.tick >= {fails}: {code}\n        if now.number == 0: self.best ="
+    """Forwarding starts in the round of the failure, so the ends still agree on one winner."""
+    fault_tick = PERIOD_TICKS + 1
+    body = f"if now.tick >= {fault_tick}: {code}\n        if now.number == 0: self.best ="
     body += " Candidate(now.urgency, self.board)\n        self.best = max([self.best, *now.heard])"
     body += "\n        return Vote(self.best, self.best.board == self.board)"
     acts = mixed(KNEE, rule=election(tmp_path, body)).run(3 * PERIOD_TICKS)
-    assert report(acts, KNEE)[:2] == (fails, number)
+    assert report(acts, KNEE)[:2] == (fault_tick, fault_code)
     for tick in range(ROUNDS, 3 * PERIOD_TICKS):
         frames = [torque(act) for act in acts[tick]]
         assert [frame.enabled for frame in frames] == [0, 0, 1], tick
-        assert frames[KNEE].state == (State.FAULT if tick >= fails else State.RUNNING)
-        if tick >= fails:
+        assert frames[KNEE].state == (State.FAULT if tick >= fault_tick else State.RUNNING)
+        if tick >= fault_tick:
             assert frames[KNEE].torque_nm == 0.0
         if tick % PERIOD_TICKS >= ROUNDS:
             assert {frame.candidate for frame in frames} == {HIP}
             assert {frame.urgency for frame in frames} == {still(HIP, 0)[3]}
 
 
-def test_a_board_without_sensors_may_fail_as_well(tmp_path: Path) -> None:
-    """Its election is asked while it is safe; it is in fault from then on."""
+def test_rule_can_fail_in_the_safe_state(tmp_path: Path) -> None:
+    """The rule is still called in the safe state, and its failure leads to the fault state."""
 
     def blind(index: int, tick: int) -> Readings:
         sensed = still(index, tick)
@@ -295,28 +299,28 @@ def test_a_board_without_sensors_may_fail_as_well(tmp_path: Path) -> None:
     assert torque(acts[PERIOD_TICKS][HIP]).state == State.FAULT
 
 
-# --- The file ------------------------------------------------------------------------------------
+# --- Source files ---------------------------------------------------------------------------------
 
 
-def test_the_bytes_that_are_executed_are_those_of_the_hash(tmp_path: Path) -> None:
-    mine = servo(tmp_path, "return 1.0")
-    assert foreign.read(mine).startswith(b"\nclass Mine")
+def test_executed_bytes_match_the_hash(tmp_path: Path) -> None:
+    custom = servo(tmp_path, "return 1.0")
+    assert sandbox.read(custom).startswith(b"\nclass Mine")
     (tmp_path / "my_servo.py").write_text("raise SystemExit")
-    assert foreign.load(mine), "what was read once is kept"
-    other = mine._replace(sha256="0" * 64)
+    assert sandbox.load(custom), "the content is cached"
+    other = custom._replace(sha256="0" * 64)
     with pytest.raises(ScenarioError, match="has changed since the scenario was resolved"):
-        foreign.read(other)
+        sandbox.read(other)
     gone = other._replace(path=str(tmp_path / "gone.py"))
     with pytest.raises(ScenarioError, match="cannot be read: No such file"):
-        foreign.read(gone)
+        sandbox.read(gone)
 
 
-def test_a_file_may_be_called_like_any_module(tmp_path: Path) -> None:
-    """`json.py` beside a scenario is not the library's, and does not replace it."""
-    import json  # noqa: PLC0415 - the one that must stay
+def test_file_may_have_the_name_of_a_library_module(tmp_path: Path) -> None:
+    """A `json.py` beside a scenario is loaded, and does not replace the library module."""
+    import json  # noqa: PLC0415 - the module that must not be replaced
 
-    mine = written(tmp_path / "json.py", "class Mine:\n    here = True\n")
-    assert foreign.load(mine).here
+    custom = written(tmp_path / "json.py", "class Mine:\n    here = True\n")
+    assert sandbox.load(custom).here
     assert __import__("json") is json
 
 

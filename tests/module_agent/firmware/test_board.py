@@ -1,4 +1,4 @@
-"""A board's admission (S8, S11), what it refuses, its locality and its determinism."""
+"""A board's admission (S8, S11), input validation, locality and determinism."""
 
 from typing import Any
 
@@ -43,16 +43,16 @@ def test_a_board_admitted_late_starts_disabled_and_drives_when_its_delay_line_is
     synced = admitted + DELAY_TICKS
     enabled_at = 2 * PERIOD_TICKS + ROUNDS
     for tick in range(admitted, enabled_at + 1):
-        said = torque(hip.tick(hip.read(observation(2, tick, waits=0))))
-        assert said.state == (State.SYNCING if tick < synced else State.RUNNING)
-        assert said.enabled == (tick == enabled_at)
-        assert said.epoch == (NO_EPOCH if tick < 2 * PERIOD_TICKS else 2)
+        frame = torque(hip.tick(hip.read(observation(2, tick, waits=0))))
+        assert frame.state == (State.SYNCING if tick < synced else State.RUNNING)
+        assert frame.enabled == (tick == enabled_at)
+        assert frame.epoch == (NO_EPOCH if tick < 2 * PERIOD_TICKS else 2)
         if tick <= synced:
-            assert said.torque_nm == 0.0, "syncing, then holding the first sample"
+            assert frame.torque_nm == 0.0, "syncing, then holding the first sample"
         elif tick < enabled_at:
             held = moving(2, admitted)[3]
-            assert said.torque_nm == pytest.approx(-100.0 * (said.controlled_rad - held))
-    assert said.torque_nm == -100.0 * said.controlled_rad
+            assert frame.torque_nm == pytest.approx(-100.0 * (frame.controlled_rad - held))
+    assert frame.torque_nm == -100.0 * frame.controlled_rad
 
 
 def _for_hip(tick: int, **changes: Any) -> bytes:
@@ -60,16 +60,15 @@ def _for_hip(tick: int, **changes: Any) -> bytes:
 
 
 @pytest.mark.parametrize("first_tick", range(PERIOD_TICKS - DELAY_TICKS, PERIOD_TICKS + 3))
-def test_a_board_that_fills_its_delay_line_claims_nothing(first_tick: int) -> None:
-    """S11: it has no sample to claim anything by, though an epoch begins. Its first one is the one
-    that begins when it drives."""
+def test_syncing_board_does_not_compete(first_tick: int) -> None:
+    """S11: without a sample it has no urgency. Its first epoch is the first after syncing."""
     knee = board(1)
-    drives = first_tick + DELAY_TICKS
-    begins = -(-drives // PERIOD_TICKS) * PERIOD_TICKS
-    for tick in range(first_tick, begins + 1):
-        said = torque(knee.tick(knee.read(observation(1, tick, waits=0))))
-        assert (said.state == State.SYNCING) == (tick < drives)
-        assert (said.epoch == NO_EPOCH) == (tick < begins)
+    synced_tick = first_tick + DELAY_TICKS
+    first_epoch_tick = -(-synced_tick // PERIOD_TICKS) * PERIOD_TICKS
+    for tick in range(first_tick, first_epoch_tick + 1):
+        frame = torque(knee.tick(knee.read(observation(1, tick, waits=0))))
+        assert (frame.state == State.SYNCING) == (tick < synced_tick)
+        assert (frame.epoch == NO_EPOCH) == (tick < first_epoch_tick)
 
 
 def test_an_observation_for_another_incarnation_ends_this_one() -> None:
@@ -79,17 +78,17 @@ def test_an_observation_for_another_incarnation_ends_this_one() -> None:
 
 
 @pytest.mark.parametrize("tick", [-DELAY_TICKS, 2, 5, 400, NO_TICK])
-def test_any_but_the_next_tick_is_refused(tick: int) -> None:
+def test_any_but_the_next_tick_is_rejected(tick: int) -> None:
     hip = board(2)
     hip.tick(hip.read(_for_hip(3)))
-    with pytest.raises(ProtocolError) as refused:
+    with pytest.raises(ProtocolError) as rejected:
         hip.read(_for_hip(tick))
-    assert refused.value.reason is Reason.TICK
+    assert rejected.value.reason is Reason.TICK
     assert hip.read(_for_hip(4)).tick == 4
 
 
-def test_an_observation_of_the_tick_just_answered_asks_for_the_answer_again() -> None:
-    """It is nobody's fault, so it is not counted: the plant repeats by its own clock."""
+def test_repeated_observation_requests_a_retransmission() -> None:
+    """The plant retransmits on a timer, so this is not counted as a rejection."""
     hip = board(2)
     hip.tick(hip.read(_for_hip(3)))
     with pytest.raises(AnsweredError):
@@ -97,7 +96,7 @@ def test_an_observation_of_the_tick_just_answered_asks_for_the_answer_again() ->
     assert not hip.refused
 
 
-def test_what_does_not_fit_an_observation_is_refused_with_its_reason() -> None:
+def test_invalid_observation_is_rejected_with_its_reason() -> None:
     cases = {
         Reason.SIZE: b"",
         Reason.CORRUPT: _for_hip(0)[:-1] + b"\x00",
@@ -106,34 +105,35 @@ def test_what_does_not_fit_an_observation_is_refused_with_its_reason() -> None:
         Reason.MALFORMED: board(2).tick(board(2).read(_for_hip(0))).torque,
     }
     for reason, payload in cases.items():
-        with pytest.raises(ProtocolError) as refused:
+        with pytest.raises(ProtocolError) as rejected:
             board(2).read(payload)
-        assert refused.value.reason is reason
+        assert rejected.value.reason is reason
 
 
 def test_a_board_never_sees_another_boards_sensors() -> None:
-    """News of the hip in tick 20: passed on by the knee in 21, and used by the ankle in 20 + delay.
+    """The knee forwards a change at the hip one tick later, and the ankle uses it after its delay.
 
-    Had the ankle seen the trunk itself, its answer would differ in tick 20.
+    If the ankle had access to the trunk's sensor, its output would differ in the tick of the
+    change.
     """
-    news = 20
+    change_tick = 20
 
     def nudged(index: int, tick: int) -> Readings:
         sensed = moving(index, tick)
-        if index != 2 or tick != news:
+        if index != 2 or tick != change_tick:
             return sensed
         return sensed._replace(imu_rad=sensed.imu_rad + 0.01)
 
-    plain, told = Robot().run(news + 20), Robot(sensors=nudged).run(news + 20)
+    plain, changed = Robot().run(change_tick + 20), Robot(sensors=nudged).run(change_tick + 20)
     differs = {
-        index: next(tick for tick in plain if plain[tick][index] != told[tick][index])
+        index: next(tick for tick in plain if plain[tick][index] != changed[tick][index])
         for index in range(3)
     }
-    assert differs == {2: news, 1: news + 1, 0: news + DELAY_TICKS}
+    assert differs == {2: change_tick, 1: change_tick + 1, 0: change_tick + DELAY_TICKS}
 
 
-def test_sensors_that_a_board_does_not_carry_change_nothing() -> None:
-    """An IMU reading that strays into the knee's observation is none of its business."""
+def test_readings_of_absent_sensors_are_ignored() -> None:
+    """The knee ignores IMU and force plate values in its observation."""
 
     def strays(index: int, tick: int) -> Readings:
         sensed = moving(index, tick)
@@ -146,42 +146,44 @@ def test_sensors_that_a_board_does_not_carry_change_nothing() -> None:
 
 @settings(max_examples=25, deadline=None, derandomize=True)
 @given(st.randoms(use_true_random=False))
-def test_the_same_bytes_in_any_order_and_number_give_the_same_bytes(chance: Any) -> None:
-    """Frames of a tick are shuffled, repeated, and mixed with some of the tick before."""
+def test_output_is_independent_of_frame_order_and_duplicates(rng: Any) -> None:
+    """Each tick's frames are shuffled, repeated, and mixed with those of the previous tick."""
     ticks = range(-DELAY_TICKS, 2 * PERIOD_TICKS)
     robot = Robot()
     expected = [acts[1] for acts in robot.run(ticks.stop).values()]
     knee = board(1)
     old: list[tuple[int, bytes]] = []
-    for tick, act, heard in zip(ticks, expected, robot.heard, strict=True):
+    for tick, act, delivered in zip(ticks, expected, robot.heard, strict=True):
         assert knee.tick(knee.read(observation(1, tick))) == act
-        new = [(place, payload) for receiver, place, payload in heard if receiver == 1]
-        arrivals = new * chance.randint(1, 3) + old
-        chance.shuffle(arrivals)
-        for place, payload in arrivals:
-            knee.hear(place, payload)
+        new = [
+            (link_index, payload) for receiver, link_index, payload in delivered if receiver == 1
+        ]
+        arrivals = new * rng.randint(1, 3) + old
+        rng.shuffle(arrivals)
+        for link_index, payload in arrivals:
+            knee.hear(link_index, payload)
         old = new
 
 
-def test_two_runs_are_equal_to_the_byte() -> None:
+def test_two_runs_are_bit_identical() -> None:
     assert Robot().run(100) == Robot().run(100)
 
 
 @pytest.mark.parametrize("silent_from", [0, 30])
-def test_a_board_that_hears_nobody_goes_on_with_what_it_has(silent_from: int) -> None:
-    """S9: an answer each tick, finite, with every step named; then the neighbours are back."""
+def test_isolated_board_degrades_and_recovers(silent_from: int) -> None:
+    """S9: the torque stays finite through each fallback state, and the board then recovers."""
     robot = Robot()
     knee, back = board(1), silent_from + 60
     states = {}
     for tick in range(-DELAY_TICKS, back + 2 * DELAY_TICKS):
         robot.tick(tick)
-        said = torque(knee.tick(knee.read(observation(1, tick))))
-        assert abs(said.torque_nm) < 1e3
-        states[tick] = State(said.state)
-        for receiver, place, payload in robot.heard[-1]:
+        frame = torque(knee.tick(knee.read(observation(1, tick))))
+        assert abs(frame.torque_nm) < 1e3
+        states[tick] = State(frame.state)
+        for receiver, link_index, payload in robot.heard[-1]:
             if receiver == 1 and not silent_from <= tick < back:
-                knee.hear(place, payload)
-    first_missing = silent_from + DELAY_TICKS  # When the first sample that was not heard is due.
+                knee.hear(link_index, payload)
+    first_missing = silent_from + DELAY_TICKS  # The first missing sample is due.
     order = [states[tick] for tick in range(first_missing - 1, first_missing + 27)]
     assert order == [
         State.RUNNING,
@@ -193,52 +195,52 @@ def test_a_board_that_hears_nobody_goes_on_with_what_it_has(silent_from: int) ->
 
 
 def _refusable() -> dict[str, tuple[bytes, int]]:
-    """A frame that is refused for each reason, and how often the knee gets it."""
-    fine = decode(LinkFrame, Robot().tick(-DELAY_TICKS)[0].links[0])
-    damaged = bytearray(encode(fine))
+    """Return an invalid frame for each rejection counter, and how often to send it."""
+    valid = decode(LinkFrame, Robot().tick(-DELAY_TICKS)[0].links[0])
+    damaged = bytearray(encode(valid))
     damaged[5] ^= 1
     return {
         "refused_size": (b"", 2),
         "refused_corrupt": (bytes(damaged), 3),
         "refused_version": (seal(msgpack.packb((VERSION + 1, 2, ()))), 4),
         "refused_malformed": (seal(msgpack.packb((VERSION, 2, ()))), 5),
-        "refused_run": (encode(fine._replace(run_id=RUN + 1)), 6),
-        "refused_incarnation": (encode(fine._replace(incarnation=0)), 7),
-        "refused_tick": (encode(fine._replace(tick=-DELAY_TICKS)), 8),
-        "refused_range": (encode(fine._replace(tick=7, candidate=3)), 9),
+        "refused_run": (encode(valid._replace(run_id=RUN + 1)), 6),
+        "refused_incarnation": (encode(valid._replace(incarnation=0)), 7),
+        "refused_tick": (encode(valid._replace(tick=-DELAY_TICKS)), 8),
+        "refused_range": (encode(valid._replace(tick=7, candidate=3)), 9),
     }
 
 
-def test_each_counter_counts_what_it_is_named_for_and_is_told_by_its_name() -> None:
-    """The knee hears everybody until tick 9, then nobody; there is no reason that counts epochs.
+def test_each_counter_counts_its_event_and_is_reported() -> None:
+    """The knee receives both neighbours until tick 9 and none afterwards.
 
-    Its encoder jumps for 3 ticks, and at last it stands still for 4 while its rate says otherwise.
+    Its encoder jumps for 3 ticks, and is stuck for the last 4 while its rate is non-zero.
     """
 
     def sensed(index: int, tick: int) -> Readings:
         true = still(index, tick)
         if 40 <= tick < 43:
             return true._replace(joint_rad=1.0)
-        return true._replace(joint_rad_s=0.2) if tick >= alone - 4 else true
+        return true._replace(joint_rad_s=0.2) if tick >= end_tick - 4 else true
 
-    robot, alone = Robot(sensors=still), 2 * PERIOD_TICKS
+    robot, end_tick = Robot(sensors=still), 2 * PERIOD_TICKS
     robot.run(9)
     knee = robot.boards[1]
     for payload, times in _refusable().values():
-        for place in range(times):
-            knee.hear(place % 2, payload)
+        for link_index in range(times):
+            knee.hear(link_index % 2, payload)
     knee.obey(b"no command")
-    told = {}
-    for tick in range(9, alone):
-        said = torque(knee.tick(knee.read(observation(1, tick, sensed, waits=0))))
-        name = COUNTERS[said.counter]
-        assert said.counted == getattr(knee.counters, name)
-        told[name] = said.counted
-    newest = 8 - 1  # What the hip said in tick 8 has its sample of the same tick.
+    reported = {}
+    for tick in range(9, end_tick):
+        frame = torque(knee.tick(knee.read(observation(1, tick, sensed, waits=0))))
+        name = COUNTERS[frame.counter]
+        assert frame.counted == getattr(knee.counters, name)
+        reported[name] = frame.counted
+    newest = 8 - 1  # The hip's frame of tick 8 carries the sample of the same tick.
     held_from = newest + 1 + DELAY_TICKS + 1
     expected = {name: times for name, (_, times) in _refusable().items()}
     expected |= {"held_ticks": 5, "extrapolated_ticks": 20, "incomplete_epochs": 1}
-    expected |= {"reckoned_ticks": alone - held_from - 25, "refused_malformed": 5 + 1}
+    expected |= {"reckoned_ticks": end_tick - held_from - 25, "refused_malformed": 5 + 1}
     expected |= {"inconsistent_samples": 3, "stuck_samples": 4}
     assert knee.counters == Counters(**expected)
-    assert set(told) == set(COUNTERS)
+    assert set(reported) == set(COUNTERS)

@@ -1,4 +1,4 @@
-"""Our board in C says and does what the one in Python does, to the bit, and counts as it does."""
+"""The C board's output and counters are bit-identical to those of the Python board."""
 
 from itertools import product, zip_longest
 from random import Random
@@ -33,7 +33,7 @@ from tests.module_agent.c_features import DURATION, FEATURES
 from tests.sim.adversary import Adversary
 from tests.sim.plans import Plan, plan
 
-pytestmark = pytest.mark.skipif(not THERE, reason="there was no C compiler")
+pytestmark = pytest.mark.skipif(not THERE, reason="the C extension is not built")
 
 BROKEN = [f"event.{i}.at_s={0.4 + 0.6 * i:.1f}" for i in range(7)]
 PLAYED = {
@@ -42,23 +42,23 @@ PLAYED = {
     "hotplug-limp": ["event.0.at_s=0.1", "event.1.at_s=1.5", "run.duration_s=1.6"],
     **{name: SHORT[name] for name in ("bursty", "knee-out", "storm", "two-arms")},
 }
-"""Scenarios whose events come early, so that little time shows all of them."""
+"""Scenarios with their events moved forward, so that a short run covers all of them."""
 GRANTED = 2**31, 3
-"""Run and incarnation."""
+"""Run ID and incarnation."""
 
 
 def _equal_in_every_tick(scenario: Scenario) -> int:
-    """Play both twins, and tell how many of the boards were in C."""
-    quick = Twin(scenario, build_board)
-    for expected, found in zip_longest(Twin(scenario).run(), quick.run()):
-        assert found == expected
-    return sum(isinstance(board, BoardInC) for board in quick.boards)
+    """Compare runs with Python boards and with default boards. Return the number of C boards."""
+    twin = Twin(scenario, build_board)
+    for expected, actual in zip_longest(Twin(scenario).run(), twin.run()):
+        assert actual == expected
+    return sum(isinstance(board, BoardInC) for board in twin.boards)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", PLAYED)
-def test_every_record_is_the_same(name: str) -> None:
-    """States, torques, and all that boards said; also beside boards that only Python can be."""
+def test_every_record_is_bit_identical(name: str) -> None:
+    """States, torques and all frames match, also in robots that mix C and Python boards."""
     assert _equal_in_every_tick(load(name, list(PLAYED[name]))) > 0
 
 
@@ -77,82 +77,82 @@ def test_random_feature_combinations_are_bit_identical_under_faults(first: int) 
     assert sum(boards) > len(boards)
 
 
-def _with_features(drawn: Plan) -> Plan:
-    chance, scenario = Random(drawn.seed), drawn.scenario
-    boards = tuple(_featured_board(board, chance) for board in scenario.boards)
-    run = replace(scenario.run, arithmetic=chance.choice(("libm", "portable")))
-    return drawn._replace(scenario=replace(scenario, run=run, boards=boards))
+def _with_features(fault_plan: Plan) -> Plan:
+    rng, scenario = Random(fault_plan.seed), fault_plan.scenario
+    boards = tuple(_featured_board(board, rng) for board in scenario.boards)
+    run = replace(scenario.run, arithmetic=rng.choice(("libm", "portable")))
+    return fault_plan._replace(scenario=replace(scenario, run=run, boards=boards))
 
 
-def _featured_board(board: BoardSettings, chance: Random) -> BoardSettings:
-    def maybe(most: float) -> float:
-        return chance.choice((0.0, chance.uniform(0.0, most)))
+def _featured_board(board: BoardSettings, rng: Random) -> BoardSettings:
+    def maybe(maximum: float) -> float:
+        return rng.choice((0.0, rng.uniform(0.0, maximum)))
 
     names = set(EstimatorSpec.__struct_fields__) - {"feedback_s", "further_delay_ticks"}
     values: dict[str, Any] = {name: maybe(0.05) for name in sorted(names)}
     estimators = EstimatorSpec(**values, further_delay_ticks=int(maybe(9)))
     return replace(
         board,
-        estimators=chance.choice((None, estimators)),
+        estimators=rng.choice((None, estimators)),
         servo=replace(
             board.servo,
-            heard=chance.choice(("nothing", "load")),
-            derives_error=chance.random() < 0.3,
-            starts_empty=chance.random() < 0.3,
+            heard=rng.choice(("nothing", "load")),
+            derives_error=rng.random() < 0.3,
+            starts_empty=rng.random() < 0.3,
         ),
         actuator=replace(board.actuator, torque_rate_nm_s=maybe(5000.0) or None),
         link=replace(board.link, com_forward_m=maybe(0.05)),
         clock=ClockSpec(
-            skew_ppm=-maybe(1e4), overrun_ticks=tuple(sorted(chance.sample(range(60), 6)))
+            skew_ppm=-maybe(1e4), overrun_ticks=tuple(sorted(rng.sample(range(60), 6)))
         ),
     )
 
 
 @pytest.mark.sampling
 @pytest.mark.parametrize("first", range(0, 40, 10))
-def test_so_it_is_whatever_happens(first: int) -> None:
-    """Any body and any sensors; links, sensors and boards fail now and then."""
+def test_random_robots_are_bit_identical_under_faults(first: int) -> None:
+    """Bodies and sensors are random, and links, sensors and boards fail at random."""
     boards = [_equal_under(plan(seed)) for seed in range(first, first + 10)]
     assert sum(boards) > len(boards)
 
 
-def _equal_under(drawn: Plan) -> int:
-    """Play both twins for a while, with the same done to each; count boards in C."""
-    twins: list[Twin[Any]] = [Twin(drawn.scenario), Twin(drawn.scenario, build_board)]
-    adversaries = [Adversary(drawn) for _ in twins]
-    for _ in range(drawn.faulty_ticks):
+def _equal_under(fault_plan: Plan) -> int:
+    """Compare both backends under the same random faults. Return the number of C boards."""
+    twins: list[Twin[Any]] = [Twin(fault_plan.scenario), Twin(fault_plan.scenario, build_board)]
+    adversaries = [Adversary(fault_plan) for _ in twins]
+    for _ in range(fault_plan.faulty_ticks):
         records = []
         for twin, adversary in zip(twins, adversaries, strict=True):
             adversary.command(twin.lockstep)
             records.append(twin.tick())
-        assert records[0] == records[1], drawn.seed
+        assert records[0] == records[1], fault_plan.seed
     return sum(isinstance(board, BoardInC) for board in twins[1].boards)
 
 
-def test_a_debugger_gets_boards_in_python(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_environment_variable_selects_python_boards(monkeypatch: pytest.MonkeyPatch) -> None:
     config = board_config(load("paper"), "knee")
     assert isinstance(build_board(config, *GRANTED), BoardInC)
     monkeypatch.setenv(BOARDS, "python")
     assert isinstance(build_board(config, *GRANTED), Board)
 
 
-def test_it_refuses_and_counts_as_the_other() -> None:
-    """Also what its process has thrown away for it."""
+def test_both_backends_reject_and_count_alike() -> None:
+    """This includes frames that the runtime has dropped on the board's behalf."""
     config = board_config(load("paper"), "knee")
     boards: list[Firmware] = [assemble(config, *GRANTED), BoardInC(config, *GRANTED)]
     twin = Twin(load("paper"))
     _, payload = list(twin.lockstep.open())[1]
-    seen = decode(Observation, payload)._replace(run_id=GRANTED[0], incarnation=GRANTED[1])
+    observation = decode(Observation, payload)._replace(run_id=GRANTED[0], incarnation=GRANTED[1])
     for board in boards:
         assert (board.state, board.next_tick) == (State.ENROLLING, None)
         with pytest.raises(ReplacedError):
-            board.observe(encode(seen._replace(incarnation=4)))
-        assert board.observe(encode(seen)) == seen.tick
+            board.observe(encode(observation._replace(incarnation=4)))
+        assert board.observe(encode(observation)) == observation.tick
         assert board.play().links
         with pytest.raises(AnsweredError):
-            board.observe(encode(seen))
+            board.observe(encode(observation))
         with pytest.raises(ProtocolError):
-            board.observe(encode(seen._replace(tick=seen.tick + 2)))
+            board.observe(encode(observation._replace(tick=observation.tick + 2)))
         assert State(board.state) is State.SYNCING
         assert board.hear(1, b"rubbish") == NO_TICK
         board.refuse(Reason.TICK)
@@ -166,8 +166,8 @@ def test_it_refuses_and_counts_as_the_other() -> None:
         boards[1].play()
 
 
-def test_it_takes_the_observations_that_the_other_takes() -> None:
-    """Each byte in turn begins a value of any kind, under a checksum that is right."""
+def test_both_backends_accept_the_same_observations() -> None:
+    """Each byte in turn is replaced by each MessagePack type marker, with a valid checksum."""
     twins: list[Twin[Any]] = [Twin(load("paper")), Twin(load("paper"), build_board)]
     for twin in twins:
         twin.tick()

@@ -28,20 +28,20 @@ from tests.module_agent.robot import (
 )
 
 
-def test_warm_up_answers_without_torque_and_without_election() -> None:
+def test_warm_up_has_no_torque_and_no_election() -> None:
     """S8: normal barrier, torques 0, integrators 0, nothing elected."""
     robot = Robot()
     acts = robot.run(0)
     for act in (act for tick in acts.values() for act in tick):
-        said = torque(act)
-        assert (said.torque_nm, said.state, said.enabled) == (0.0, State.SYNCING, 1)
-        assert said.epoch == NO_EPOCH
-    servos = [one.servo for one in robot.boards]
+        frame = torque(act)
+        assert (frame.torque_nm, frame.state, frame.enabled) == (0.0, State.SYNCING, 1)
+        assert frame.epoch == NO_EPOCH
+    servos = [joint_board.servo for joint_board in robot.boards]
     assert [servo.integral_rad_s for servo in servos if isinstance(servo, Servo)] == [0.0] * 3
 
 
 def test_tick_0_drives_on_the_sample_of_one_lumped_delay_ago() -> None:
-    """S8: every delay line is full then, the ankle's too, which needs two hops."""
+    """S8: every delay line is full by then, including the ankle's, whose data takes two hops."""
     robot = Robot(gains=PROPORTIONAL)
     acts = robot.run(30)
     for tick in range(30):
@@ -49,38 +49,40 @@ def test_tick_0_drives_on_the_sample_of_one_lumped_delay_ago() -> None:
         trunk_rad, trunk_rate = moving(2, sample)[3:5]
         thigh = trunk_rad - moving(2, sample)[0], trunk_rate - 0.05
         shank = thigh[0] - moving(1, sample)[0], thigh[1] - 0.05
-        whole = NOTHING
-        for one, turn in zip((TRUNK, THIGH, THIGH), ((trunk_rad, 0.1), thigh, shank), strict=True):
-            whole = add_link(one, *turn, whole)
-        expected = [whole.sway_rad(), moving(1, sample)[0], trunk_rad]
-        said = [torque(act) for act in acts[tick]]
-        assert [frame.state for frame in said] == [State.RUNNING] * 3
-        assert [frame.controlled_rad for frame in said] == pytest.approx(expected, abs=1e-14)
+        supported = NOTHING
+        for segment, angle in zip(
+            (TRUNK, THIGH, THIGH), ((trunk_rad, 0.1), thigh, shank), strict=True
+        ):
+            supported = add_link(segment, *angle, supported)
+        expected = [supported.sway_rad(), moving(1, sample)[0], trunk_rad]
+        frames = [torque(act) for act in acts[tick]]
+        assert [frame.state for frame in frames] == [State.RUNNING] * 3
+        assert [frame.controlled_rad for frame in frames] == pytest.approx(expected, abs=1e-14)
         if tick < ROUNDS:
-            wanted = [-100.0 * frame.controlled_rad for frame in said]
-            assert [frame.torque_nm for frame in said] == wanted
+            expected_nm = [-100.0 * frame.controlled_rad for frame in frames]
+            assert [frame.torque_nm for frame in frames] == expected_nm
 
 
-def test_rounds_are_said_in_k_and_heard_in_k_plus_1() -> None:
-    """S10, S11: a board's own urgency in tick eT, its neighbours' one tick later, all by eT + R."""
+def test_vote_sent_in_tick_k_is_consumed_in_k_plus_1() -> None:
+    """S10, S11: the maximum travels one hop per tick from tick eT, and reaches all by eT + R."""
     robot = Robot(gains=PROPORTIONAL, sensors=still)
     acts = robot.run(PERIOD_TICKS + ROUNDS + 1)
     for epoch, start in enumerate((0, PERIOD_TICKS)):
-        own = [abs(torque(act).controlled_rad) for act in acts[start]]
-        assert max(own) == own[2], "the hip is most urgent"
-        said = [[link(act) for act in acts[start + round_]] for round_ in range(ROUNDS + 1)]
-        assert [[frame.candidate for frame in round_] for round_ in said] == [
+        urgencies = [abs(torque(act).controlled_rad) for act in acts[start]]
+        assert max(urgencies) == urgencies[2], "the hip is most urgent"
+        sent = [[link(act) for act in acts[start + round_]] for round_ in range(ROUNDS + 1)]
+        assert [[frame.candidate for frame in round_] for round_ in sent] == [
             [0, 1, 2],
-            [max((0, 1), key=lambda i: own[i]), 2, 2],
+            [max((0, 1), key=lambda i: urgencies[i]), 2, 2],
             [2, 2, 2],
         ]
-        for round_, frames in enumerate(said):
+        for round_, frames in enumerate(sent):
             for frame in frames:
                 assert (frame.epoch, frame.round) == (epoch, round_)
-                assert frame.urgency == own[frame.candidate]
+                assert frame.urgency == urgencies[frame.candidate]
 
 
-def test_all_are_enabled_before_the_first_latch_and_one_from_it_on() -> None:
+def test_all_are_enabled_before_the_first_latch_and_one_after_it() -> None:
     robot = Robot(sensors=still)
     acts = robot.run(3 * PERIOD_TICKS)
     enabled = {tick: [torque(act).enabled for act in acts[tick]] for tick in acts}
@@ -89,7 +91,7 @@ def test_all_are_enabled_before_the_first_latch_and_one_from_it_on() -> None:
 
 
 def test_the_servo_uses_the_new_y_in_the_tick_that_latches_it() -> None:
-    """S10: latch before servo. A board that has just lost holds, so its error is 0 at once."""
+    """S10: the latch precedes the servo. A board that has just lost holds, so its error is 0."""
     acts = Robot(gains=PROPORTIONAL, sensors=still).run(ROUNDS + 1)
     before = [torque(act) for act in acts[ROUNDS - 1]]
     latched = [torque(act) for act in acts[ROUNDS]]
@@ -98,7 +100,7 @@ def test_the_servo_uses_the_new_y_in_the_tick_that_latches_it() -> None:
 
 
 def test_a_disabled_board_holds_the_sample_of_the_tick_that_disabled_it() -> None:
-    """S11: not of the tick in which the epoch began; and the same value through later epochs."""
+    """S11: it is not the sample of the epoch's first tick, and later epochs do not change it."""
 
     def sensors(index: int, tick: int) -> Readings:
         return moving(index, tick) if index != 2 else still(index, tick)
@@ -112,7 +114,7 @@ def test_a_disabled_board_holds_the_sample_of_the_tick_that_disabled_it() -> Non
 
 
 def test_without_an_election_all_stay_enabled() -> None:
-    """The original DEC."""
+    """This is the original DEC."""
     lone = board(2, election=None)
     for tick in range(-DELAY_TICKS, 2 * PERIOD_TICKS):
         act = lone.tick(lone.read(observation(2, tick, waits=0)))
@@ -120,7 +122,7 @@ def test_without_an_election_all_stay_enabled() -> None:
         assert link(act).epoch == NO_EPOCH
 
 
-def test_receipts_name_what_was_used_and_what_was_sent() -> None:
+def test_receipts_identify_consumed_and_sent_frames() -> None:
     """S18, S22: a mask of the frames used, and the CRC of each frame sent."""
     robot = Robot()
     for tick, acts in robot.run(5).items():
@@ -137,29 +139,32 @@ def test_receipts_name_what_was_used_and_what_was_sent() -> None:
 def test_a_board_waits_for_frames_that_are_due_and_for_no_others() -> None:
     knee = board(1)
     first = knee.read(observation(1, -DELAY_TICKS))
-    assert knee.missing(first) is None, "nobody has completed a tick yet"
+    assert knee.missing(first) is None, "no neighbour has completed a tick yet"
     knee.tick(first)
     second = knee.read(observation(1, 1 - DELAY_TICKS))
     assert knee.missing(second) == 0
     robot = Robot()
     robot.tick(-DELAY_TICKS)
-    for receiver, place, payload in robot.heard[0]:
+    for receiver, link_index, payload in robot.heard[0]:
         if receiver == 1:
             assert knee.missing(second) is not None
-            knee.hear(place, payload)
+            knee.hear(link_index, payload)
     assert knee.missing(second) is None
     idle = knee.read(observation(1, 1 - DELAY_TICKS, waits=0))
     assert board(1).missing(idle) is None
 
 
-def test_a_board_that_is_disabled_again_holds_anew() -> None:
-    """The hip leads in epochs 0 and 2, the knee in epoch 1: what it held before is forgotten."""
+def test_board_that_is_disabled_again_holds_the_new_value() -> None:
+    """The knee is disabled in epochs 0 and 2, and enabled in between."""
 
     def sensors(index: int, tick: int) -> Readings:
-        turn = tau / (2 * PERIOD_TICKS)
+        rad_per_tick = tau / (2 * PERIOD_TICKS)
         if index == 1:
             return UNSENSED._replace(joint_rad=0.3 + 0.001 * tick, joint_rad_s=1.0)
-        swing = 0.45 * (1.0 + cos(turn * tick)), -450.0 * turn * sin(turn * tick)
+        swing = (
+            0.45 * (1.0 + cos(rad_per_tick * tick)),
+            -450.0 * rad_per_tick * sin(rad_per_tick * tick),
+        )
         return UNSENSED._replace(imu_rad=swing[0], imu_rad_s=swing[1]) if index == 2 else UNSENSED
 
     acts = Robot(gains=PROPORTIONAL, sensors=sensors).run(3 * PERIOD_TICKS)
@@ -171,14 +176,14 @@ def test_a_board_that_is_disabled_again_holds_anew() -> None:
         assert later.torque_nm == -100.0 * (later.controlled_rad - held) != 0.0
 
 
-def test_what_goes_down_is_all_above_and_what_goes_up_carries_nothing() -> None:
-    """The trunk from the hip, trunk and thigh from the knee; upwards orientations alone."""
+def test_supported_mass_is_sent_downwards_only() -> None:
+    """The hip sends the trunk down, and the knee sends trunk and thigh. Only orientations go up."""
     for acts in Robot().run(3).values():
         ankle, knee, hip = acts
         if torque(hip).state == State.RUNNING:
             assert link(knee).mass_kg == LINKS[1].mass_kg + LINKS[2].mass_kg
-        told = link(hip)
-        assert told.mass_kg == LINKS[2].mass_kg
-        assert hypot(told.com_x_m, told.com_y_m) == pytest.approx(LINKS[2].com_m, abs=1e-15)
+        from_hip = link(hip)
+        assert from_hip.mass_kg == LINKS[2].mass_kg
+        assert hypot(from_hip.com_x_m, from_hip.com_y_m) == pytest.approx(LINKS[2].com_m, abs=1e-15)
         for upwards in (link(ankle), link(knee, 1)):
             assert upwards[-7:-2] == (0.0,) * 5

@@ -1,4 +1,4 @@
-"""What a board knows of the body, and what it makes of gaps (S9)."""
+"""A board's samples of the body, and the fallbacks for missing samples (S9)."""
 
 from math import sin
 
@@ -27,24 +27,24 @@ NO_IMU = AngleAndRate(0.0, 0.0)
 
 
 def middle() -> BodyView:
-    """A knee: no IMU, a board above and one below."""
+    """Return the view of a knee, which has no IMU and a board above and below."""
     return BodyView(
         THIGH, tick_s=TICK_S, lumped_delay_ticks=DELAY_TICKS, has_imu=False, bottom=False
     )
 
 
 def knee(tick: int) -> AngleAndRate:
-    """A true joint angle and rate that differ in every tick."""
+    """Return a true joint angle and rate that differ in every tick."""
     return AngleAndRate(0.1 * sin(0.01 * tick), 0.02 + 1e-4 * tick)
 
 
 def thigh(tick: int) -> AngleAndRate:
-    """Orientation of the link between knee and hip."""
+    """Return the orientation of the segment between knee and hip."""
     return AngleAndRate(0.2 + 1e-3 * tick, 1.0)
 
 
 def shank(tick: int) -> AngleAndRate:
-    """Orientation of the link below the knee."""
+    """Return the orientation of the segment below the knee."""
     return AngleAndRate(thigh(tick).rad - knee(tick).rad, thigh(tick).rad_s - knee(tick).rad_s)
 
 
@@ -55,8 +55,8 @@ def trunk(tick: int) -> CarriedMass:
 def said(
     sample_tick: int, lower: AngleAndRate, above: CarriedMass, forces: JointDynamics = UNLOADED
 ) -> LinkFrame:
-    about = 2**31, 1, sample_tick, NO_TICK, NO_EPOCH, 0, 0.0, 0, sample_tick
-    return LinkFrame(*about, int(forces is not UNLOADED), *lower, *above, *forces)
+    header = 2**31, 1, sample_tick, NO_TICK, NO_EPOCH, 0, 0.0, 0, sample_tick
+    return LinkFrame(*header, int(forces is not UNLOADED), *lower, *above, *forces)
 
 
 def from_above(sample_tick: int) -> LinkFrame:
@@ -73,7 +73,7 @@ def truth(tick: int) -> BodySample:
 
 
 def live(view: BodyView, ticks: range) -> None:
-    """Sense and hear both neighbours, in every tick about the tick before."""
+    """In each tick, add a measurement and both neighbours' frames of the previous tick."""
     for tick in ticks:
         view.advance(tick)
         view.sense(tick, MeasuredAngles(knee(tick), NO_IMU))
@@ -87,7 +87,7 @@ def go_on_alone(view: BodyView, ticks: range) -> None:
         view.sense(tick, MeasuredAngles(knee(tick), NO_IMU))
 
 
-def test_a_complete_sample_is_the_truth() -> None:
+def test_complete_sample_equals_the_true_state() -> None:
     view = middle()
     live(view, range(-10, 20))
     for tick in range(-10, 19):
@@ -96,7 +96,7 @@ def test_a_complete_sample_is_the_truth() -> None:
         assert sample == truth(tick)
 
 
-def test_each_step_is_taken_at_exactly_its_tick() -> None:
+def test_each_fallback_starts_at_its_exact_tick() -> None:
     """The newest sample is of tick 29: held for 5 ticks, extrapolated for 20, then reckoned."""
     view = middle()
     live(view, range(31))
@@ -109,7 +109,7 @@ def test_each_step_is_taken_at_exactly_its_tick() -> None:
 
 
 @pytest.mark.parametrize("age", range(1, 6))
-def test_holding_keeps_the_sample_but_for_the_own_joint(age: int) -> None:
+def test_holding_updates_only_the_local_joint(age: int) -> None:
     view = middle()
     live(view, range(31))
     go_on_alone(view, range(31, 70))
@@ -118,7 +118,7 @@ def test_holding_keeps_the_sample_but_for_the_own_joint(age: int) -> None:
 
 
 @pytest.mark.parametrize("age", range(6, 26))
-def test_extrapolating_moves_the_sample_on_by_its_rates(age: int) -> None:
+def test_extrapolation_advances_the_sample_by_its_rates(age: int) -> None:
     view = middle()
     live(view, range(31))
     go_on_alone(view, range(31, 70))
@@ -127,12 +127,12 @@ def test_extrapolating_moves_the_sample_on_by_its_rates(age: int) -> None:
     assert moved.joint == knee(29 + age)
     assert moved.link == pytest.approx((old.link.rad + ahead_s * old.link.rad_s, old.link.rad_s))
     mass, x_m, y_m, x_m_s, y_m_s = old.supported
-    there = (mass, x_m + ahead_s * x_m_s, y_m + ahead_s * y_m_s, x_m_s, y_m_s)
-    assert moved.supported == pytest.approx(there)
+    expected = (mass, x_m + ahead_s * x_m_s, y_m + ahead_s * y_m_s, x_m_s, y_m_s)
+    assert moved.supported == pytest.approx(expected)
 
 
-def test_reckoning_takes_what_is_above_for_rigid_and_the_orientation_from_the_foot() -> None:
-    """The body stands still from tick 29 on but for the shank: it turns, all above turns along."""
+def test_dead_reckoning_assumes_a_rigid_load_and_uses_the_encoders_below() -> None:
+    """From tick 29 on only the shank turns, and everything above it turns rigidly with it."""
     view = middle()
     live(view, range(31))
     lower = shank(29)
@@ -151,7 +151,7 @@ def test_reckoning_takes_what_is_above_for_rigid_and_the_orientation_from_the_fo
 
 
 @pytest.mark.parametrize("gap_ticks", [1, 5, 6, 25, 26, 60])
-def test_recovers_as_soon_as_a_sample_is_there(gap_ticks: int) -> None:
+def test_recovers_with_the_first_complete_sample(gap_ticks: int) -> None:
     view = middle()
     live(view, range(31))
     end = 31 + gap_ticks
@@ -174,7 +174,7 @@ def test_a_late_sample_fills_its_gap() -> None:
 
 
 def test_samples_are_joined_with_the_same_tick_only() -> None:
-    """A frame about a tick that this board does not have (any more, or yet) brings nothing."""
+    """A frame is ignored if there is no local measurement of its sample tick."""
     view = middle()
     go_on_alone(view, range(10, 20))
     for tick in (9, 20, NO_TICK, -1, 10**9):
@@ -203,7 +203,7 @@ def test_order_of_arrival_does_not_matter(down: list[int], up: list[int]) -> Non
     assert shuffled.for_above() == in_order.for_above()
 
 
-def test_the_top_board_needs_nobody() -> None:
+def test_top_board_needs_no_neighbour() -> None:
     hip = BodyView(
         TRUNK,
         tick_s=TICK_S,
@@ -230,7 +230,7 @@ def test_the_bottom_board_reckons_from_a_level_foot() -> None:
     assert ankle.for_above() == (0, knee(0))
 
 
-def test_an_own_imu_is_believed_before_what_is_heard() -> None:
+def test_local_imu_takes_precedence_over_the_received_orientation() -> None:
     view = BodyView(
         THIGH, tick_s=TICK_S, lumped_delay_ticks=DELAY_TICKS, has_imu=True, bottom=False
     )
@@ -241,18 +241,18 @@ def test_an_own_imu_is_believed_before_what_is_heard() -> None:
 
 def _entries(view: BodyView) -> int:
     stores = [store for store in vars(view).values() if isinstance(store, dict)]
-    assert stores, "a view remembers in dictionaries"
+    assert stores, "the view stores samples in dictionaries"
     return max(len(store) for store in stores)
 
 
-@pytest.mark.parametrize("hears", [True, False], ids=["all heard", "nothing heard"])
-def test_memory_is_bounded(hears: bool) -> None:
-    """10,000 ticks take no more room than the first 300; what is old goes now and then."""
+@pytest.mark.parametrize("receives", [True, False], ids=["connected", "isolated"])
+def test_memory_is_bounded(receives: bool) -> None:
+    """10,000 ticks need no more memory than the first 300, because old samples are deleted."""
     view = middle()
-    (live if hears else go_on_alone)(view, range(300))
+    (live if receives else go_on_alone)(view, range(300))
     bound = DELAY_TICKS + 90 + FORGET_EVERY_TICKS
     for start in range(300, 10_000, 100):
-        (live if hears else go_on_alone)(view, range(start, start + 100))
+        (live if receives else go_on_alone)(view, range(start, start + 100))
         state = view.at(start + 99 - DELAY_TICKS)[1]
         view.for_below(state)
         view.for_above()

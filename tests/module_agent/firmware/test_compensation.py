@@ -1,4 +1,4 @@
-"""Compensation: what a servo is told when disturbances are estimated."""
+"""Compensation: the servo's input and torque when disturbances are estimated."""
 
 from dataclasses import replace
 from math import nan
@@ -49,64 +49,67 @@ def seen(
     lean_m: float = 0.0,
     torque_nm: float = 0.0,
 ) -> ServoInput:
-    """The servo's input of one tick; the carried mass is a metre above the joint."""
+    """Return one tick's servo input, with the supported mass one metre above the joint."""
     joint, link = AngleAndRate(error_rad, joint_rad_s), AngleAndRate(error_rad, link_rad_s)
     body = BodySample(joint, link, CarriedMass(1.0, lean_m, 1.0, 0.0, 0.0))
     sensors = NOTHING._replace(joint_torque_nm=torque_nm)
     observation = Observation(1, 1, 0, sensors, b"", ())
-    about = 0, True, 0.0, error_rad, joint_rad_s
-    return ServoInput(*about, joint, body, State.RUNNING, observation)
+    fields = 0, True, 0.0, error_rad, joint_rad_s
+    return ServoInput(*fields, joint, body, State.RUNNING, observation)
 
 
-def torques(sheet: EstimatorSpec, inputs: list[ServoInput]) -> list[float]:
-    """What is asked of the joint by a servo of 100 N m/rad and no more, with estimators."""
-    own = config(0, PROPORTIONAL, tick_s=TICK_S)
-    compensated = Compensation(Servo(own), own, sheet)
-    return [compensated.torque_nm(one) for one in inputs]
+def torques(spec: EstimatorSpec, inputs: list[ServoInput]) -> list[float]:
+    """Return the torques of a proportional servo of 100 N m/rad with these estimators."""
+    board_config = config(0, PROPORTIONAL, tick_s=TICK_S)
+    compensated = Compensation(Servo(board_config), board_config, spec)
+    return [compensated.torque_nm(sample) for sample in inputs]
 
 
-def test_without_a_sheet_the_servo_is_the_very_same() -> None:
-    own = config(0, FULL, tick_s=TICK_S)
-    plain = servo(own)
-    assert compensating(plain, own) is plain
-    assert isinstance(compensating(plain, replace(own, estimators=ALL_ON)), Compensation)
+def test_servo_is_not_wrapped_without_estimators() -> None:
+    board_config = config(0, FULL, tick_s=TICK_S)
+    plain = servo(board_config)
+    assert compensating(plain, board_config) is plain
+    assert isinstance(compensating(plain, replace(board_config, estimators=ALL_ON)), Compensation)
 
 
-def test_with_all_gains_off_it_is_the_servo_to_the_bit() -> None:
-    own = config(0, FULL, tick_s=TICK_S)
-    plain, compensated = Servo(own), Compensation(Servo(own), own, EstimatorSpec())
+def test_zero_gains_are_bit_identical_to_the_plain_servo() -> None:
+    board_config = config(0, FULL, tick_s=TICK_S)
+    plain, compensated = (
+        Servo(board_config),
+        Compensation(Servo(board_config), board_config, EstimatorSpec()),
+    )
     for n in range(50):
-        one = seen(0.01 * n, joint_rad_s=0.3 - 0.01 * n, link_rad_s=0.2, torque_nm=nan)
-        assert compensated.torque_nm(one) == plain.torque_nm(one)
+        sample = seen(0.01 * n, joint_rad_s=0.3 - 0.01 * n, link_rad_s=0.2, torque_nm=nan)
+        assert compensated.torque_nm(sample) == plain.torque_nm(sample)
 
 
-def test_each_disturbance_is_compensated_alone_and_all_of_them_add_up() -> None:
-    """Below the motor's limit what is asked for is the sum of what each would ask for."""
+def test_compensations_add_up() -> None:
+    """Below the motor's limit, the torque is the sum of the torques of each estimator alone."""
     inputs = [
         seen(0.02, link_rad_s=0.4, joint_rad_s=0.1, lean_m=0.1, torque_nm=-5.0) for _ in range(60)
     ]
     off = {"gravity_gain": 0.0, "tilt_gain": 0.0, "feedback_rad_nm": 0.0}
-    together = EstimatorSpec(gravity_gain=0.5, tilt_gain=0.25, feedback_rad_nm=1e-3)
+    combined = EstimatorSpec(gravity_gain=0.5, tilt_gain=0.25, feedback_rad_nm=1e-3)
     alone = [
-        torques(EstimatorSpec(**{**off, "servo_gain": 0.0, key: getattr(together, key)}), inputs)
+        torques(EstimatorSpec(**{**off, "servo_gain": 0.0, key: getattr(combined, key)}), inputs)
         for key in off
     ]
-    assert all(abs(one[-1]) > 0.0 for one in alone)
+    assert all(abs(series[-1]) > 0.0 for series in alone)
     summed = [sum(parts) for parts in zip(*alone, torques(EstimatorSpec(), inputs), strict=True)]
-    assert torques(together, inputs) == pytest.approx(summed, rel=1e-12)
+    assert torques(combined, inputs) == pytest.approx(summed, rel=1e-12)
 
 
-def test_what_the_joint_stands_on_is_compensated_by_its_gain() -> None:
-    """A foot that turns by 0.3 rad/s under a body at rest, for half a second; the joint turns."""
+def test_support_tilt_is_compensated_with_its_gain() -> None:
+    """The foot turns at 0.3 rad/s for half a second under a body at rest."""
     inputs = [seen(joint_rad_s=-0.3) for _ in range(500)]
-    found = torques(EstimatorSpec(servo_gain=0.0, tilt_gain=0.5), inputs)
-    assert found[-1] == pytest.approx(-100.0 * 0.5 * 0.15)
-    unfelt = EstimatorSpec(servo_gain=0.0, tilt_gain=0.5, tilt_threshold_rad_s=0.3)
-    assert torques(unfelt, inputs)[-1] == pytest.approx(0.0, abs=1e-9)
+    results = torques(EstimatorSpec(servo_gain=0.0, tilt_gain=0.5), inputs)
+    assert results[-1] == pytest.approx(-100.0 * 0.5 * 0.15)
+    in_dead_band = EstimatorSpec(servo_gain=0.0, tilt_gain=0.5, tilt_threshold_rad_s=0.3)
+    assert torques(in_dead_band, inputs)[-1] == pytest.approx(0.0, abs=1e-9)
 
 
-def test_accelerations_and_pushes_are_compensated_while_all_is_known() -> None:
-    """What carries 1 kg at 1 m: m g h is 9.81 N m/rad, K_p 100. The motor gives nothing."""
+def test_translation_and_contact_are_updated_from_complete_samples() -> None:
+    """The load is 1 kg at 1 m, so m g h is 9.81 N m/rad. K_p is 100 and the sensed torque is 0."""
     lean_m_s2, push_nm = 2.0, 4.0
     dynamics = JointDynamics(0.0, lean_m_s2, 0.0, 0.0, 0.0, push_nm)
     calm = seen()
@@ -118,53 +121,54 @@ def test_accelerations_and_pushes_are_compensated_while_all_is_known() -> None:
     contact = torques(structs.replace(off, contact_gain=0.5), inputs)
     assert contact[: DELAY_TICKS + 1] == [0.0] * (DELAY_TICKS + 1), "its torque is not known yet"
     assert contact[-1] == pytest.approx(-100.0 * 0.5 * push_nm / 9.81)
-    lost = [one._replace(tick=99, state=State.HOLDING) for one in inputs[:1]]
+    lost = [sample._replace(tick=99, state=State.HOLDING) for sample in inputs[:1]]
     held = torques(structs.replace(off, translation_gain=0.5, contact_gain=0.5), inputs + lost)
     assert held[-1] == held[-2] != 0.0
 
 
-def test_torque_is_taken_from_when_the_rest_was_sampled() -> None:
-    sheet = EstimatorSpec(servo_gain=0.0, feedback_rad_nm=0.1, feedback_s=1e-6)
-    found = torques(sheet, [seen(torque_nm=float(n + 1)) for n in range(DELAY_TICKS + 5)])
-    assert found[:DELAY_TICKS] == [0.0] * DELAY_TICKS
-    assert found[DELAY_TICKS:] == pytest.approx([10.0, 20.0, 30.0, 40.0, 50.0])
+def test_torque_feedback_is_delayed_like_the_sample() -> None:
+    spec = EstimatorSpec(servo_gain=0.0, feedback_rad_nm=0.1, feedback_s=1e-6)
+    results = torques(spec, [seen(torque_nm=float(n + 1)) for n in range(DELAY_TICKS + 5)])
+    assert results[:DELAY_TICKS] == [0.0] * DELAY_TICKS
+    assert results[DELAY_TICKS:] == pytest.approx([10.0, 20.0, 30.0, 40.0, 50.0])
 
 
 def test_estimates_may_be_older_than_the_error() -> None:
     inputs = [seen(0.01 * n, lean_m=0.1 * (n >= 3)) for n in range(12)]
-    sheet = EstimatorSpec(gravity_gain=1.0, further_delay_ticks=4)
-    leans = [-a - 1.0 * n for n, a in enumerate(torques(sheet, inputs))]
+    spec = EstimatorSpec(gravity_gain=1.0, further_delay_ticks=4)
+    leans = [-a - 1.0 * n for n, a in enumerate(torques(spec, inputs))]
     assert leans[:7] == pytest.approx([0.0] * 7)
     assert leans[7:] == pytest.approx([100.0 * 0.09966865] * 5)
 
 
-def test_lags_are_of_the_sum() -> None:
+def test_lags_apply_to_the_sum() -> None:
     lags = TwoLags(time_constant_s=0.01, tick_s=TICK_S)
     inputs = [seen(0.02 * (n % 7), lean_m=0.0) for n in range(40)]
-    expected = [-100.0 * lags.update(one.error_rad).rad for one in inputs]
+    expected = [-100.0 * lags.update(sample.error_rad).rad for sample in inputs]
     assert torques(EstimatorSpec(lag_s=0.01), inputs) == pytest.approx(expected)
 
 
-def test_a_tilt_that_is_reckoned_with_is_no_news_of_it() -> None:
-    """The rates of a reckoned link are those of the estimate itself: it would go on for ever."""
-    sheet = EstimatorSpec(servo_gain=0.0, tilt_gain=1.0)
+def test_tilt_estimate_is_held_during_dead_reckoning() -> None:
+    """Dead-reckoned rates derive from the estimate itself, which would then grow for ever."""
+    spec = EstimatorSpec(servo_gain=0.0, tilt_gain=1.0)
     turning = [seen(joint_rad_s=-0.3) for _ in range(100)]
-    reckoned = [one._replace(state=State.RECKONING) for one in turning]
-    found = torques(sheet, [*turning, *reckoned])
-    assert found[99:] == [found[99]] * 101
+    reckoned = [sample._replace(state=State.RECKONING) for sample in turning]
+    results = torques(spec, [*turning, *reckoned])
+    assert results[99:] == [results[99]] * 101
 
 
-def test_the_lowest_board_reckons_from_the_foot_as_it_estimates_it() -> None:
-    """What it tells the board above of its link: the foot as estimated, and the joint on it."""
+def test_bottom_board_reckons_from_the_estimated_tilt() -> None:
+    """The orientation that it sends upwards is the estimated tilt plus the joint angle."""
     level, tilted = (board(0, estimators=EstimatorSpec(tilt_gain=gain)) for gain in (0.0, 0.25))
     assert level.support is None
     assert tilted.support is not None
     tilted.support.update(0.0, -40.0)
-    said = [
-        link(one.tick(one.read(observation(0, -DELAY_TICKS, still)))) for one in (level, tilted)
+    frames = [
+        link(ankle.tick(ankle.read(observation(0, -DELAY_TICKS, still))))
+        for ankle in (level, tilted)
     ]
-    assert [frame.sample_tick for frame in said] == [-DELAY_TICKS] * 2
-    apart_rad = said[1].lower_link_rad - said[0].lower_link_rad
+    assert [frame.sample_tick for frame in frames] == [-DELAY_TICKS] * 2
+    apart_rad = frames[1].lower_link_rad - frames[0].lower_link_rad
     assert apart_rad == pytest.approx(tilted.support.now.rad)
     assert tilted.support.now.rad == pytest.approx(0.04)
     assert board(1, estimators=EstimatorSpec(tilt_gain=0.25)).support is None

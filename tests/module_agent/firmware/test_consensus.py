@@ -1,4 +1,4 @@
-"""Max-consensus on any network, without and with loss, against its theory."""
+"""Max-consensus on arbitrary networks, with and without loss, compared with its theory."""
 
 import random
 from collections.abc import Sequence
@@ -23,7 +23,7 @@ Graph = list[set[int]]
 """Neighbours of each board."""
 
 URGENCIES = st.floats(0.0, 10.0) | st.sampled_from([0.0, 0.5, 1.0])
-"""With ties often."""
+"""Urgencies with frequent ties."""
 
 
 def _graph(boards: int, edges: Sequence[tuple[int, int]]) -> Graph:
@@ -65,10 +65,10 @@ GRAPHS = st.one_of(st.integers(1, 9).map(line), st.integers(3, 9).map(ring), tre
 def diameter(graph: Graph) -> int:
     longest = 0
     for start in range(len(graph)):
-        seen, front, hops = {start}, {start}, 0
-        while len(seen) < len(graph):
-            front = {b for a in front for b in graph[a]} - seen
-            seen |= front
+        visited, front, hops = {start}, {start}, 0
+        while len(visited) < len(graph):
+            front = {b for a in front for b in graph[a]} - visited
+            visited |= front
             hops += 1
         longest = max(longest, hops)
     return longest
@@ -84,11 +84,11 @@ def begin(urgencies: Sequence[float], rounds: int) -> list[Player]:
 
 
 def play(boards: list[Player], graph: Graph) -> list[bool]:
-    """One round: all say, then all hear. Returns who shall latch."""
-    said = [board.gossip for board in boards]
-    for board, near in zip(boards, graph, strict=True):
-        for other in near:
-            board.hear(said[other])
+    """Run one round in which all boards send and then receive. Return which boards latch."""
+    sent = [board.gossip for board in boards]
+    for board, neighbours in zip(boards, graph, strict=True):
+        for other in neighbours:
+            board.hear(sent[other])
     return [board.advance() for board in boards]
 
 
@@ -101,10 +101,10 @@ def cases(draw: st.DrawFn) -> tuple[Graph, list[float]]:
 
 @LAW
 @given(cases())
-def test_all_agree_after_as_many_rounds_as_the_network_is_wide(
+def test_all_agree_after_as_many_rounds_as_the_diameter(
     case: tuple[Graph, list[float]],
 ) -> None:
-    """Equation 6; every board latches in the same, last, round."""
+    """Equation 6. Every board latches in the last round."""
     graph, urgencies = case
     rounds = max(1, diameter(graph))
     boards = begin(urgencies, rounds)
@@ -129,8 +129,8 @@ def test_exactly_one_is_elected_ties_included(case: tuple[Graph, list[float]]) -
 
 
 @pytest.mark.parametrize("size", range(2, 9))
-def test_one_round_less_than_the_width_is_not_enough(size: int) -> None:
-    """The bound is tight: from one end of a line to the other."""
+def test_one_round_less_than_the_diameter_is_not_enough(size: int) -> None:
+    """The bound is tight for a maximum at one end of a line."""
     rounds = size - 1
     boards = begin([1.0] + [0.0] * rounds, rounds)
     for _ in range(rounds - 1):
@@ -153,13 +153,13 @@ def test_from_the_middle_of_three_one_round_is_enough() -> None:
     st.randoms(use_true_random=False),
 )
 def test_order_repetition_and_delay_of_gossip_do_not_change_the_maximum(
-    candidates: list[tuple[float, int]], delays: list[int], chance: random.Random
+    candidates: list[tuple[float, int]], delays: list[int], rng: random.Random
 ) -> None:
     """Maximum is commutative, associative and idempotent."""
     in_order, shuffled = begin([0.3, 0.3], 5)
     gossips = [Gossip(0, 0, Candidate(*candidate)) for candidate in candidates]
     twice = [*gossips, *gossips]
-    chance.shuffle(twice)
+    rng.shuffle(twice)
     for round_ in range(5):
         if round_ == 0:
             for gossip in gossips:
@@ -169,25 +169,25 @@ def test_order_repetition_and_delay_of_gossip_do_not_change_the_maximum(
                 shuffled.hear(gossip)
         in_order.advance()
         shuffled.advance()
-    own = {in_order: Candidate(0.3, 0), shuffled: Candidate(0.3, 1)}
+    initial = {in_order: Candidate(0.3, 0), shuffled: Candidate(0.3, 1)}
     for board in (in_order, shuffled):
-        assert board.best == max([own[board], *(gossip.best for gossip in gossips)])
+        assert board.best == max([initial[board], *(gossip.best for gossip in gossips)])
 
 
 @LAW
 @given(cases(), st.randoms(use_true_random=False))
 def test_late_gossip_only_delays_agreement(
-    case: tuple[Graph, list[float]], chance: random.Random
+    case: tuple[Graph, list[float]], rng: random.Random
 ) -> None:
-    """Every frame up to three rounds late: agreement after at most four times as many rounds."""
+    """With frames up to three rounds late, agreement takes at most four times as many rounds."""
     graph, urgencies = case
     rounds = 4 * max(1, diameter(graph))
     boards = begin(urgencies, rounds)
-    under_way: list[tuple[int, int, Gossip]] = []
+    in_flight: list[tuple[int, int, Gossip]] = []
     for round_ in range(rounds):
-        for board, near in zip(boards, graph, strict=True):
-            under_way += [(round_ + chance.randint(0, 3), b, board.gossip) for b in near]
-        for due, receiver, gossip in under_way:
+        for board, neighbours in zip(boards, graph, strict=True):
+            in_flight += [(round_ + rng.randint(0, 3), b, board.gossip) for b in neighbours]
+        for due, receiver, gossip in in_flight:
             if due == round_:
                 boards[receiver].hear(gossip)
         for board in boards:
@@ -197,7 +197,7 @@ def test_late_gossip_only_delays_agreement(
 
 @LAW
 @given(st.integers(-3, 6).filter(lambda epoch: epoch != 2), URGENCIES)
-def test_gossip_of_another_epoch_never_enters(epoch: int, urgency: float) -> None:
+def test_gossip_of_another_epoch_is_ignored(epoch: int, urgency: float) -> None:
     board = Player(board=0, period_ticks=10, rounds=3)
     board.begin(20, 0.1)
     for _ in range(3):
@@ -207,7 +207,7 @@ def test_gossip_of_another_epoch_never_enters(epoch: int, urgency: float) -> Non
     assert board.gossip == Gossip(2, 3, Candidate(0.1, 0))
 
 
-def test_nothing_enters_before_the_first_epoch_or_after_the_last_round() -> None:
+def test_gossip_is_ignored_before_the_first_epoch_and_after_the_last_round() -> None:
     board = Player(board=0, period_ticks=10, rounds=2)
     board.hear(Gossip(NO_EPOCH, 0, Candidate(9.0, 1)))
     assert not board.advance()
@@ -219,7 +219,7 @@ def test_nothing_enters_before_the_first_epoch_or_after_the_last_round() -> None
     assert board.best == Candidate(0.5, 0)
 
 
-def test_an_epoch_knows_nothing_of_the_one_before() -> None:
+def test_an_epoch_is_independent_of_the_previous_one() -> None:
     board = Player(board=0, period_ticks=10, rounds=1)
     board.begin(0, 0.1)
     board.hear(Gossip(0, 0, Candidate(5.0, 1)))
@@ -245,27 +245,27 @@ WATCHED_ROUNDS_MAX = 60
 ENDS, MIDDLE = [0.9, 0.5, 0.1], [0.5, 0.9, 0.1]
 
 
-def _lossy_round(boards: list[Player], heard: float, chance: random.Random) -> None:
-    said = [board.gossip for board in boards]
+def _lossy_round(boards: list[Player], p_received: float, rng: random.Random) -> None:
+    sent = [board.gossip for board in boards]
     for receiver, sender in ((0, 1), (1, 0), (1, 2), (2, 1)):
-        if chance.random() < heard:
-            boards[receiver].hear(said[sender])
+        if rng.random() < p_received:
+            boards[receiver].hear(sent[sender])
     for board in boards:
         board.advance()
 
 
-def _rounds_to_agreement(urgencies: list[float], heard: float, chance: random.Random) -> int:
+def _rounds_to_agreement(urgencies: list[float], p_received: float, rng: random.Random) -> int:
     boards = begin(urgencies, WATCHED_ROUNDS_MAX)
     best = max(board.best for board in boards)
     for round_ in range(1, WATCHED_ROUNDS_MAX + 1):
-        _lossy_round(boards, heard, chance)
+        _lossy_round(boards, p_received, rng)
         if all(board.best == best for board in boards):
             return round_
     raise AssertionError(f"no agreement within {WATCHED_ROUNDS_MAX} rounds")
 
 
 def _assert_share(hits: int, expected: float) -> None:
-    """A share of `TRIALS` is within the 99.9 % interval of a probability."""
+    """Assert that `hits` of `TRIALS` lies in the 99.9 % interval of a probability."""
     margin = Z_99_9 * sqrt(expected * (1.0 - expected) / TRIALS) + 0.5 / TRIALS
     assert abs(hits / TRIALS - expected) <= margin
 
@@ -273,10 +273,10 @@ def _assert_share(hits: int, expected: float) -> None:
 @pytest.mark.parametrize("p", [0.9, 0.8, 0.5])
 @pytest.mark.parametrize("at_end", [True, False], ids=["end", "middle"])
 def test_rounds_to_agreement_under_loss_follow_theory(p: float, at_end: bool) -> None:
-    """The maximum at an end, or in the middle; p is the chance of a frame to be heard."""
-    chance, q = random.Random(f"agreement {p} {at_end}"), 1.0 - p
+    """The maximum is at an end or in the middle, and a frame is received with probability p."""
+    rng, q = random.Random(f"agreement {p} {at_end}"), 1.0 - p
     urgencies = ENDS if at_end else MIDDLE
-    rounds = [_rounds_to_agreement(urgencies, p, chance) for _ in range(TRIALS)]
+    rounds = [_rounds_to_agreement(urgencies, p, rng) for _ in range(TRIALS)]
     for k in range(1, 7):
         expected = 1.0 - q**k - k * p * q ** (k - 1) if at_end else (1.0 - q**k) ** 2
         _assert_share(sum(t <= k for t in rounds), expected)
@@ -291,16 +291,16 @@ def test_rounds_to_agreement_under_loss_follow_theory(p: float, at_end: bool) ->
     [(MIDDLE, False), (ENDS, False), ([0.9, 0.1, 0.5], True)],
     ids=["middle", "end", "two-ends"],
 )
-def test_several_are_enabled_as_often_as_theory_says_but_never_none(
+def test_rate_of_several_winners_follows_theory_and_there_is_always_one(
     p: float, urgencies: list[float], runner_up_at_other_end: bool
 ) -> None:
-    """Exactly two rounds, each board enabling itself unless it heard of something larger."""
-    chance, q, several = random.Random(f"two rounds {p} {urgencies}"), 1.0 - p, 0
+    """After exactly two rounds, each board enables itself unless it received a larger urgency."""
+    rng, q, several = random.Random(f"two rounds {p} {urgencies}"), 1.0 - p, 0
     winner = urgencies.index(max(urgencies))
     for _ in range(TRIALS):
         boards = begin(urgencies, 2)
-        _lossy_round(boards, p, chance)
-        _lossy_round(boards, p, chance)
+        _lossy_round(boards, p, rng)
+        _lossy_round(boards, p, rng)
         assert boards[winner].elected
         several += sum(board.elected for board in boards) > 1
     _assert_share(several, 1.0 - p * p if runner_up_at_other_end else 1.0 - (1.0 - q * q) ** 2)

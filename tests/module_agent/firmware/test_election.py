@@ -1,4 +1,4 @@
-"""The election as boards live it: S11, S12, and how often it fails on lossy links."""
+"""Elections on a board (S11, S12), and their failure rate on lossy links."""
 
 import random
 from collections import Counter
@@ -57,21 +57,21 @@ def heard(link: int, urgency: float, epoch: int = 0, round_: int = 0) -> Receive
 
 @pytest.mark.parametrize("rounds", [1, 2, 5, 9])
 def test_y_is_latched_at_the_end_of_the_last_round_and_at_no_other_time(rounds: int) -> None:
-    """S11: in tick e T + R; in between it stays. It is 1 before the first latch."""
+    """S11: y changes only in tick e T + R. It is 1 before the first latch."""
     knee = election(keeps_last=False, rounds=rounds)
     larger = [9.0, 0.0, 9.0, 9.0, 0.0]
     expected = True
     for tick in range(5 * PERIOD):
         epoch, round_ = divmod(tick, PERIOD)
-        said = [heard(0, larger[epoch], epoch), heard(1, 0.1, epoch)]
-        knee.tick(tick, 1.0, said, [0, 1])
+        arrived = [heard(0, larger[epoch], epoch), heard(1, 0.1, epoch)]
+        knee.tick(tick, 1.0, arrived, [0, 1])
         if round_ == rounds:
             expected = larger[epoch] < 1.0
         assert knee.enabled == expected, tick
     assert knee.incomplete_epochs == 0
 
 
-def test_what_is_heard_when_an_epoch_begins_is_of_the_one_before() -> None:
+def test_gossip_of_the_previous_epoch_is_ignored() -> None:
     knee = election(keeps_last=False, rounds=PERIOD - 1)
     for tick in range(2 * PERIOD):
         late = [heard(0, 9.0, 0)] if tick >= PERIOD else []
@@ -82,7 +82,7 @@ def test_what_is_heard_when_an_epoch_begins_is_of_the_one_before() -> None:
 HEARD = st.lists(
     st.tuples(st.integers(0, 1), st.integers(-1, 2), st.sampled_from([0.1, 9.0])), max_size=4
 )
-"""Of one tick: link, epoch, urgency."""
+"""The gossip received in one tick, as (link, epoch, urgency)."""
 
 
 @LAW
@@ -91,10 +91,10 @@ HEARD = st.lists(
     st.lists(st.sets(st.integers(0, 1)), min_size=2 * PERIOD, max_size=2 * PERIOD),
     st.booleans(),
 )
-def test_complete_means_heard_of_this_epoch_from_all_on_the_roster_in_each_round(
+def test_complete_epoch_needs_a_frame_from_every_present_neighbour_in_each_round(
     ticks: list[list[tuple[int, int, float]]], rosters: list[set[int]], keeps_last: bool
 ) -> None:
-    """S12, word for word; the roster is that of the round, and may change."""
+    """A literal model of S12, with a roster that can change in every round."""
     rounds = 3
     knee = election(keeps_last=keeps_last, rounds=rounds)
     y, incomplete = True, 0
@@ -102,11 +102,11 @@ def test_complete_means_heard_of_this_epoch_from_all_on_the_roster_in_each_round
         knee.tick(tick, 1.0, [heard(link, w, e) for link, e, w in arrivals], sorted(roster))
         epoch, round_ = divmod(tick, PERIOD)
         if round_ == rounds:
-            played = range(epoch * PERIOD + 1, tick + 1)
+            round_ticks = range(epoch * PERIOD + 1, tick + 1)
             complete = all(
-                rosters[t] <= {link for link, e, _ in ticks[t] if e == epoch} for t in played
+                rosters[t] <= {link for link, e, _ in ticks[t] if e == epoch} for t in round_ticks
             )
-            elected = all(w < 1.0 for t in played for _, e, w in ticks[t] if e == epoch)
+            elected = all(w < 1.0 for t in round_ticks for _, e, w in ticks[t] if e == epoch)
             incomplete += not complete
             if complete or not keeps_last:
                 y = elected
@@ -115,13 +115,13 @@ def test_complete_means_heard_of_this_epoch_from_all_on_the_roster_in_each_round
 
 @pytest.mark.parametrize(("keeps_last", "after"), [(False, True), (True, False)])
 def test_the_policies_differ_in_an_incomplete_epoch_only(keeps_last: bool, after: bool) -> None:
-    """Epoch 0: the neighbour wins. Epoch 1: it is not heard. Epoch 2: heard, and it loses."""
+    """The neighbour wins epoch 0, is not received in epoch 1, and loses epoch 2."""
     knee = election(keeps_last=keeps_last)
     y = []
     for tick in range(3 * PERIOD):
         epoch = tick // PERIOD
-        said = [] if epoch == 1 else [heard(0, 9.0 if epoch == 0 else 0.1, epoch)]
-        knee.tick(tick, 1.0, said, [0])
+        arrived = [] if epoch == 1 else [heard(0, 9.0 if epoch == 0 else 0.1, epoch)]
+        knee.tick(tick, 1.0, arrived, [0])
         if tick % PERIOD == PERIOD - 1:
             y.append(knee.enabled)
     assert y == [False, after, True]
@@ -129,7 +129,7 @@ def test_the_policies_differ_in_an_incomplete_epoch_only(keeps_last: bool, after
 
 
 def test_a_frame_of_an_earlier_round_counts_when_it_comes_late() -> None:
-    """S12 asks for this epoch, not for this round: a delayed link is complete all the same."""
+    """S12 requires a frame of this epoch, not of this round, so a delayed link is complete."""
     knee = election(keeps_last=True)
     knee.tick(0, 1.0, [], [0])
     for tick in (1, 2, 3):
@@ -137,7 +137,7 @@ def test_a_frame_of_an_earlier_round_counts_when_it_comes_late() -> None:
     assert (knee.enabled, knee.incomplete_epochs) == (False, 0)
 
 
-def test_a_board_that_nobody_is_beside_elects_itself() -> None:
+def test_board_without_neighbours_elects_itself() -> None:
     for keeps_last in (False, True):
         lone = election(keeps_last=keeps_last)
         lone.enabled = False
@@ -151,13 +151,13 @@ def test_a_board_that_nobody_is_beside_elects_itself() -> None:
 def test_a_tick_in_which_nothing_is_due_changes_nothing(
     ticks: list[list[tuple[int, int, float]]], keeps_last: bool
 ) -> None:
-    """So a board need not even look at gossip then."""
+    """A board can therefore skip decoding the gossip in such a tick."""
     always, when_due = election(keeps_last=keeps_last), election(keeps_last=keeps_last)
     for tick, arrivals in enumerate(ticks):
-        said = [heard(link, urgency, epoch) for link, epoch, urgency in arrivals]
-        always.tick(tick, 1.0, said, [0, 1])
+        arrived = [heard(link, urgency, epoch) for link, epoch, urgency in arrivals]
+        always.tick(tick, 1.0, arrived, [0, 1])
         if when_due.due(tick):
-            when_due.tick(tick, 1.0, said, [0, 1])
+            when_due.tick(tick, 1.0, arrived, [0, 1])
         assert when_due.enabled == always.enabled
         assert when_due.incomplete_epochs == always.incomplete_epochs
         assert when_due.gossip == always.gossip
@@ -167,9 +167,9 @@ def test_a_tick_in_which_nothing_is_due_changes_nothing(
 
 
 class Chain:
-    """The ears and the elections of three boards; frames are encoded and lost as in a run."""
+    """The receivers and elections of three boards. Frames are encoded and lost as in a run."""
 
-    def __init__(self, *, standing: LinkParameters, rounds: int, seed: int, period: int) -> None:
+    def __init__(self, *, faults: LinkParameters, rounds: int, seed: int, period: int) -> None:
         config = ElectionConfig(period, rounds, keeps_last=False)
         self.period = period
         self.elections = [
@@ -178,7 +178,7 @@ class Chain:
         self.ears = [
             [
                 LinkReceiver(
-                    LinkModel(seed=seed, sender=sender, receiver=receiver, standing=standing),
+                    LinkModel(seed=seed, sender=sender, receiver=receiver, standing=faults),
                     run_id=RUN,
                     boards=3,
                 )
@@ -188,50 +188,51 @@ class Chain:
         ]
 
     def epoch(self, epoch: int, urgencies: list[float]) -> list[bool]:
-        """Play one epoch; who is enabled at its end."""
+        """Run one epoch and return each board's y at its end."""
         for tick in range(epoch * self.period, (epoch + 1) * self.period):
             roster = Neighbour(1, tick - 1, 1)
-            for one, ears, urgency in zip(self.elections, self.ears, urgencies, strict=True):
+            for node, receivers, urgency in zip(self.elections, self.ears, urgencies, strict=True):
                 arrived = [
                     ReceivedGossip(
                         link, Gossip(f.epoch, f.round, Candidate(f.urgency, f.candidate))
                     )
-                    for link, ear in enumerate(ears)
-                    for f in ear.take(tick, roster)
+                    for link, receiver in enumerate(receivers)
+                    for f in receiver.take(tick, roster)
                 ]
-                one.tick(tick, urgency, arrived, range(len(ears)))
+                node.tick(tick, urgency, arrived, range(len(receivers)))
             for sender in range(3):
                 self._say(tick, sender)
-        return [one.enabled for one in self.elections]
+        return [node.enabled for node in self.elections]
 
     def _say(self, tick: int, sender: int) -> None:
         epoch, round_, (urgency, candidate) = self.elections[sender].gossip[:3]
-        about = RUN, 1, tick, NO_TICK, epoch, round_, urgency, candidate
-        frame = LinkFrame(*about, NO_TICK, 0, *(0.0,) * 13)
+        header = RUN, 1, tick, NO_TICK, epoch, round_, urgency, candidate
+        frame = LinkFrame(*header, NO_TICK, 0, *(0.0,) * 13)
         for receiver in in_line(3).near[sender]:
             self.ears[receiver][in_line(3).near[receiver].index(sender)].put(encode(frame))
 
 
 EPOCHS = 7000
-"""So many that each of the three kinds has over 2,000."""
+"""Enough for over 2,000 epochs of each of the three kinds."""
 
 
 @pytest.mark.parametrize("p", [0.9, 0.8, 0.5])
-def test_several_are_enabled_after_two_rounds_as_often_as_theory_says(p: float) -> None:
+def test_rate_of_several_winners_after_two_rounds_follows_theory(p: float) -> None:
     """Urgencies are random and each frame is received with probability p.
 
-    1 - (1 - q^2)^2 of the epochs; 1 - p^2 when maximum and runner-up sit at the two ends, since
-    the one has to reach the other in exactly two hops. Within the binomial 99 % interval.
+    Several boards win in 1 - (1 - q^2)^2 of the epochs. If the maximum and the runner-up are at the
+    two ends, the rate is 1 - p^2, because the maximum must make two hops in two rounds. The
+    tolerance is the binomial 99 % interval.
     """
-    chance = random.Random(f"urgencies {p}")
-    chain = Chain(standing=PERFECT._replace(loss=1.0 - p), rounds=2, seed=11, period=3)
+    rng = random.Random(f"urgencies {p}")
+    chain = Chain(faults=PERFECT._replace(loss=1.0 - p), rounds=2, seed=11, period=3)
     epochs: Counter[str] = Counter()
     several: Counter[str] = Counter()
     for epoch in range(EPOCHS):
-        urgencies = [chance.random() for _ in range(3)]
+        urgencies = [rng.random() for _ in range(3)]
         enabled = chain.epoch(epoch, urgencies)
         _, runner_up, winner = sorted(range(3), key=urgencies.__getitem__)
-        assert enabled[winner], "the failure is several, never none"
+        assert enabled[winner], "the maximum always wins"
         kind = "middle" if winner == 1 else "end" if runner_up == 1 else "two ends"
         epochs[kind] += 1
         several[kind] += sum(enabled) > 1
@@ -244,14 +245,14 @@ def test_several_are_enabled_after_two_rounds_as_often_as_theory_says(p: float) 
 
 
 def test_more_rounds_make_failures_rare() -> None:
-    """At 20 % loss: each round more is another chance, so the rate falls about as fast as q."""
+    """At 20 % loss, each extra round is a retry, so the rate falls by a factor of about q."""
     shares = []
     for rounds in (2, 3, 5, 8):
-        chance = random.Random(rounds)
-        chain = Chain(standing=PERFECT._replace(loss=0.2), rounds=rounds, seed=3, period=9)
+        rng = random.Random(rounds)
+        chain = Chain(faults=PERFECT._replace(loss=0.2), rounds=rounds, seed=3, period=9)
         several = 0
         for epoch in range(700):
-            several += sum(chain.epoch(epoch, [chance.random() for _ in range(3)])) > 1
+            several += sum(chain.epoch(epoch, [rng.random() for _ in range(3)])) > 1
         shares.append(several / 700)
     assert shares == sorted(shares, reverse=True)
     assert shares[0] > 0.1
@@ -260,16 +261,16 @@ def test_more_rounds_make_failures_rare() -> None:
 
 def test_without_loss_exactly_one_is_enabled_ties_included() -> None:
     """S13."""
-    chance = random.Random(4)
-    chain = Chain(standing=PERFECT, rounds=2, seed=1, period=3)
+    rng = random.Random(4)
+    chain = Chain(faults=PERFECT, rounds=2, seed=1, period=3)
     for epoch in range(500):
-        urgencies = [chance.choice([0.0, 0.5, 1.0]) for _ in range(3)]
+        urgencies = [rng.choice([0.0, 0.5, 1.0]) for _ in range(3)]
         enabled = chain.epoch(epoch, urgencies)
         winner = max(range(3), key=lambda i: (urgencies[i], i))
         assert enabled == [board == winner for board in range(3)]
 
 
-# --- Whole boards: cut links ---------------------------------------------------------------------
+# --- Complete boards: cut links -------------------------------------------------------------------
 
 
 def bad_link(sender: int, **changes: float) -> bytes:
@@ -279,11 +280,11 @@ def bad_link(sender: int, **changes: float) -> bytes:
 CUT, HEALED = 2 * PERIOD_TICKS + 5, 5 * PERIOD_TICKS + 5
 
 
-def run(robot: Robot, given: dict[int, dict[int, bytes]]) -> dict[int, list[int]]:
-    """Ticks to who is enabled; `given` are commands by tick and board."""
+def run(robot: Robot, commands: dict[int, dict[int, bytes]]) -> dict[int, list[int]]:
+    """Return each board's y by tick. `commands` is indexed by tick and board."""
     enabled = {}
     for tick in range(-DELAY_TICKS, 7 * PERIOD_TICKS):
-        acts = robot.tick(tick, given.get(tick))
+        acts = robot.tick(tick, commands.get(tick))
         enabled[tick] = [torque(act).enabled for act in acts]
     return enabled
 
@@ -291,10 +292,8 @@ def run(robot: Robot, given: dict[int, dict[int, bytes]]) -> dict[int, list[int]
 @pytest.mark.parametrize(
     ("keeps_last", "meanwhile"), [(False, [0, 1, 1]), (True, [0, 0, 1])], ids=["each", "keep"]
 )
-def test_a_cut_chain_follows_its_policy_and_is_one_again_after_healing(
-    keeps_last: bool, meanwhile: list[int]
-) -> None:
-    """S12: ankle-knee-hip, cut above the knee; the hip leads. One winner within the next epoch."""
+def test_cut_chain_follows_its_policy_and_recovers(keeps_last: bool, meanwhile: list[int]) -> None:
+    """S12: knee-hip is cut while the hip leads. The first epoch after the repair has one winner."""
     config = Robot().boards[0].config.election
     assert config is not None
     robot = Robot(sensors=still, election=config._replace(keeps_last=keeps_last))
@@ -311,12 +310,12 @@ def test_a_cut_chain_follows_its_policy_and_is_one_again_after_healing(
     for epoch in (3, 4, 5):
         assert enabled[epoch * PERIOD_TICKS + ROUNDS] == meanwhile
     assert enabled[6 * PERIOD_TICKS + ROUNDS] == [0, 0, 1]
-    counts = [one.election.incomplete_epochs for one in robot.boards if one.election is not None]
+    counts = [node.election.incomplete_epochs for node in robot.boards if node.election is not None]
     assert counts == [0, 3, 3]
 
 
-def test_a_command_is_obeyed_in_the_tick_of_the_observation_that_carries_it() -> None:
-    """S14, S15: the frame said in the tick before is lost already."""
+def test_command_is_applied_in_the_tick_of_its_observation() -> None:
+    """S14, S15: the cut already affects the frame sent in the previous tick."""
     robot = Robot()
     for tick in range(-DELAY_TICKS, 10):
         acts = robot.tick(tick, {1: bad_link(0, cut=1.0)} if tick == 5 else None)
@@ -324,7 +323,7 @@ def test_a_command_is_obeyed_in_the_tick_of_the_observation_that_carries_it() ->
         assert masks == [int(-DELAY_TICKS < tick < 5), int(tick > -DELAY_TICKS)]
 
 
-def test_a_new_reference_is_what_an_enabled_board_moves_to() -> None:
+def test_enabled_board_follows_a_new_reference() -> None:
     robot = Robot(gains=PROPORTIONAL, sensors=still)
     command = encode_board_command(ReferenceOrder(0.2))
     for tick in range(-DELAY_TICKS, PERIOD_TICKS):
@@ -333,25 +332,25 @@ def test_a_new_reference_is_what_an_enabled_board_moves_to() -> None:
             assert hip.torque_nm == -100.0 * (hip.controlled_rad - (0.2 if tick >= 20 else 0.0))
 
 
-def test_a_one_way_link_is_noticed_by_the_side_that_is_not_heard() -> None:
-    """The knee hears no ankle, and says so in each frame; the ankle counts, the robot goes on."""
+def test_sender_detects_a_one_way_cut() -> None:
+    """The knee's frames show that it receives nothing from the ankle, which counts the ticks."""
     robot = Robot()
-    unheard = []
+    ack_ages = []
     for tick in range(-DELAY_TICKS, 400):
-        given = {20: {1: bad_link(0, cut=1.0)}, 350: {1: bad_link(0)}}.get(tick)
-        acts = robot.tick(tick, given)
+        commands = {20: {1: bad_link(0, cut=1.0)}, 350: {1: bad_link(0)}}.get(tick)
+        acts = robot.tick(tick, commands)
         ankle, knee, hip = (torque(act) for act in acts)
         if tick > 2 - DELAY_TICKS:
-            unheard.append(ankle.links[0].unheard_ticks)
+            ack_ages.append(ankle.links[0].unheard_ticks)
             others = [*knee.links, *hip.links]
             assert [use.unheard_ticks for use in others] == [0] * len(others)
-    at = dict(zip(range(3 - DELAY_TICKS, 400), unheard, strict=True))
-    assert [at[tick] for tick in (20, 21, 22, 23, 41, 276, 349)] == [0, 1, 2, 3, 21, 255, 255]
-    assert at[351] == at[399] == 0
+    age_at = dict(zip(range(3 - DELAY_TICKS, 400), ack_ages, strict=True))
+    assert [age_at[tick] for tick in (20, 21, 22, 23, 41, 276, 349)] == [0, 1, 2, 3, 21, 255, 255]
+    assert age_at[351] == age_at[399] == 0
     assert robot.boards[0].hearings[0].heard_mask == 1, "the other direction works"
 
 
-def test_garbage_for_a_command_is_counted_and_changes_nothing() -> None:
+def test_malformed_command_is_counted_and_ignored() -> None:
     robot, untouched = Robot(), Robot()
     for tick in range(-DELAY_TICKS, 30):
         acts = robot.tick(tick, {1: b"\xc1garbage"} if tick == 7 else None)
@@ -362,27 +361,28 @@ def test_garbage_for_a_command_is_counted_and_changes_nothing() -> None:
     assert dict(robot.boards[1].refused) == {"malformed": 1}
 
 
-# --- open networks -------------------------------------------------------------------------------
+# --- Changing membership --------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("last_tick", range(PERIOD))
-def test_who_left_is_forgotten_when_the_next_epoch_latches(last_tick: int) -> None:
-    """Plain max-consensus would keep the largest for ever. Here an epoch begins with those present.
+def test_departed_winner_is_replaced_at_the_next_latch(last_tick: int) -> None:
+    """Plain max-consensus would keep the maximum for ever, but each epoch starts afresh.
 
-    A line of three, the largest at an end; it says its last in `last_tick`, and has been heard.
+    The maximum is at one end of a line of three boards. That board sends its last frame in
+    `last_tick`.
     """
     urgencies = [4.0, 1.0, 3.0]
     boards = [election(keeps_last=False, board=board) for board in range(3)]
     enabled = []
-    said: list[Gossip] = []
+    sent: list[Gossip] = []
     for tick in range(PERIOD + 4):
         for board, urgency in enumerate(urgencies):
-            near = [other for other in (board - 1, board + 1) if 0 <= other < len(said)]
-            there = [other for other in near if other > 0 or tick - 1 <= last_tick]
-            heard = [ReceivedGossip(other, said[other]) for other in there]
-            boards[board].tick(tick, urgency, heard, near)
-        said = [each.gossip for each in boards]
-        enabled.append([each.enabled for each in boards[1:]])
-    assert enabled[3] == [False, False], "the one that they elected is gone"
-    assert enabled[PERIOD + 2] == enabled[3], "nobody moves in its place"
+            neighbours = [other for other in (board - 1, board + 1) if 0 <= other < len(sent)]
+            present = [other for other in neighbours if other > 0 or tick - 1 <= last_tick]
+            arrived = [ReceivedGossip(other, sent[other]) for other in present]
+            boards[board].tick(tick, urgency, arrived, neighbours)
+        sent = [node.gossip for node in boards]
+        enabled.append([node.enabled for node in boards[1:]])
+    assert enabled[3] == [False, False], "the winner has left"
+    assert enabled[PERIOD + 2] == enabled[3], "no other board is enabled"
     assert enabled[PERIOD + 3] == [False, True], "until the next latch"

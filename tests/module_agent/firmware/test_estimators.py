@@ -1,4 +1,4 @@
-"""Estimators: what is felt of a disturbance, and what is made of it."""
+"""The dead band, the disturbance estimators, and their lags and delay line."""
 
 from math import cos, inf, nan, pi, radians, sin
 
@@ -26,7 +26,7 @@ SMOOTHNESS = st.floats(0.0, 1.0)
 
 @LAW
 @given(VALUES, VALUES, THRESHOLDS, SMOOTHNESS)
-def test_a_dead_band_is_odd_grows_and_passes_less_than_it_gets(
+def test_dead_band_is_odd_monotonic_and_contracting(
     a: float, b: float, threshold: float, smoothness: float
 ) -> None:
     band = DeadBand(threshold, smoothness)
@@ -39,16 +39,14 @@ def test_a_dead_band_is_odd_grows_and_passes_less_than_it_gets(
 
 @LAW
 @given(VALUES, THRESHOLDS)
-def test_with_corners_nothing_passes_below_the_threshold_and_the_rest_above(
-    value: float, threshold: float
-) -> None:
+def test_sharp_dead_band_subtracts_the_threshold(value: float, threshold: float) -> None:
     expected = max(0.0, abs(value) - threshold) * (1.0 if value > 0.0 else -1.0)
     assert DeadBand(threshold, 0.0).passed(value) == pytest.approx(expected, abs=1e-12)
 
 
 @LAW
 @given(VALUES, SMOOTHNESS)
-def test_without_a_threshold_all_passes(value: float, smoothness: float) -> None:
+def test_zero_threshold_is_the_identity(value: float, smoothness: float) -> None:
     band = DeadBand(0.0, smoothness)
     assert band.passed(value) == value
     assert band.slope(value) == 1.0
@@ -62,82 +60,84 @@ def test_the_slope_is_the_derivative(value: float, threshold: float, smoothness:
     assert band.slope(value) == pytest.approx(difference, abs=1e-3)
 
 
-def test_in_a_corner_the_slope_is_between_those_beside_it() -> None:
+def test_slope_in_a_sharp_corner_is_one_half() -> None:
     band = DeadBand(0.5, 0.0)
     assert [band.slope(value) for value in (0.4, 0.5, 0.6)] == [0.0, 0.5, 1.0]
 
 
-def test_a_tilt_faster_than_the_threshold_is_summed_up_but_for_the_threshold() -> None:
-    """Vest less Prop: a body that turns with its joint stands on something that is at rest."""
+def test_tilt_integrates_the_rate_beyond_the_threshold() -> None:
+    """The input is Vest minus Prop, so equal rates mean that the base is at rest."""
     tilt = TiltEstimate(threshold_rad_s=0.1, smoothness=0.0, tick_s=TICK_S)
     for _ in range(1000):
-        found = tilt.update(2.5, 2.0)
-    assert found == pytest.approx((0.4, 0.4))
+        output = tilt.update(2.5, 2.0)
+    assert output == pytest.approx((0.4, 0.4))
     for _ in range(1000):
-        found = tilt.update(0.55, 0.5)  # Too slow to be felt; what was felt stays.
-    assert found == pytest.approx((0.4, 0.0))
+        output = tilt.update(0.55, 0.5)  # Within the dead band, so the angle stays.
+    assert output == pytest.approx((0.4, 0.0))
     for _ in range(1000):
-        found = tilt.update(3.0, 3.0)
-    assert found == pytest.approx((0.4, 0.0))
+        output = tilt.update(3.0, 3.0)
+    assert output == pytest.approx((0.4, 0.0))
 
 
 @LAW
 @given(VALUES, VALUES)
-def test_gravity_is_felt_as_the_sway_is(sway_rad: float, sway_rad_s: float) -> None:
-    felt = GravityEstimate(threshold_rad=0.0, smoothness=0.0).update(sway_rad, sway_rad_s)
-    assert felt == (sway_rad, sway_rad_s)
+def test_gravity_estimate_is_the_sway_after_the_dead_band(
+    sway_rad: float, sway_rad_s: float
+) -> None:
+    estimate = GravityEstimate(threshold_rad=0.0, smoothness=0.0).update(sway_rad, sway_rad_s)
+    assert estimate == (sway_rad, sway_rad_s)
     small = GravityEstimate(threshold_rad=11.0, smoothness=0.0).update(sway_rad, sway_rad_s)
     assert small == pytest.approx((0.0, 0.0), abs=1e-12)
 
 
-def test_torque_that_lasts_is_fed_back_in_full_after_a_while() -> None:
+def test_torque_feedback_is_a_first_order_lag() -> None:
     feedback = TorqueFeedback(gain_rad_nm=0.01, time_constant_s=0.5, limit_nm=100.0, tick_s=TICK_S)
     first = feedback.update(20.0)
     assert first.rad_s == pytest.approx(0.2 / 0.5, rel=1e-2)
     for _ in range(499):
-        found = feedback.update(20.0)
-    assert found.rad == pytest.approx(0.2 * (1.0 - 1.0 / 2.718281828), rel=1e-6)
+        output = feedback.update(20.0)
+    assert output.rad == pytest.approx(0.2 * (1.0 - 1.0 / 2.718281828), rel=1e-6)
 
 
 @pytest.mark.parametrize("garbage", [nan, inf, -inf, 101.0])
-def test_torque_that_no_motor_can_have_counts_as_the_one_before(garbage: float) -> None:
-    told, lied = (
+def test_invalid_torque_is_replaced_by_the_previous_one(garbage: float) -> None:
+    clean, disturbed = (
         TorqueFeedback(gain_rad_nm=0.01, time_constant_s=0.5, limit_nm=100.0, tick_s=TICK_S)
         for _ in range(2)
     )
     for torque_nm in (20.0, 20.0, 20.0):
-        expected = told.update(torque_nm)
+        expected = clean.update(torque_nm)
     for torque_nm in (20.0, garbage, 20.0):
-        found = lied.update(torque_nm)
-    assert found == expected
+        output = disturbed.update(torque_nm)
+    assert output == expected
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("hertz", [0.05, 0.5, 2.2])
-def test_two_lags_answer_a_sine_as_two_lags_do(hertz: float) -> None:
-    """Gain 1/(1 + (w tau)^2), twice atan(w tau) late; and the rate is that of what comes out."""
+def test_two_lags_have_the_analytic_frequency_response(hertz: float) -> None:
+    """The gain is 1/(1 + (w tau)^2), the phase lag 2 atan(w tau), and the rate the derivative."""
     tau_s, omega = 0.08, 2.0 * pi * hertz
     lags = TwoLags(time_constant_s=tau_s, tick_s=TICK_S)
-    answer = 1.0 / (1.0 + 1j * omega * tau_s) ** 2
+    response = 1.0 / (1.0 + 1j * omega * tau_s) ** 2
     before = lags.update(0.0)
     for tick in range(1, 40_000):
-        found = lags.update(sin(omega * (tick + 0.5) * TICK_S))
+        output = lags.update(sin(omega * (tick + 0.5) * TICK_S))
         if tick > 20_000:
-            at = omega * (tick + 1) * TICK_S
-            expected = answer.real * sin(at) + answer.imag * cos(at)
-            assert found.rad == pytest.approx(expected, abs=2e-5)
-            mean_rad_s = (found.rad - before.rad) / TICK_S
-            assert 0.5 * (found.rad_s + before.rad_s) == pytest.approx(mean_rad_s, abs=1e-3)
-        before = found
+            phase = omega * (tick + 1) * TICK_S
+            expected = response.real * sin(phase) + response.imag * cos(phase)
+            assert output.rad == pytest.approx(expected, abs=2e-5)
+            mean_rad_s = (output.rad - before.rad) / TICK_S
+            assert 0.5 * (output.rad_s + before.rad_s) == pytest.approx(mean_rad_s, abs=1e-3)
+        before = output
 
 
-def test_lags_begin_as_if_it_had_always_been_so() -> None:
+def test_lags_start_in_steady_state() -> None:
     lags = TwoLags(time_constant_s=0.08, tick_s=TICK_S)
     assert lags.update(radians(3.0)) == (radians(3.0), 0.0)
 
 
-def test_a_delay_line_gives_what_went_in_so_many_ticks_ago() -> None:
+def test_delay_line_delays_by_its_length() -> None:
     line = DelayLine(3)
-    came_in = [Estimate(float(n), 0.5) for n in range(8)]
-    assert [line.update(one) for one in came_in] == [NONE] * 3 + came_in[:5]
-    assert DelayLine(0).update(came_in[1]) == came_in[1]
+    inputs = [Estimate(float(n), 0.5) for n in range(8)]
+    assert [line.update(estimate) for estimate in inputs] == [NONE] * 3 + inputs[:5]
+    assert DelayLine(0).update(inputs[1]) == inputs[1]

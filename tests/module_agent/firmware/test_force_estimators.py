@@ -1,4 +1,4 @@
-"""Estimators of accelerations and forces: low-pass, dead band, and what they ask for."""
+"""Translation and contact estimators: low-pass filter, dead band and equivalent angle."""
 
 from math import cos, exp
 
@@ -32,40 +32,43 @@ def test_a_low_pass_follows_a_step_as_an_exponential() -> None:
         assert filtered.rate_per_s == pytest.approx((filtered.value - before) / TICK_S)
 
 
-def test_to_go_along_a_body_leans_as_it_would_into_that_acceleration() -> None:
-    """K_p = m g h times the angle is m h cos(alpha) a, against the way the support goes."""
-    felt = translation()
-    felt.update(2.0)
+def test_translation_angle_gives_the_torque_to_follow_the_support() -> None:
+    """K_p = m g h times the angle is m h cos(alpha) a, opposite to the support's acceleration."""
+    translation_estimate = translation()
+    translation_estimate.update(2.0)
     mass_kg, height_m, sway_rad = 50.0, 0.9, 0.2
-    asked_nm = -mass_kg * GRAVITY_M_S2 * height_m * felt.lean(sway_rad).rad
-    assert asked_nm == pytest.approx(mass_kg * height_m * cos(sway_rad) * 2.0)
+    torque_nm = -mass_kg * GRAVITY_M_S2 * height_m * translation_estimate.lean(sway_rad).rad
+    assert torque_nm == pytest.approx(mass_kg * height_m * cos(sway_rad) * 2.0)
 
 
-def test_what_pushes_forward_is_leant_against() -> None:
-    pushed = contact()
-    pushed.update(-30.0, -50.0)  # The motion needs less than the joint gives.
-    assert pushed.nm == 20.0
-    assert pushed.lean(400.0).rad == pytest.approx(0.05)
-    assert pushed.lean(0.0) == NONE
+def test_forward_push_gives_a_positive_contact_estimate() -> None:
+    contact_estimate = contact()
+    contact_estimate.update(-30.0, -50.0)  # The motion requires less torque than the joint applies.
+    assert contact_estimate.nm == 20.0
+    assert contact_estimate.lean(400.0).rad == pytest.approx(0.05)
+    assert contact_estimate.lean(0.0) == NONE
 
 
-def test_what_is_below_its_threshold_is_not_felt_and_of_the_rest_it_is_taken_off() -> None:
-    felt, pushed = translation(threshold_m_s2=0.1), contact(threshold_nm=2.0)
-    for size, passed in ((0.09, 0.0), (0.3, 0.2), (-0.3, -0.2)):
-        felt.update(size)
-        pushed.update(20.0 * size, 0.0)
-        assert felt.m_s2 == pytest.approx(passed)
-        assert pushed.nm == pytest.approx(20.0 * passed)
+def test_both_estimates_have_a_dead_band() -> None:
+    translation_estimate, contact_estimate = (
+        translation(threshold_m_s2=0.1),
+        contact(threshold_nm=2.0),
+    )
+    for size, expected in ((0.09, 0.0), (0.3, 0.2), (-0.3, -0.2)):
+        translation_estimate.update(size)
+        contact_estimate.update(20.0 * size, 0.0)
+        assert translation_estimate.m_s2 == pytest.approx(expected)
+        assert contact_estimate.nm == pytest.approx(20.0 * expected)
 
 
-def test_while_nothing_is_known_an_estimate_stays_and_has_no_rate() -> None:
-    felt, pushed = translation(filter_s=0.05), contact(filter_s=0.05)
+def test_held_estimate_keeps_its_value_with_zero_rate() -> None:
+    translation_estimate, contact_estimate = translation(filter_s=0.05), contact(filter_s=0.05)
     for _ in range(10):
-        felt.update(1.0)
-        pushed.update(10.0, 0.0)
-    m_s2, nm = felt.m_s2, pushed.nm
-    assert felt.lean(0.0).rad_s != 0.0
-    felt.hold()
-    pushed.hold()
-    assert (felt.m_s2, pushed.nm) == (m_s2, nm)
-    assert felt.lean(0.0).rad_s == pushed.lean(100.0).rad_s == 0.0
+        translation_estimate.update(1.0)
+        contact_estimate.update(10.0, 0.0)
+    m_s2, nm = translation_estimate.m_s2, contact_estimate.nm
+    assert translation_estimate.lean(0.0).rad_s != 0.0
+    translation_estimate.hold()
+    contact_estimate.hold()
+    assert (translation_estimate.m_s2, contact_estimate.nm) == (m_s2, nm)
+    assert translation_estimate.lean(0.0).rad_s == contact_estimate.lean(100.0).rad_s == 0.0

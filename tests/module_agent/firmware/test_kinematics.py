@@ -1,4 +1,4 @@
-"""Lumping a chain link by link gives what summing all its masses at once gives."""
+"""Lumping a chain segment by segment equals summing all its masses at once."""
 
 from math import cos, pi, sin
 
@@ -32,11 +32,11 @@ ANGLES = st.floats(-pi, pi)
 RATES = st.floats(-3.0, 3.0)
 Limb = tuple[Segment, float, float]
 LIMBS = st.lists(st.tuples(links(), ANGLES, RATES), min_size=1, max_size=5)
-"""A chain from the ground up: link, orientation in space, rate."""
+"""A chain from the ground up, as (segment, orientation in space, rate)."""
 
 
 def lumped(limbs: list[Limb]) -> CarriedMass:
-    """As boards do it, from the top down."""
+    """Lump a chain from the top down, as the boards do."""
     above = NOTHING
     for link, angle_rad, rate_rad_s in reversed(limbs):
         above = add_link(link, angle_rad, rate_rad_s, above)
@@ -44,7 +44,7 @@ def lumped(limbs: list[Limb]) -> CarriedMass:
 
 
 def summed(limbs: list[Limb], time_s: float = 0.0) -> tuple[float, float, float]:
-    """Mass and centre of mass by brute force, each link turned on by its rate for `time_s`."""
+    """Return mass and centre of mass directly, after each segment has turned for `time_s`."""
     base_x = base_y = mass = moment_x = moment_y = 0.0
     for link, angle_rad, rate_rad_s in limbs:
         angle = angle_rad + rate_rad_s * time_s
@@ -61,19 +61,19 @@ def summed(limbs: list[Limb], time_s: float = 0.0) -> tuple[float, float, float]
 @LAW
 @given(LIMBS)
 def test_lumping_is_summing(limbs: list[Limb]) -> None:
-    whole = lumped(limbs)
-    assert (whole.mass_kg, whole.x_m, whole.y_m) == pytest.approx(summed(limbs), abs=1e-12)
+    total = lumped(limbs)
+    assert (total.mass_kg, total.x_m, total.y_m) == pytest.approx(summed(limbs), abs=1e-12)
 
 
 @pytest.mark.sampling
 @LAW
 @given(LIMBS)
 def test_velocity_is_the_derivative_of_position(limbs: list[Limb]) -> None:
-    whole = lumped(limbs)
+    total = lumped(limbs)
     _, x_before, y_before = summed(limbs, -DIFFERENCE_S)
     _, x_after, y_after = summed(limbs, DIFFERENCE_S)
-    assert whole.x_m_s == pytest.approx((x_after - x_before) / (2 * DIFFERENCE_S), abs=1e-6)
-    assert whole.y_m_s == pytest.approx((y_after - y_before) / (2 * DIFFERENCE_S), abs=1e-6)
+    assert total.x_m_s == pytest.approx((x_after - x_before) / (2 * DIFFERENCE_S), abs=1e-6)
+    assert total.y_m_s == pytest.approx((y_after - y_before) / (2 * DIFFERENCE_S), abs=1e-6)
 
 
 @pytest.mark.sampling
@@ -82,7 +82,7 @@ def test_velocity_is_the_derivative_of_position(limbs: list[Limb]) -> None:
     st.lists(st.tuples(links(), st.floats(-0.7, 0.7), RATES), min_size=1, max_size=5),
 )
 def test_sway_rate_is_the_derivative_of_sway(limbs: list[Limb]) -> None:
-    """Leaning at most 40 degrees, so that the angle has no jump."""
+    """The lean is at most 40 degrees, so that the angle does not wrap."""
 
     def sway(time_s: float) -> float:
         mass, x_m, y_m = summed(limbs, time_s)
@@ -99,19 +99,19 @@ def test_sway_rate_is_the_derivative_of_sway(limbs: list[Limb]) -> None:
 def test_rigid_carry_is_exact_for_a_rigid_body(
     carrier: Segment, angle: float, rate: float, above: list[Limb], turned: float, new_rate: float
 ) -> None:
-    """S9: what is bolted to a link is where it would be after the link has turned."""
-    heard = lumped([(link, at, rate) for link, at, _ in above])
-    carried = carried_rigidly(shape_of(heard, angle), angle + turned, new_rate)
-    real = lumped([(link, at + turned, new_rate) for link, at, _ in above])
+    """S9: the result equals the true position of a mass that is rigidly attached."""
+    received = lumped([(link, orientation, rate) for link, orientation, _ in above])
+    carried = carried_rigidly(shape_of(received, angle), angle + turned, new_rate)
+    real = lumped([(link, orientation + turned, new_rate) for link, orientation, _ in above])
     assert carried == pytest.approx(real, abs=1e-9)
-    whole = add_link(carrier, angle + turned, new_rate, carried)
-    assert whole == pytest.approx(add_link(carrier, angle + turned, new_rate, real), abs=1e-9)
+    total = add_link(carrier, angle + turned, new_rate, carried)
+    assert total == pytest.approx(add_link(carrier, angle + turned, new_rate, real), abs=1e-9)
 
 
 @pytest.mark.sampling
 @LAW
 @given(ANGLES, st.floats(0.1, 50.0), st.floats(-2.0, 2.0), st.floats(-2.0, 2.0))
-def test_a_shape_that_has_not_turned_is_where_it_was(
+def test_shape_round_trip_is_the_identity(
     angle: float, mass: float, x_m: float, y_m: float
 ) -> None:
     above = CarriedMass(mass, x_m, y_m, 0.0, 0.0)
@@ -130,12 +130,12 @@ def test_only_ratios_of_masses_matter(limbs: list[Limb], factor: float) -> None:
 @pytest.mark.sampling
 @LAW
 @given(LIMBS)
-def test_forwards_and_backwards_are_alike(limbs: list[Limb]) -> None:
+def test_mirrored_chain_gives_the_mirrored_mass(limbs: list[Limb]) -> None:
     images = [replace(link, com_forward_m=-link.com_forward_m) for link, _, _ in limbs]
     turned_back = [(-a, -r) for _, a, r in limbs]
-    mirrored = lumped([(link, *turn) for link, turn in zip(images, turned_back, strict=True)])
-    whole = lumped(limbs)
-    mass, x_m, y_m, x_m_s, y_m_s = whole
+    mirrored = lumped([(link, *motion) for link, motion in zip(images, turned_back, strict=True)])
+    total = lumped(limbs)
+    mass, x_m, y_m, x_m_s, y_m_s = total
     assert mirrored == pytest.approx((mass, -x_m, y_m, -x_m_s, y_m_s), abs=1e-12)
 
 
@@ -143,19 +143,21 @@ def test_forwards_and_backwards_are_alike(limbs: list[Limb]) -> None:
 @LAW
 @given(LIMBS, ANGLES)
 def test_turning_everything_turns_the_centre_of_mass(limbs: list[Limb], turn: float) -> None:
-    whole, turned = lumped(limbs), lumped([(link, a + turn, r) for link, a, r in limbs])
+    total, turned = lumped(limbs), lumped([(link, a + turn, r) for link, a, r in limbs])
     sine, cosine = sin(turn), cos(turn)
-    assert turned.x_m == pytest.approx(whole.x_m * cosine + whole.y_m * sine, abs=1e-11)
-    assert turned.y_m == pytest.approx(whole.y_m * cosine - whole.x_m * sine, abs=1e-11)
+    assert turned.x_m == pytest.approx(total.x_m * cosine + total.y_m * sine, abs=1e-11)
+    assert turned.y_m == pytest.approx(total.y_m * cosine - total.x_m * sine, abs=1e-11)
 
 
 @LAW
 @given(links(), ANGLES, RATES)
-def test_a_link_that_carries_nothing_is_itself(link: Segment, angle: float, rate: float) -> None:
-    """Its inertia is of no concern to its centre of mass."""
-    whole = add_link(link, angle, rate, NOTHING)
+def test_single_segment_gives_its_own_centre_of_mass(
+    link: Segment, angle: float, rate: float
+) -> None:
+    """The moment of inertia does not affect the centre of mass."""
+    total = add_link(link, angle, rate, NOTHING)
     expected = summed([(link, angle, rate)])
-    assert (whole.mass_kg, whole.x_m, whole.y_m) == pytest.approx(expected, abs=1e-12)
+    assert (total.mass_kg, total.x_m, total.y_m) == pytest.approx(expected, abs=1e-12)
 
 
 def test_upright_is_zero_and_forward_is_positive() -> None:
@@ -165,5 +167,5 @@ def test_upright_is_zero_and_forward_is_positive() -> None:
     assert add_link(link, 0.1, 0.3, NOTHING).sway_rad_s() == pytest.approx(0.3)
 
 
-def test_a_mass_on_the_joint_itself_has_no_angle_to_change() -> None:
+def test_mass_at_the_joint_has_zero_sway_rate() -> None:
     assert CarriedMass(1.0, 0.0, 0.0, 2.0, 3.0).sway_rad_s() == 0.0

@@ -1,4 +1,4 @@
-"""The overrun rule on the host gives the bytes of the rule inside the firmware."""
+"""The overrun rule on the host gives the same bytes as the rule inside the firmware."""
 
 from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
@@ -10,10 +10,10 @@ SETTINGS = ["run.duration_s=0.15", "link.loss=0.1"]
 
 def knee_output(settings, change=lambda _tick, computed: computed):
     twin, outputs = Twin(load("paper", settings)), {}
-    play = twin.boards[1].tick
+    original_tick = twin.boards[1].tick
 
     def tick(observation):
-        outputs[observation.tick] = change(observation.tick, play(observation))
+        outputs[observation.tick] = change(observation.tick, original_tick(observation))
         return outputs[observation.tick]
 
     twin.boards[1].tick = tick

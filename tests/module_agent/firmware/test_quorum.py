@@ -20,12 +20,12 @@ def board_0():
 
 def enabled_after(election, rounds, votes=None):
     """Run rounds in which the neighbour reports `votes` for board 0, or nothing."""
-    found = []
-    for now in rounds:
-        gossip = Gossip(now // PERIOD, 2, Candidate(1.0, 0), (votes,))
-        election.tick(now, 1.0, [] if votes is None else [ReceivedGossip(0, gossip)], [0])
-        found += [now] * election.enabled
-    return found
+    enabled_rounds = []
+    for round_ in rounds:
+        gossip = Gossip(round_ // PERIOD, 2, Candidate(1.0, 0), (votes,))
+        election.tick(round_, 1.0, [] if votes is None else [ReceivedGossip(0, gossip)], [0])
+        enabled_rounds += [round_] * election.enabled
+    return enabled_rounds
 
 
 def test_a_lease_lasts_from_the_latch_until_one_round_before_the_next():
@@ -52,7 +52,7 @@ def test_a_board_that_starts_during_an_election_does_not_vote_in_it():
 
 
 @pytest.mark.parametrize("votes", [1.0, 8.0, 2.5, -2.0, 2.0**24 + 2])
-def test_the_own_vote_those_of_modules_and_invalid_ones_make_no_majority(votes):
+def test_own_module_and_invalid_votes_make_no_majority(votes):
     assert enabled_after(board_0(), range(10), votes) == []
 
 

@@ -39,16 +39,16 @@ def _servo(gains: ServoGains) -> Servo:
 
 
 def _seen(error_rad: float, rate_rad_s: float = 0.0, com_sway_rad: float = 0.0) -> ServoInput:
-    turn = AngleAndRate(error_rad, rate_rad_s)
+    angle = AngleAndRate(error_rad, rate_rad_s)
     carried = CarriedMass(1.0, sin(com_sway_rad), cos(com_sway_rad), 0.0, 0.0)
     sensors = Observation(1, 1, 0, Readings(*(0.0,) * 9), b"", ())
-    body = BodySample(turn, turn, carried)
-    return ServoInput(0, True, 0.0, error_rad, rate_rad_s, turn, body, State.RUNNING, sensors)
+    body = BodySample(angle, angle, carried)
+    return ServoInput(0, True, 0.0, error_rad, rate_rad_s, angle, body, State.RUNNING, sensors)
 
 
 def _torques(gains: ServoGains, inputs: list[tuple[float, float, float]]) -> list[float]:
     servo = _servo(gains)
-    return [servo.torque_nm(_seen(*one)) for one in inputs]
+    return [servo.torque_nm(_seen(*sample)) for sample in inputs]
 
 
 @LAW
@@ -56,7 +56,7 @@ def _torques(gains: ServoGains, inputs: list[tuple[float, float, float]]) -> lis
 def test_torque_is_the_equation(inputs: list[tuple[float, float, float]]) -> None:
     """tau = -[G_g alpha_CoM + G_servo (K_p eps + K_d alpha' + K_i integral)], G_g = w K_p.
 
-    The integral takes in the error of a tick before it is used (S10).
+    The integral is updated with a tick's error before it is used (S10).
     """
     integral = 0.0
     for torque, (error, rate, sway) in zip(_torques(GAINS, inputs), inputs, strict=True):
@@ -72,7 +72,7 @@ def test_below_its_limit_the_servo_is_linear(
     second: list[tuple[float, float, float]],
     factor: float,
 ) -> None:
-    """Superposition over a whole history: rounding is all that may differ."""
+    """Superposition holds over a whole input history, up to rounding."""
     both = [
         (a[0] + factor * b[0], a[1] + factor * b[1], a[2] + factor * b[2])
         for a, b in zip(first, second, strict=False)
@@ -85,7 +85,7 @@ def test_below_its_limit_the_servo_is_linear(
 
 
 def test_each_term_restores() -> None:
-    """Positive error, rate or sway is answered by a negative torque."""
+    """A positive error, rate or sway gives a negative torque."""
     for inputs in ((0.1, 0.0, 0.0), (0.0, 0.1, 0.0), (0.0, 0.0, 0.1)):
         assert _torques(GAINS, [inputs])[0] < 0.0
     assert _torques(GAINS, [(0.0, 0.0, 0.0)]) == [0.0]
@@ -101,7 +101,7 @@ def test_torque_never_passes_its_limit(
 
 
 @pytest.mark.parametrize("side", [1.0, -1.0])
-def test_integral_stands_still_while_saturated_outwards(side: float) -> None:
+def test_integral_is_frozen_while_the_error_deepens_saturation(side: float) -> None:
     servo = _servo(structs.replace(GAINS, torque_limit_nm=10.0))
     for _ in range(1000):
         torque = servo.torque_nm(_seen(side))
@@ -110,8 +110,8 @@ def test_integral_stands_still_while_saturated_outwards(side: float) -> None:
 
 
 @pytest.mark.parametrize("side", [1.0, -1.0])
-def test_integral_moves_inwards_while_saturated(side: float) -> None:
-    """The rate alone drives the torque to its limit; the error would bring it back."""
+def test_integral_unwinds_while_saturated(side: float) -> None:
+    """The rate alone saturates the torque, and the error acts against the saturation."""
     servo = _servo(structs.replace(GAINS, torque_limit_nm=10.0))
     for tick in range(1, 101):
         torque = servo.torque_nm(_seen(-0.1 * side, 9.0 * side))
@@ -120,7 +120,7 @@ def test_integral_moves_inwards_while_saturated(side: float) -> None:
 
 
 def test_after_saturation_the_torque_returns_without_delay() -> None:
-    """What anti-windup is for: an integral wound up for 10 s would hold the torque at its limit."""
+    """Without anti-windup, 10 s of integration would keep the torque saturated."""
     servo = _servo(structs.replace(GAINS, torque_limit_nm=10.0, kd_nm_s_rad=0.0))
     for _ in range(10_000):
         servo.torque_nm(_seen(1.0))
@@ -140,38 +140,38 @@ def _slewing(rate: float = 1000.0) -> SlewingServo:
     return SlewingServo(replace(config(0, GAINS, tick_s=TICK_S), torque_rate_nm_s=rate))
 
 
-def test_a_motor_that_changes_at_once_needs_no_other_servo() -> None:
-    at_once = config(0, GAINS, tick_s=TICK_S)
-    assert type(servo(at_once)) is Servo
-    assert type(servo(replace(at_once, torque_rate_nm_s=1.0))) is SlewingServo
+def test_slewing_servo_is_used_only_with_a_rate_limit() -> None:
+    unlimited = config(0, GAINS, tick_s=TICK_S)
+    assert type(servo(unlimited)) is Servo
+    assert type(servo(replace(unlimited, torque_rate_nm_s=1.0))) is SlewingServo
 
 
 @LAW
 @given(inputs=INPUTS, rate=st.floats(100.0, 1e6))
-def test_it_asks_for_no_more_than_the_motor_can_do_in_a_tick(
+def test_torque_change_respects_the_rate_limit(
     inputs: list[tuple[float, float, float]], rate: float
 ) -> None:
     slewing, before = _slewing(rate), 0.0
-    for one in inputs:
-        asked = slewing.torque_nm(_seen(*one))
-        assert abs(asked - before) <= rate * TICK_S * (1.0 + 1e-9)
-        before = asked
+    for sample in inputs:
+        commanded = slewing.torque_nm(_seen(*sample))
+        assert abs(commanded - before) <= rate * TICK_S * (1.0 + 1e-9)
+        before = commanded
 
 
 @LAW
 @given(inputs=INPUTS)
-def test_with_time_enough_it_is_the_servo(inputs: list[tuple[float, float, float]]) -> None:
+def test_high_rate_limit_equals_the_plain_servo(inputs: list[tuple[float, float, float]]) -> None:
     plain, slewing = _servo(GAINS), _slewing(1e9)
-    for one in inputs:
-        assert slewing.torque_nm(_seen(*one)) == pytest.approx(
-            plain.torque_nm(_seen(*one)), abs=1e-9
+    for sample in inputs:
+        assert slewing.torque_nm(_seen(*sample)) == pytest.approx(
+            plain.torque_nm(_seen(*sample)), abs=1e-9
         )
         assert slewing.integral_rad_s == plain.integral_rad_s
 
 
 @pytest.mark.parametrize("side", [1.0, -1.0])
-def test_the_integral_stands_still_while_the_motor_is_on_its_way(side: float) -> None:
-    """It moves again when the error has turned round."""
+def test_integral_is_frozen_while_the_rate_limit_is_active(side: float) -> None:
+    """Integration resumes when the error changes sign."""
     slewing = _slewing()
     for _ in range(50):
         slewing.torque_nm(_seen(side))
@@ -180,8 +180,8 @@ def test_the_integral_stands_still_while_the_motor_is_on_its_way(side: float) ->
     assert slewing.integral_rad_s == pytest.approx(-0.01 * side * TICK_S)
 
 
-def _read(**readings: bool) -> Controller:
-    gains = structs.replace(GAINS, ki_nm_rad_s=0.0, gravity_weight=0.0, **readings)
+def _read(**variants: bool) -> Controller:
+    gains = structs.replace(GAINS, ki_nm_rad_s=0.0, gravity_weight=0.0, **variants)
     return servo(config(0, gains, tick_s=TICK_S, lumped_delay_ticks=DELAY_TICKS))
 
 
@@ -194,42 +194,42 @@ def test_by_default_the_servo_is_the_plain_one() -> None:
 def test_the_derivative_of_the_error_is_its_difference_from_tick_to_tick(
     errors: list[float],
 ) -> None:
-    """tau = -G eps (K_p + s K_d), with eps 0 before the release: a jump is a spike of one tick."""
-    read = _read(derives_error=True)
+    """tau = -G eps (K_p + s K_d), with eps 0 before the release, so a step gives a spike."""
+    variant = _read(derives_error=True)
     before = 0.0
     for error in errors:
-        torque = read.torque_nm(_seen(error, rate_rad_s=1e3))
-        wanted = -0.7 * (400.0 * error + 100.0 * (error - before) / TICK_S)
-        assert torque == pytest.approx(wanted, rel=1e-9, abs=1e-9)
+        torque = variant.torque_nm(_seen(error, rate_rad_s=1e3))
+        expected = -0.7 * (400.0 * error + 100.0 * (error - before) / TICK_S)
+        assert torque == pytest.approx(expected, rel=1e-9, abs=1e-9)
         before = error
 
 
-def test_out_of_an_empty_delay_line_comes_nothing_for_a_delay() -> None:
-    read, plain = _read(starts_empty=True), _read()
-    seen = [_seen(0.2, 0.1)._replace(tick=tick) for tick in range(2 * DELAY_TICKS)]
-    torques = [read.torque_nm(one) for one in seen]
-    assert torques == [0.0] * DELAY_TICKS + [plain.torque_nm(seen[0])] * DELAY_TICKS
+def test_empty_delay_line_gives_zero_torque_for_one_delay() -> None:
+    variant, plain = _read(starts_empty=True), _read()
+    samples = [_seen(0.2, 0.1)._replace(tick=tick) for tick in range(2 * DELAY_TICKS)]
+    torques = [variant.torque_nm(sample) for sample in samples]
+    assert torques == [0.0] * DELAY_TICKS + [plain.torque_nm(samples[0])] * DELAY_TICKS
 
 
-def test_what_comes_late_out_of_an_empty_line_is_a_jump_of_the_error() -> None:
-    """At the tick in which the first sample comes, not at the release."""
-    read = _read(starts_empty=True, derives_error=True)
-    torques = [read.torque_nm(_seen(0.2)._replace(tick=tick)) for tick in range(DELAY_TICKS + 2)]
+def test_first_sample_of_an_empty_delay_line_is_a_step_of_the_error() -> None:
+    """The step occurs with the first sample, not at the release."""
+    variant = _read(starts_empty=True, derives_error=True)
+    torques = [variant.torque_nm(_seen(0.2)._replace(tick=tick)) for tick in range(DELAY_TICKS + 2)]
     assert torques[DELAY_TICKS - 1] == 0.0
     assert torques[DELAY_TICKS] == pytest.approx(-0.7 * 0.2 * (400.0 + 100.0 / TICK_S))
     assert torques[DELAY_TICKS + 1] == pytest.approx(-0.7 * 0.2 * 400.0)
 
 
 def test_gravity_compensation_has_a_gain_of_its_own() -> None:
-    """Doubling K_p does not double it; what it follows from is the load."""
-    told = structs.replace(GAINS, load_stiffness_nm_rad=300.0)
-    for gains in (told, structs.replace(told, kp_nm_rad=800.0)):
+    """It depends on the load stiffness, so doubling K_p does not double it."""
+    configured = structs.replace(GAINS, load_stiffness_nm_rad=300.0)
+    for gains in (configured, structs.replace(configured, kp_nm_rad=800.0)):
         assert _servo(gains).torque_nm(_seen(0.0, 0.0, 0.1)) == pytest.approx(-0.8 * 300.0 * 0.1)
 
 
-@pytest.mark.parametrize(("heard", "k_p"), [("load", 400.0), ("gains", 400.0 * 9.81)])
-def test_a_load_that_is_heard_of_is_m_g_h(heard: Literal["load", "gains"], k_p: float) -> None:
-    """Here of 1 kg at a height of 1 m."""
-    servo = _servo(structs.replace(GAINS, heard=heard, ki_nm_rad_s=0.0))
+@pytest.mark.parametrize(("mode", "k_p"), [("load", 400.0), ("gains", 400.0 * 9.81)])
+def test_measured_load_stiffness_is_m_g_h(mode: Literal["load", "gains"], k_p: float) -> None:
+    """The load is 1 kg at a height of 1 m."""
+    servo = _servo(structs.replace(GAINS, heard=mode, ki_nm_rad_s=0.0))
     expected_nm = -(0.8 * 9.81 * 0.1 + 0.7 * k_p * 0.02)
     assert servo.torque_nm(_seen(0.02, 0.0, 0.1)) == pytest.approx(expected_nm)

@@ -1,25 +1,25 @@
-"""Whose frame is missing is told when it has been for long, whatever else comes meanwhile (S6)."""
+"""An overdue frame is reported regardless of other traffic (S6)."""
 
 from module_agent.firmware.stalls import STALL_AFTER_S, TELL_AGAIN_S, Stalls
 
 ANKLE, HIP = range(2)
-"""Links of the knee."""
+"""The knee's link indices."""
 
 
 def news(stalls: Stalls, link: int, until_s: float, since_s: float = 0.0) -> list[float]:
-    """When the plant is told, if it is asked every 10 ms."""
+    """Return the times of the reports, when polled every 10 ms."""
     times = [since_s + 0.01 * i for i in range(round((until_s - since_s) / 0.01))]
     return [round(now_s, 2) for now_s in times if stalls.is_news(link, now_s)]
 
 
-def test_a_frame_that_stays_away_is_told_again_and_again() -> None:
+def test_missing_frame_is_reported_repeatedly() -> None:
     stalls = Stalls()
     stalls.begin(7, 0.0)
     first = STALL_AFTER_S
     assert news(stalls, ANKLE, 3.0) == [first, first + TELL_AGAIN_S, first + 2 * TELL_AGAIN_S]
 
 
-def test_the_same_observation_once_more_is_no_word_of_who_is_missing() -> None:
+def test_repeated_observation_does_not_restart_the_timer() -> None:
     stalls = Stalls()
     for i in range(1000):
         stalls.begin(7, 0.001 * i)
@@ -27,10 +27,10 @@ def test_the_same_observation_once_more_is_no_word_of_who_is_missing() -> None:
             assert i == round(STALL_AFTER_S / 0.001)
             break
     else:
-        raise AssertionError("never told")
+        raise AssertionError("never reported")
 
 
-def test_a_new_tick_begins_anew() -> None:
+def test_new_tick_restarts_the_timer() -> None:
     stalls = Stalls()
     stalls.begin(7, 0.0)
     assert stalls.is_news(ANKLE, 0.5)
@@ -38,10 +38,10 @@ def test_a_new_tick_begins_anew() -> None:
     assert news(stalls, ANKLE, 0.7, since_s=0.5) == [0.5 + STALL_AFTER_S]
 
 
-def test_whoever_is_missing_after_the_first_was_excused_is_told_by_itself() -> None:
+def test_second_missing_frame_is_reported_after_the_first_is_waived() -> None:
     stalls = Stalls()
     stalls.begin(7, 0.0)
     assert stalls.is_news(ANKLE, 0.2)
-    stalls.begin(7, 0.3)  # The plant has said to go on without the ankle's.
+    stalls.begin(7, 0.3)  # The plant has waived the ankle's frame.
     assert stalls.is_news(HIP, 0.3)
     assert not stalls.is_news(HIP, 0.4)

@@ -1,4 +1,4 @@
-"""Timing: every tick is told once, to the microsecond, in frames that always fit."""
+"""Every tick's timestamps are reported once, to the microsecond, in frames that always fit."""
 
 import pytest
 from hypothesis import given, settings
@@ -16,10 +16,10 @@ START_NS = 2**62
 FIRST_TICK = -10
 
 STEPS = st.one_of(st.integers(0, 10**6), st.sampled_from([10**8, 65 * 10**6, 10**13]))
-"""Nanoseconds from one thing to the next: most are short, some are a frozen board's."""
+"""Intervals in nanoseconds. Most are short; the long ones are those of a frozen board."""
 WAITED = st.lists(st.none() | STEPS, min_size=5, max_size=5)
 TICK = st.tuples(STEPS, STEPS, STEPS, WAITED)
-"""Steps to what the board did, and how long before taking up its neighbours' frames arrived."""
+"""A tick's wait, compute and send times, and how long before its start each frame arrived."""
 
 
 def begun(links: int = 2) -> BoardTiming:
@@ -29,12 +29,12 @@ def begun(links: int = 2) -> BoardTiming:
 
 
 def flat(entry: TickTiming) -> tuple[int, ...]:
-    """All times of a tick."""
+    """Return all timestamps of a tick."""
     return (*entry[:3], *entry.arrived_us)
 
 
 def told(timing: BoardTiming) -> list[Timing]:
-    """What is left to say, in frames as they arrive."""
+    """Encode and decode all remaining ticks."""
     frames = []
     while timing.ticks:
         payload = timing.frame(EFFORT)
@@ -45,20 +45,20 @@ def told(timing: BoardTiming) -> list[Timing]:
 
 @LAW
 @given(st.lists(TICK, min_size=1, max_size=40), st.integers(-10, 10**6), st.integers(0, 5))
-def test_every_tick_is_told_once_in_order_and_to_the_microsecond(
+def test_every_tick_is_reported_once_in_order_to_the_microsecond(
     steps: list[tuple[int, int, int, list[int | None]]], first_tick: int, links: int
 ) -> None:
     timing, stamps, frames, now_ns = begun(links), [], [], START_NS
-    for tick, (wait, think, speak, lay) in enumerate(steps, start=first_tick):
-        taken_up = now_ns + wait
-        decided = taken_up + think
-        now_ns = decided + speak
-        arrivals = [NEVER if ns is None else taken_up - ns for ns in lay[:links]]
+    for tick, (wait, compute, send, leads) in enumerate(steps, start=first_tick):
+        started = now_ns + wait
+        decided = started + compute
+        now_ns = decided + send
+        arrivals = [NEVER if ns is None else started - ns for ns in leads[:links]]
         for link, arrived in enumerate(arrivals):
             if arrived != NEVER:
                 timing.arrived(link, tick - 1, arrived)
-        stamps.append((taken_up, decided, now_ns, *arrivals))
-        if timing.ticked(tick, taken_up, decided, now_ns):
+        stamps.append((started, decided, now_ns, *arrivals))
+        if timing.ticked(tick, started, decided, now_ns):
             frames.append(decode(Timing, timing.frame(EFFORT)))
             assert len(timing.ticks) < timing.ticks_max
     frames += told(timing)
@@ -75,8 +75,8 @@ def test_every_tick_is_told_once_in_order_and_to_the_microsecond(
     assert tick == first_tick + len(steps)
 
 
-def test_ticks_that_lie_close_together_share_a_frame() -> None:
-    """The cost of a frame is that of many ticks, so an ordinary run has few of them."""
+def test_closely_spaced_ticks_share_a_frame() -> None:
+    """A frame costs as much as many ticks, so a normal run must need few frames."""
     timing = begun()
     for n in range(timing.ticks_max):
         start_ns = START_NS + n * 5_000_000
@@ -88,10 +88,10 @@ def test_ticks_that_lie_close_together_share_a_frame() -> None:
     assert frame.ticks[1] == TickTiming(5100, 5160, 5190, (5000, NEVER))
 
 
-def test_the_first_copy_of_a_frame_is_when_it_arrived() -> None:
+def test_arrival_time_is_that_of_the_first_copy() -> None:
     timing = begun()
     timing.arrived(1, 6, START_NS)
-    timing.arrived(1, 7, START_NS + 2000)  # Early: it belongs to the tick after.
+    timing.arrived(1, 7, START_NS + 2000)  # Early; it belongs to the next tick.
     timing.arrived(1, 6, START_NS + 4000)
     timing.ticked(7, START_NS + 5000, START_NS + 6000, START_NS + 7000)
     timing.ticked(8, START_NS + 8000, START_NS + 9000, START_NS + 10_000)
@@ -100,8 +100,8 @@ def test_the_first_copy_of_a_frame_is_when_it_arrived() -> None:
 
 
 @pytest.mark.parametrize("junk", [NO_TICK, FIRST_TICK])
-def test_frames_that_nobody_uses_are_forgotten(junk: int) -> None:
-    """Refused ones, repeated ones, those of before the admission: and never the newest."""
+def test_arrivals_of_unused_frames_are_dropped(junk: int) -> None:
+    """These are rejected, repeated or pre-admission frames. The newest is never dropped."""
     timing = begun()
     for n in range(100):
         timing.arrived(0, junk, START_NS)
@@ -112,7 +112,7 @@ def test_frames_that_nobody_uses_are_forgotten(junk: int) -> None:
     assert timing.ticks[-1][3] == START_NS
 
 
-def test_a_board_that_is_let_in_again_begins_anew() -> None:
+def test_readmission_clears_the_timestamps() -> None:
     timing = begun()
     timing.arrived(0, 4, START_NS)
     timing.ticked(4, START_NS, START_NS, START_NS)

@@ -35,12 +35,12 @@ def require_toolchain():
 
 @cache
 def script_of(name="paper", *settings, joint="knee", ticks=150):
-    """The inputs of a board in an in-process run, and the Python firmware's output."""
+    """Return a board's inputs in an in-process run, with the Python firmware's output."""
     return overheard(load(name, [PORTABLE, *settings]), ticks=ticks)[joint, 1]
 
 
 def admission(script):
-    first = next(one.frame for one in script.inputs if one.cue is Cue.OBSERVE)
+    first = next(item.frame for item in script.inputs if item.cue is Cue.OBSERVE)
     return board_config(script.scenario, script.joint), decode(Observation, first).run_id, 1
 
 
@@ -71,7 +71,7 @@ def copy_sources(folder):
 
 
 def image_with_main(folder, source):
-    """Build an M4F firmware with our start-up code and mailbox, but without the board."""
+    """Build an M4F firmware with the built-in start-up code and mailbox, but no board."""
     require_toolchain()
     export_sources(folder)
     for file in [*folder.glob("*.c"), folder / "mcu" / "received_frames.c"]:

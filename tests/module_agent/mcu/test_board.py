@@ -62,7 +62,9 @@ def test_admission_is_not_counted():
 def test_a_lost_frame_costs_the_chip_nothing():
     _, board = _counts(script_of("paper", "link=[{link='all', loss=0.5}]"))
     _, perfect = _counts(script_of())
-    received = [one.instructions_by_function()["receive_frame"] for one in (board, perfect)]
+    received = [
+        chip_board.instructions_by_function()["receive_frame"] for chip_board in (board, perfect)
+    ]
     assert received[0] < 0.8 * received[1]
     assert "link_take" not in {function.name for function in board.image.functions}
 

@@ -52,5 +52,5 @@ def test_a_wheel_has_all_sources_and_the_hint_matches_the_extra():
         for pattern in patterns
     ]
     for file in source_files():
-        assert any(file.match(one) and fnmatch(str(file), one) for one in patterns), file
+        assert any(file.match(glob) and fnmatch(str(file), glob) for glob in patterns), file
     assert list(MCU_REQUIREMENTS.values()) == PROJECT["project"]["optional-dependencies"]["mcu"]

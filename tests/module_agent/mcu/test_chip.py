@@ -1,4 +1,4 @@
-"""Instruction counts are exact, and a crash is reported with its place."""
+"""Instruction counts are exact, and a crash is reported with its location."""
 
 import pytest
 
@@ -101,7 +101,7 @@ def test_a_configuration_that_the_firmware_rejects_is_an_error():
         emulated(script_of("paper", 'run.arithmetic="libm"'))
 
 
-def test_a_crashed_board_reports_once_and_goes_on_with_zero_torque(tmp_path):
+def test_a_crashed_board_reports_once_and_continues_with_zero_torque(tmp_path):
     main = copy_sources(tmp_path) / "module_agent/c/mcu/firmware.c"
     crash = "if (board.now.about.tick == 50) __builtin_trap(); board_play("
     main.write_text(main.read_text().replace("board_play(", crash))

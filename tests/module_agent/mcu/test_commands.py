@@ -13,55 +13,55 @@ from protocol.process.exit_codes import ExitCode
 pytestmark = pytest.mark.slow
 
 
-def decmesh(*words):
-    command = [sys.executable, "-m", "decmesh", *map(str, words)]
+def decmesh(*arguments):
+    command = [sys.executable, "-m", "decmesh", *map(str, arguments)]
     return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
-def conform(elf, *words):
-    return decmesh("conform", elf, "--joint", "knee", "--role", "standing", *words)
+def conform(elf, *arguments):
+    return decmesh("conform", elf, "--joint", "knee", "--role", "standing", *arguments)
 
 
 def test_the_built_in_firmware_conforms():
-    done = conform(cached_firmware("cortex-m7"))
-    assert done.returncode == ExitCode.OK, done.stdout + done.stderr
-    assert any(line.split()[:3] == ["torque", "8", "passed"] for line in done.stdout.splitlines())
+    result = conform(cached_firmware("cortex-m7"))
+    assert result.returncode == ExitCode.OK, result.stdout + result.stderr
+    assert any(line.split()[:3] == ["torque", "8", "passed"] for line in result.stdout.splitlines())
 
 
 def test_copy_edit_and_rebuild(tmp_path):
     folder = tmp_path / "mine"
     build = ("firmware", folder, "--core", "cortex-m7", "--json")
-    done = decmesh(*build, "--define", "STACK_BYTES=4096", "--scenario", "human-delay")
-    (built,) = json.loads(done.stdout)["firmware"]
+    result = decmesh(*build, "--define", "STACK_BYTES=4096", "--scenario", "human-delay")
+    (built,) = json.loads(result.stdout)["firmware"]
     assert built["stack_size_bytes"] == 4096
     assert built["ram_bytes"] > 64 * 1024
 
     main = folder / "mcu" / "firmware.c"
     main.write_text(main.read_text().replace("board_play(", "file.kp_nm_rad += 1; board_play("))
     assert decmesh(*build).returncode == ExitCode.OK
-    done = conform(built["elf"])
-    assert done.returncode == ExitCode.FAILED
-    assert "torque_nm is" in done.stdout
+    result = conform(built["elf"])
+    assert result.returncode == ExitCode.FAILED
+    assert "torque_nm is" in result.stdout
 
     for source in folder.glob("*.c"):
         source.unlink()
     main.write_text("\nint main(void) { return undeclared; }")
-    done = decmesh(*build)
-    assert done.returncode == ExitCode.BAD_INPUT
-    assert "firmware.c:2" in done.stderr.splitlines()[-1]
+    result = decmesh(*build)
+    assert result.returncode == ExitCode.BAD_INPUT
+    assert "firmware.c:2" in result.stderr.splitlines()[-1]
 
 
 def test_bad_input_gets_one_line_and_overwrites_nothing(tmp_path):
     (notes := tmp_path / "notes.elf").write_text("mine")
-    for done, value in [
+    for result, value in [
         (decmesh("firmware", tmp_path), str(tmp_path)),
         (decmesh("firmware", "--core", "z80"), "z80"),
         (decmesh("firmware", "--define", "SAMPLES"), "SAMPLES"),
         (conform(notes), "not an ELF"),
         (conform(cached_firmware("cortex-m7"), "--scenario", "human-delay"), "SAMPLES"),
     ]:
-        assert done.returncode == ExitCode.BAD_INPUT
-        (line,) = done.stderr.splitlines()
+        assert result.returncode == ExitCode.BAD_INPUT
+        (line,) = result.stderr.splitlines()
         assert value in line
     assert list(tmp_path.iterdir()) == [notes]
 

@@ -36,17 +36,17 @@ def test_sizes_are_those_of_binutils(core):
     assert image.ram_bytes == pytest.approx(data + bss, abs=8)
 
 
-def test_the_wrong_core():
+def test_elf_for_another_core_is_rejected():
     _rejects(cached_firmware("cortex-m7"), "cortex-m7, not cortex-m4f", "cortex-m4f")
 
 
 @pytest.mark.parametrize("kept", [4, 52, 5000, -1])
-def test_a_truncated_file(tmp_path, kept):
+def test_truncated_file_is_rejected(tmp_path, kept):
     (elf := tmp_path / "cut.elf").write_bytes(cached_firmware("cortex-m7").read_bytes()[:kept])
     _rejects(elf, "truncated")
 
 
-def test_files_that_are_not_firmware(tmp_path):
+def test_files_that_are_not_firmware_are_rejected(tmp_path):
     _rejects(tmp_path / "absent.elf", "no such file")
     _rejects(tmp_path, "no such file")
     _rejects(__file__, "not an ELF")
@@ -67,19 +67,19 @@ def test_files_that_are_not_firmware(tmp_path):
         (("-mcpu=cortex-m0", "-mthumb"), "", "6S-M"),
     ],
 )
-def test_other_arm_programs(tmp_path, flags, source, problem):
+def test_other_arm_programs_are_rejected(tmp_path, flags, source, problem):
     elf, source = tmp_path / "other.elf", f"void _start(void) {{ for (;;); }} {source}"
     command = [COMPILER, *flags, "-nostdlib", "-xc", "-", "-o", elf]
     subprocess.run(command, input=source, text=True, check=True)
     _rejects(elf, problem)
 
 
-def test_damaged_headers_raise_nothing_else():
-    whole, draw = cached_firmware("cortex-m7").read_bytes(), random.Random(1)
+def test_damaged_headers_raise_only_mcu_error():
+    original, rng = cached_firmware("cortex-m7").read_bytes(), random.Random(1)
     loaded = 0
     for _ in range(40):
-        damaged = bytearray(whole)
-        damaged[draw.randrange(16, 160)] = draw.randrange(256)
+        damaged = bytearray(original)
+        damaged[rng.randrange(16, 160)] = rng.randrange(256)
         with suppress(McuError):
             Chip(image_of(bytes(damaged)))
             loaded += 1

@@ -1,4 +1,4 @@
-"""The loop of a board in lockstep: what it says of who is missing while others say a lot."""
+"""The lockstep loop under floods and reconnections."""
 
 import time
 from collections.abc import Sequence
@@ -17,11 +17,11 @@ from tests.module_agent.robot import DELAY_TICKS, RUN, config, observation
 
 KNEE = 1
 LONG_S = 30.0
-"""For what must happen, however slow the machine is."""
+"""A generous timeout for events that must happen even on a slow machine."""
 
 
 class Place:
-    """In place of a board's publishers: keeps what it says."""
+    """A fake `BoardNetwork` that records everything sent."""
 
     boot, records, round_trip_s = 1, False, 0.0
 
@@ -49,61 +49,61 @@ class Place:
 
 
 def sample(payload: bytes) -> Any:
-    """What Zenoh brings."""
+    """Return a fake Zenoh sample."""
     return SimpleNamespace(payload=SimpleNamespace(to_bytes=lambda: payload))
 
 
-def loop(place: Place) -> BoardLockstepLoop:
-    network = cast("BoardNetwork", place)
+def loop(fake: Place) -> BoardLockstepLoop:
+    network = cast("BoardNetwork", fake)
     return BoardLockstepLoop(network, LockstepInbox(2), config(KNEE), rig_of(load("paper")))
 
 
 FLOODS = {
-    "of the same observation": observation(KNEE, 1 - DELAY_TICKS),
-    "of the last observation": observation(KNEE, -DELAY_TICKS),
-    "of observations from another tick": observation(KNEE, 5),
-    "of rubbish": bytes(100),
+    "same observation": observation(KNEE, 1 - DELAY_TICKS),
+    "previous observation": observation(KNEE, -DELAY_TICKS),
+    "other tick": observation(KNEE, 5),
+    "garbage": bytes(100),
 }
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("flood", FLOODS.values(), ids=list(FLOODS))
-def test_a_flood_hides_nobody_who_is_missing(flood: bytes) -> None:
-    """In the second tick the knee waits for frames of the first; there is always something else."""
-    place = Place()
-    knee = loop(place)
+def test_missing_frame_is_reported_during_a_flood(flood: bytes) -> None:
+    """In its second tick the knee waits for link frames, while its queue is never empty."""
+    network = Place()
+    knee = loop(network)
     knee.member.board = knee.make_board(RUN, 1)
     for tick in (-DELAY_TICKS, 1 - DELAY_TICKS):
         knee.inbox.events.put(sample(observation(KNEE, tick)))
         knee.take_next()
-    assert len(place.said) == 1
+    assert len(network.said) == 1
     deadline_s = time.monotonic() + LONG_S
-    while not place.stalls and time.monotonic() < deadline_s:
+    while not network.stalls and time.monotonic() < deadline_s:
         knee.inbox.events.put(sample(flood))
         knee.take_next()
-    assert place.stalls == [StallReport(RUN, 1, 1 - DELAY_TICKS, 0)]
+    assert network.stalls == [StallReport(RUN, 1, 1 - DELAY_TICKS, 0)]
 
 
 @pytest.mark.slow
-def test_a_flood_does_not_keep_a_board_from_asking_to_be_let_in() -> None:
-    place = Place()
-    knee = loop(place)
+def test_enrolment_requests_continue_during_a_flood() -> None:
+    network = Place()
+    knee = loop(network)
     deadline_s = time.monotonic() + LONG_S
-    while place.asked < 3 and time.monotonic() < deadline_s:
+    while network.asked < 3 and time.monotonic() < deadline_s:
         knee.inbox.events.put(sample(bytes(100)))
         knee.take_next()
-    assert place.asked == 3
+    assert network.asked == 3
 
 
-def test_when_a_link_is_back_whoever_is_a_tick_behind_gets_what_was_lost() -> None:
-    """The ankle may lack the frame of a tick that the knee has left behind: all would wait."""
-    place = Place()
-    knee = loop(place)
+def test_reconnection_retransmits_the_last_two_link_frames() -> None:
+    """The ankle may lack the frame of the knee's previous tick, which would deadlock the run."""
+    network = Place()
+    knee = loop(network)
     knee.member.board = knee.make_board(RUN, 1)
     first, second = (Actuation(b"torque", (bytes([tick]), bytes([tick]))) for tick in (1, 2))
     knee.member.say(first)
     knee.member.say(second)
-    place.told.clear()
+    network.told.clear()
     knee.member.handle((MATCHING, None))
-    assert place.told == [first.links, second.links]
-    assert place.said[-1] is second
+    assert network.told == [first.links, second.links]
+    assert network.said[-1] is second

@@ -1,4 +1,4 @@
-"""One board in realtime: the same firmware, at its own rate, from whatever has arrived."""
+"""A realtime board runs the same firmware at its own rate, on the inputs that have arrived."""
 
 from dataclasses import replace
 
@@ -54,11 +54,11 @@ def reference(rad: float) -> bytes:
 
 
 @pytest.mark.parametrize(("index", "delay"), [(0, 4), (1, 9), (2, 1)])
-def test_its_time_is_its_own(index: int, delay: int) -> None:
-    """10 ms, less one period that goes by on the way, in periods of 2, 1 and 4 ms."""
-    own = SlotTranslator(settings(index)).config
-    assert own.lumped_delay_ticks == delay
-    assert own.tick_s == pytest.approx(0.001 * CADENCE.ticks_per_period[index])
+def test_configuration_is_converted_to_slots(index: int, delay: int) -> None:
+    """The delay is 10 ms minus one period in transit, in periods of 2, 1 and 4 ms."""
+    slot_config = SlotTranslator(settings(index)).config
+    assert slot_config.lumped_delay_ticks == delay
+    assert slot_config.tick_s == pytest.approx(0.001 * CADENCE.ticks_per_period[index])
 
 
 def test_a_delay_shorter_than_a_period_is_one_period() -> None:
@@ -66,12 +66,12 @@ def test_a_delay_shorter_than_a_period_is_one_period() -> None:
     assert SlotTranslator(short).config.lumped_delay_ticks == 1
 
 
-def test_on_the_wire_ticks_are_the_plants() -> None:
+def test_frames_carry_plant_ticks() -> None:
     hip = board(2)
     for slot in range(-8, 6):
         hip.observe(observation(2, 4 * slot))
-        said = hip.play(slot)
-    link, torque = decode(LinkFrame, said.links[0]), decode(TorqueFrame, said.torque)
+        actuation = hip.play(slot)
+    link, torque = decode(LinkFrame, actuation.links[0]), decode(TorqueFrame, actuation.torque)
     assert (link.tick, link.sample_tick, torque.tick) == (20, 20, 20)
     assert link.heard_tick == NO_TICK
 
@@ -89,7 +89,7 @@ def test_an_observation_holds_until_the_next_one() -> None:
     assert (torque.state, torque.torque_nm, torque.enabled) == (State.SAFE, 0.0, 0)
 
 
-def test_periods_may_be_left_out() -> None:
+def test_slots_may_be_skipped() -> None:
     hip = board(2)
     for slot in (-8, -7, -3, 0, 1, 7, 8, 400, 401, 402):
         hip.observe(observation(2, 4 * slot))
@@ -97,7 +97,7 @@ def test_periods_may_be_left_out() -> None:
     assert torque.state == State.RUNNING
 
 
-def test_commands_in_observations_that_were_overtaken_are_obeyed() -> None:
+def test_commands_of_superseded_observations_are_applied() -> None:
     hip = board(2)
     hip.observe(observation(2, 0, command=reference(0.25)))
     hip.observe(observation(2, 4))
@@ -110,8 +110,8 @@ def test_commands_in_observations_that_were_overtaken_are_obeyed() -> None:
     assert hip.board.reference_rad == 0.5
 
 
-def test_a_command_is_obeyed_once() -> None:
-    """What has changed since stays changed, however many slots are played."""
+def test_a_command_is_applied_once() -> None:
+    """A later change of the reference is not overwritten in the following slots."""
     hip = board(2)
     hip.observe(observation(2, 0, command=reference(0.25)))
     hip.play(1)
@@ -128,12 +128,12 @@ def test_an_older_observation_changes_nothing() -> None:
     hip.observe(observation(2, 8))
     with pytest.raises(AnsweredError):
         hip.observe(observation(2, 8))
-    with pytest.raises(ProtocolError) as refused:
+    with pytest.raises(ProtocolError) as rejected:
         hip.observe(observation(2, 4))
-    assert refused.value.reason is Reason.TICK
+    assert rejected.value.reason is Reason.TICK
     assert hip.seen_tick == 8
 
 
-def test_a_board_that_was_replaced_is_told() -> None:
+def test_observation_for_another_incarnation_raises_replaced_error() -> None:
     with pytest.raises(ReplacedError):
         board(2).observe(observation(2, 8, incarnation=2))

@@ -1,4 +1,4 @@
-"""The account of a board in realtime is that of a bystander who saw its whole day by one clock."""
+"""A realtime board's trace and warnings match an independent record of its timing."""
 
 from collections import Counter
 from itertools import pairwise
@@ -23,11 +23,11 @@ TICKS_PER_PERIOD = 4
 PERIOD_NS = TICKS_PER_PERIOD * TICK_NS
 AGE_TICKS_MAX = 40
 BEGAN_NS = 5_000_000_000
-"""When the observation of tick 0 came; the others come a tick after each other, but for gaps."""
+"""Arrival time of the observation of tick 0. The others follow one tick apart, except in gaps."""
 
 
 class Said(NamedTuple):
-    """A slot, and when its torque was on the way."""
+    """A slot, with its wake-up time and the time at which its torque was sent."""
 
     slot: int
     woke_ns: int
@@ -35,7 +35,7 @@ class Said(NamedTuple):
 
 
 class Day:
-    """A board that oversleeps and is interrupted, and what a bystander notes of it."""
+    """A board that wakes up late and is preempted at random, and an independent record of it."""
 
     def __init__(self, seed: int, *, index: int = 1, catches_up: bool = False) -> None:
         cadence = Cadence((TICKS_PER_PERIOD,) * 3, 8, 20, 250, AGE_TICKS_MAX, catches_up=catches_up)
@@ -48,7 +48,7 @@ class Day:
         self.told: list[TickTrace] = []
         self.lines: list[str] = []
         self.worst_late_ns = self.longest_silence_ns = 0
-        """Of those turns of which the last line tells."""
+        """Maxima over the iterations that the first warning covers."""
         self._observed_ns = 0
         self._next_tick = 0
         self._done_ns = BEGAN_NS
@@ -56,18 +56,18 @@ class Day:
         assert self.cycle.next_ns is not None
         self.start_ns = self.cycle.next_ns
 
-    def run(self, turns: int, *, gap: range = range(0)) -> None:
-        """Live through so many turns; no observation of a tick in `gap` comes."""
-        for _ in range(turns):
+    def run(self, iterations: int, *, gap: range = range(0)) -> None:
+        """Run a number of loop iterations, omitting the observations of the ticks in `gap`."""
+        for _ in range(iterations):
             due_ns = self.cycle.next_ns
             assert due_ns is not None
             sleeps_ns = self.chance.choice((0, 0, 100_000, 900_000, 5_000_000, 13_000_000))
             now_ns = max(due_ns, self._done_ns) + sleeps_ns
             self._observe(now_ns, gap=gap)
-            turn = self.cycle.wake(now_ns)
-            assert turn is not None
+            iteration = self.cycle.wake(now_ns)
+            assert iteration is not None
             woke_ns = now_ns
-            for slot in turn.slots:
+            for slot in iteration.slots:
                 self.cycle.board.play(slot)
                 now_ns += self.chance.choice((200_000, 300_000, 3_990_000, 6_000_000))
                 self._tell(self.cycle.said(slot, now_ns))
@@ -88,19 +88,19 @@ class Day:
 
     @property
     def ends_ns(self) -> list[int]:
-        """When each period that has begun ends."""
+        """The end time of each period that has begun."""
         return list(range(self.start_ns + PERIOD_NS, self.next_ns + 1, PERIOD_NS))
 
     def _observe(self, now_ns: int, *, gap: range = range(0)) -> None:
-        """Hand over what has come until now."""
+        """Deliver the observations that have arrived by `now_ns`."""
         while BEGAN_NS + self._next_tick * TICK_NS <= now_ns:
             tick, self._next_tick = self._next_tick, self._next_tick + 1
             if tick in gap:
                 continue
             roster = tuple(Neighbour(1, NO_TICK, 0) for _ in in_line(3).near[self.index])
-            about = moving(self.index, tick), b"", roster
+            fields = moving(self.index, tick), b"", roster
             self._observed_ns = BEGAN_NS + tick * TICK_NS
-            self.cycle.observed(encode(Observation(RUN, 1, tick, *about)), self._observed_ns)
+            self.cycle.observed(encode(Observation(RUN, 1, tick, *fields)), self._observed_ns)
 
     def _tell(self, frame: bytes | None) -> None:
         if frame is not None:
@@ -114,73 +114,78 @@ DAYS = [(seed, catches_up) for seed in range(5) for catches_up in (False, True)]
 def test_a_deadline_is_missed_when_a_period_ends_without_its_torque(
     seed: int, catches_up: bool
 ) -> None:
-    day = Day(seed, catches_up=catches_up)
-    day.run(150)
-    done_ns = {said.slot: said.done_ns for said in day.said}
-    ends_ns = dict(enumerate(day.ends_ns))
+    simulation = Day(seed, catches_up=catches_up)
+    simulation.run(150)
+    done_ns = {sent.slot: sent.done_ns for sent in simulation.said}
+    ends_ns = dict(enumerate(simulation.ends_ns))
     in_time = sum(done_ns.get(slot, inf) <= end_ns for slot, end_ns in ends_ns.items())
-    assert day.cycle.deadline_reporter.missed == len(day.ends_ns) - in_time
-    assert 0 < in_time < len(day.ends_ns)
-    late = sum(bool(tick.marks & Mark.LATE) for tick in day.told)
-    assert late == len(day.said) - in_time
+    assert simulation.cycle.deadline_reporter.missed == len(simulation.ends_ns) - in_time
+    assert 0 < in_time < len(simulation.ends_ns)
+    late = sum(bool(tick.marks & Mark.LATE) for tick in simulation.told)
+    assert late == len(simulation.said) - in_time
 
 
 @pytest.mark.parametrize(("seed", "catches_up"), DAYS)
-def test_each_period_is_played_or_told_to_be_skipped(seed: int, catches_up: bool) -> None:
-    day = Day(seed, catches_up=catches_up)
-    day.run(150)
-    skipped = sum(tick.skipped for tick in day.told)
-    assert len(day.told) + skipped == len(day.ends_ns)
-    longest = max(Counter(said.woke_ns for said in day.said).values())
+def test_each_period_is_run_or_traced_as_skipped(seed: int, catches_up: bool) -> None:
+    simulation = Day(seed, catches_up=catches_up)
+    simulation.run(150)
+    skipped = sum(tick.skipped for tick in simulation.told)
+    assert len(simulation.told) + skipped == len(simulation.ends_ns)
+    longest = max(Counter(sent.woke_ns for sent in simulation.said).values())
     assert longest == 1 if not catches_up else 1 < longest <= CATCH_UP_MAX
     assert skipped > 0 or catches_up
-    assert [tick.slot for tick in day.told] == [said.slot for said in day.said]
+    assert [tick.slot for tick in simulation.told] == [sent.slot for sent in simulation.said]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("seed", "catches_up"), DAYS)
-def test_times_are_those_of_the_clock(seed: int, catches_up: bool) -> None:
-    """To the microsecond; slots begin with the plant's ticks, whose observations take no time."""
-    day = Day(seed, catches_up=catches_up)
-    day.run(150)
-    first = {said.woke_ns: said for said in reversed(day.said)}
-    ends_ns = [day.start_ns, *day.ends_ns]
-    for said, told in zip(day.said, day.told, strict=True):
-        assert told.woke_us == said.woke_ns // 1000
-        assert told.busy_us == (said.done_ns - said.woke_ns) // 1000
-        slot_began_ns = BEGAN_NS + said.slot * PERIOD_NS
-        assert abs(told.phase_us * 1000 - (said.woke_ns - slot_began_ns)) <= 2000
-        before = [other.woke_ns for other in day.said if other.woke_ns < said.woke_ns]
+def test_traced_times_match_the_clock(seed: int, catches_up: bool) -> None:
+    """Times match to the microsecond. Observations arrive without latency."""
+    simulation = Day(seed, catches_up=catches_up)
+    simulation.run(150)
+    first = {sent.woke_ns: sent for sent in reversed(simulation.said)}
+    ends_ns = [simulation.start_ns, *simulation.ends_ns]
+    for sent, trace in zip(simulation.said, simulation.told, strict=True):
+        assert trace.woke_us == sent.woke_ns // 1000
+        assert trace.busy_us == (sent.done_ns - sent.woke_ns) // 1000
+        slot_began_ns = BEGAN_NS + sent.slot * PERIOD_NS
+        assert abs(trace.phase_us * 1000 - (sent.woke_ns - slot_began_ns)) <= 2000
+        before = [other.woke_ns for other in simulation.said if other.woke_ns < sent.woke_ns]
         due_ns = next(end for end in ends_ns if end > max(before, default=0))
-        assert told.late_us == (said.woke_ns - due_ns) // 1000
-        assert told.seen_tick == (first[said.woke_ns].woke_ns - BEGAN_NS) // TICK_NS
+        assert trace.late_us == (sent.woke_ns - due_ns) // 1000
+        assert trace.seen_tick == (first[sent.woke_ns].woke_ns - BEGAN_NS) // TICK_NS
 
 
-def test_a_line_tells_the_worst_lateness_and_the_longest_silence() -> None:
-    day = Day(3)
-    day.run(40, gap=range(50, 150))
-    before = day.cycle.deadline_reporter.missed
-    while not day.lines:
-        day.run(1)
-    missed = day.cycle.deadline_reporter.missed
+def test_warning_gives_the_worst_lateness_and_the_longest_gap() -> None:
+    simulation = Day(3)
+    simulation.run(40, gap=range(50, 150))
+    before = simulation.cycle.deadline_reporter.missed
+    while not simulation.lines:
+        simulation.run(1)
+    missed = simulation.cycle.deadline_reporter.missed
     assert missed > before > 0
-    assert day.lines[0].startswith(f"{missed} deadlines missed in the last 1 s")
-    assert f"worst {day.worst_late_ns * 1e-6:.1f} ms late" in day.lines[0]
-    assert day.longest_silence_ns > 2 * AGE_TICKS_MAX * TICK_NS
-    assert f"no observation for up to {day.longest_silence_ns * 1e-6:.0f} ms" in day.lines[0]
+    assert simulation.lines[0].startswith(f"{missed} deadlines missed in the last 1 s")
+    assert f"worst {simulation.worst_late_ns * 1e-6:.1f} ms late" in simulation.lines[0]
+    assert simulation.longest_silence_ns > 2 * AGE_TICKS_MAX * TICK_NS
+    assert (
+        f"no observation for up to {simulation.longest_silence_ns * 1e-6:.0f} ms"
+        in simulation.lines[0]
+    )
 
 
-@pytest.mark.parametrize(("missing", "told"), [(AGE_TICKS_MAX - 9, False), (AGE_TICKS_MAX, True)])
-def test_a_silence_is_told_when_the_board_may_not_drive_any_more(missing: int, told: bool) -> None:
-    """A turn that begins at once sees the last observation at most so many ticks old."""
-    day = Day(1)
-    day.chance = _Punctual(1)
-    day.run(300, gap=range(100, 100 + missing + 8))
-    assert any("no observation" in line for line in day.lines) == told
+@pytest.mark.parametrize(
+    ("missing", "reported"), [(AGE_TICKS_MAX - 9, False), (AGE_TICKS_MAX, True)]
+)
+def test_observation_gap_is_reported_when_it_stops_the_board(missing: int, reported: bool) -> None:
+    """In a punctual iteration, the latest observation is at most about `missing` ticks old."""
+    simulation = Day(1)
+    simulation.chance = _Punctual(1)
+    simulation.run(300, gap=range(100, 100 + missing + 8))
+    assert any("no observation" in line for line in simulation.lines) == reported
 
 
-def test_boards_take_turns_from_the_top_down() -> None:
-    """Their loops begin at even distances within a period, so they do not wait for a core."""
+def test_loops_are_staggered_from_the_top_down() -> None:
+    """The loops start at even offsets within a period, so they do not compete for a core."""
     starts_ns = [Day(0, index=index).start_ns - BEGAN_NS for index in (2, 1, 0)]
     assert starts_ns == sorted(starts_ns)
     steps = {after - before for before, after in pairwise([0, *starts_ns, PERIOD_NS])}
@@ -188,7 +193,7 @@ def test_boards_take_turns_from_the_top_down() -> None:
 
 
 class _Punctual(Random):
-    """Always the first choice: in time, and done at once."""
+    """A generator that always picks the first choice, i.e. the shortest delay."""
 
     def choice(self, seq):  # type: ignore[no-untyped-def]
         return seq[0]

@@ -1,4 +1,4 @@
-"""A board names a link when it goes silent and when it recovers."""
+"""A board reports when a link goes silent and when it recovers."""
 
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_config

@@ -1,4 +1,4 @@
-"""A link's mailbox in realtime: the latest wins, nobody is trusted, faults are as in lockstep."""
+"""The realtime mailbox keeps the newest frames, validates them, and applies the link faults."""
 
 from itertools import permutations
 from typing import Any
@@ -26,12 +26,12 @@ THERE = Neighbour(1, NO_TICK, 0)
 def mailbox(
     parameters: LinkParameters = PERFECT,
     *,
-    own: int = OWN,
-    senders: int = SENDERS,
+    period: int = OWN,
+    sender_period: int = SENDERS,
     ahead: int = AHEAD,
 ) -> Mailbox:
     link = LinkModel(seed=1, sender=1, receiver=0, standing=parameters)
-    cadence = Cadence((own, senders, senders), 8, 0, ahead, 40, catches_up=False)
+    cadence = Cadence((period, sender_period, sender_period), 8, 0, ahead, 40, catches_up=False)
     return Mailbox(link, SlotTranslator(config(0, cadence=cadence)), run_id=RUN, boards=3)
 
 
@@ -42,10 +42,10 @@ def frame(tick: int, **changes: Any) -> bytes:
 
 
 def heard(box: Mailbox, slot: int, neighbour: Neighbour = THERE) -> list[int]:
-    return [one.tick for one in box.take(slot, neighbour)]
+    return [received.tick for received in box.take(slot, neighbour)]
 
 
-def test_each_frame_is_heard_once_and_the_newest_last() -> None:
+def test_each_frame_is_consumed_once_oldest_first() -> None:
     box = mailbox()
     for tick in (8, 0, 4):
         box.put(frame(tick))
@@ -56,7 +56,7 @@ def test_each_frame_is_heard_once_and_the_newest_last() -> None:
 
 
 @pytest.mark.parametrize("order", sorted(set(permutations((0, 4, 8, 4)))))
-def test_order_and_doubles_change_nothing(order: tuple[int, ...]) -> None:
+def test_arrival_order_and_duplicates_have_no_effect(order: tuple[int, ...]) -> None:
     box = mailbox()
     for tick in order:
         box.put(frame(tick))
@@ -64,7 +64,7 @@ def test_order_and_doubles_change_nothing(order: tuple[int, ...]) -> None:
     assert not box.refused
 
 
-def test_what_was_overtaken_is_dropped_and_nobody_is_to_blame() -> None:
+def test_overtaken_frame_is_dropped_without_a_rejection() -> None:
     box = mailbox()
     box.put(frame(8))
     assert heard(box, 5) == [8]
@@ -73,8 +73,8 @@ def test_what_was_overtaken_is_dropped_and_nobody_is_to_blame() -> None:
     assert not box.refused
 
 
-def test_it_says_which_frames_it_took() -> None:
-    """For the trace: whoever plays the run again puts in the same ones."""
+def test_taken_identifies_the_consumed_frames() -> None:
+    """The trace records them, so that a replay can supply the same frames."""
     box = mailbox()
     assert box.taken == TakenFrames(NO_TICK, 0)
     for tick in (0, 8, 12):
@@ -85,30 +85,30 @@ def test_it_says_which_frames_it_took() -> None:
     assert box.taken == TakenFrames(12, 0)
 
 
-def test_a_storm_leaves_the_newest_few() -> None:
+def test_flood_leaves_only_the_newest_frames() -> None:
     box = mailbox()
     for tick in range(0, 4000, 4):
         box.put(frame(tick))
     assert heard(box, 2000) == [3996 - 4 * n for n in reversed(range(FRAMES_MAX))]
 
 
-def test_samples_come_in_own_periods_the_nearest_one() -> None:
-    box = mailbox(senders=1)
+def test_sample_ticks_are_rounded_to_the_nearest_slot() -> None:
+    box = mailbox(sender_period=1)
     for tick, nearest in ((4, 2), (5, 3), (6, 3), (7, 4)):
         box.put(frame(tick))
-        assert [one.sample_tick for one in box.take(4, THERE)] == [nearest]
+        assert [received.sample_tick for received in box.take(4, THERE)] == [nearest]
     box.put(frame(8, sample_tick=NO_TICK))
-    assert [one.sample_tick for one in box.take(4, THERE)] == [NO_TICK]
+    assert [received.sample_tick for received in box.take(4, THERE)] == [NO_TICK]
 
 
-def test_how_long_the_neighbour_has_not_heard_is_in_own_periods() -> None:
+def test_acknowledgement_age_is_counted_in_slots() -> None:
     box = mailbox()
     box.put(frame(40, heard_tick=20))
     heard(box, 20)
-    assert box.unheard_ticks == 9, "slot 10 was heard, slot 19 could have been"
+    assert box.unheard_ticks == 9, "slot 10 was acknowledged, slot 19 could have been"
     box.put(frame(44))
     heard(box, 22)
-    assert box.unheard_ticks == 255, "it has heard nothing ever"
+    assert box.unheard_ticks == 255, "the neighbour has received nothing"
 
 
 @pytest.mark.parametrize(
@@ -124,22 +124,22 @@ def test_how_long_the_neighbour_has_not_heard_is_in_own_periods() -> None:
         (frame(10 * OWN + AHEAD + 4), Reason.TICK),
         (frame(10 * OWN - STALE_PERIODS * SENDERS - 4), Reason.TICK),
     ],
-    ids=["size", "crc", "run", "nobody", "w", "nan", "no-period", "future", "backlog"],
+    ids=["size", "crc", "run", "incarnation", "w", "nan", "no-period", "future", "backlog"],
 )
-def test_what_cannot_be_used_is_counted_and_no_data(payload: bytes, reason: Reason) -> None:
+def test_invalid_frame_is_counted_and_discarded(payload: bytes, reason: Reason) -> None:
     box = mailbox()
     box.put(payload)
     assert heard(box, 10) == []
     assert dict(box.refused) == {reason: 1}
     box.put(frame(16))
-    assert heard(box, 11) == [16], "the next is heard all the same"
+    assert heard(box, 11) == [16], "the next frame is still accepted"
 
 
-def test_a_new_board_at_the_other_end_begins_anew() -> None:
+def test_new_incarnation_resets_the_link() -> None:
     box = mailbox()
     box.put(frame(8))
     box.put(frame(12, incarnation=2))
-    assert heard(box, 6) == [8], "the roster names the first one still"
+    assert heard(box, 6) == [8], "the roster still has incarnation 1"
     box.put(frame(16))
     assert heard(box, 7, Neighbour(2, NO_TICK, 0)) == [12]
     box.put(frame(20))
@@ -147,16 +147,16 @@ def test_a_new_board_at_the_other_end_begins_anew() -> None:
     assert box.refused == {Reason.INCARNATION: 1}
 
 
-def test_nobody_is_heard_who_is_not_on_the_roster() -> None:
+def test_sender_that_is_not_on_the_roster_is_ignored() -> None:
     box = mailbox()
     for incarnation in range(1, 20):
         box.put(frame(8, incarnation=incarnation))
     assert heard(box, 5, Neighbour(0, NO_TICK, 0)) == []
-    assert len(box._arrived) <= 2, "and takes no room"
+    assert len(box._arrived) <= 2, "the buffer stays bounded"
 
 
 def test_loss_and_delay_are_drawn_as_in_lockstep() -> None:
-    """For each frame once, from its tick; late ones by whole periods, rounded up."""
+    """Faults are drawn once per frame from its tick. Delays are rounded up to whole periods."""
     lossy, model = mailbox(LinkParameters(loss=0.5)), mailbox(LinkParameters(loss=0.5)).link
     for tick in range(0, 400, 4):
         lossy.put(frame(tick))
@@ -167,7 +167,7 @@ def test_loss_and_delay_are_drawn_as_in_lockstep() -> None:
     assert late.taken.newest_tick == 40
 
 
-def test_a_cut_link_and_flipped_bits() -> None:
+def test_cut_link_drops_and_corruption_rejects_frames() -> None:
     cut, damaged = mailbox(LinkParameters(cut=1.0)), mailbox(LinkParameters(corrupt=1.0))
     for box in (cut, damaged):
         box.put(frame(40))
@@ -176,15 +176,15 @@ def test_a_cut_link_and_flipped_bits() -> None:
     assert damaged.refused == {Reason.CORRUPT: 1}
 
 
-def test_the_warm_up_knows_no_faults() -> None:
+def test_warm_up_has_no_faults() -> None:
     box = mailbox(LinkParameters(cut=1.0))
     box.put(frame(-8))
     assert heard(box, -3) == [-8]
 
 
 @pytest.mark.parametrize("apart", [1, 63, 64, 500, 3000])
-def test_what_is_far_apart_is_not_taken_together(apart: int) -> None:
-    """On a host that is far too slow a neighbour can be far ahead; the trace has to hold it."""
+def test_frames_far_apart_are_not_consumed_together(apart: int) -> None:
+    """On an overloaded host a neighbour can be far ahead, and the trace must still encode that."""
     box = mailbox(ahead=10**5)
     for tick in (0, apart * SENDERS):
         box.put(frame(tick))

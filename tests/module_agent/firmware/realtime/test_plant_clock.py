@@ -1,4 +1,4 @@
-"""The plant's clock as a board knows it, over lost and late observations and a drifting clock."""
+"""A board's estimate of the plant's clock under lost and late observations and clock drift."""
 
 from random import Random
 
@@ -13,7 +13,7 @@ BOOTED_NS = 5_000_000_000_000
 
 
 class OwnClock:
-    """A board's clock: it was started some time, and it is fast or slow."""
+    """A board's clock, with an offset and a rate error."""
 
     def __init__(self, ppm: float) -> None:
         self.ppm = ppm
@@ -23,26 +23,24 @@ class OwnClock:
 
 
 def played(ppm: float, *, seconds: int = 30, loss: float = 0.0, seed: int = 1) -> list[float]:
-    """Errors of the estimate, in ticks, once a tick; observations are late by at least 0.2 ms."""
-    random, own, clock = Random(seed), OwnClock(ppm), PlantClock(tick_ns=TICK_NS)
+    """Return the estimate's error in each tick, in ticks. The latency is at least 0.2 ms."""
+    random, local, clock = Random(seed), OwnClock(ppm), PlantClock(tick_ns=TICK_NS)
     errors, silent_until = [], 0
-    clock.hear(0, own.at(LATENCY_NS))
+    clock.hear(0, local.at(LATENCY_NS))
     for tick in range(1, seconds * 1000):
         if random.random() < 0.0005:
-            silent_until = tick + random.randrange(
-                1000
-            )  # The plant, or the cable, is gone for a while.
+            silent_until = tick + random.randrange(1000)  # An outage of the plant or the network.
         if tick >= silent_until and random.random() >= loss:
             late_ns = LATENCY_NS + round(random.expovariate(1 / 300_000))
-            clock.hear(tick, own.at(tick * TICK_NS + late_ns))
-        errors.append(clock.tick_at(own.at(tick * TICK_NS + 900_000)) - tick - 0.9)
+            clock.hear(tick, local.at(tick * TICK_NS + late_ns))
+        errors.append(clock.tick_at(local.at(tick * TICK_NS + 900_000)) - tick - 0.9)
     return errors
 
 
 @pytest.mark.parametrize("ppm", [0.0, 500.0, -500.0])
 @pytest.mark.parametrize("loss", [0.0, 0.3, 0.9])
-def test_neither_loss_nor_drift_moves_it_by_a_tick(ppm: float, loss: float) -> None:
-    """Latency is taken for no time; drift goes unnoticed for as long as nothing comes, or 0.5 s."""
+def test_error_stays_within_a_tick_under_loss_and_drift(ppm: float, loss: float) -> None:
+    """The latency is ignored, and drift accumulates during an outage or for up to 0.5 s."""
     errors = played(ppm, loss=loss)
     assert max(errors) < 0.8
     assert min(errors) > -1.1
@@ -50,18 +48,18 @@ def test_neither_loss_nor_drift_moves_it_by_a_tick(ppm: float, loss: float) -> N
 
 @pytest.mark.parametrize("ppm", [500.0, -500.0])
 def test_a_board_is_in_the_right_epoch(ppm: float) -> None:
-    """But for the tick around its border: nobody can know that more exactly than an observation."""
-    random, own, clock = Random(2), OwnClock(ppm), PlantClock(tick_ns=TICK_NS)
+    """Ticks next to an epoch boundary are excluded, because observations are not that precise."""
+    random, local, clock = Random(2), OwnClock(ppm), PlantClock(tick_ns=TICK_NS)
     wrong = 0
     for tick in range(60_000):
         if random.random() >= 0.5 and not 20_000 < tick < 23_000:
-            clock.hear(tick, own.at(tick * TICK_NS + LATENCY_NS))
+            clock.hear(tick, local.at(tick * TICK_NS + LATENCY_NS))
         if 2 <= tick % EPOCH_TICKS < EPOCH_TICKS - 2:
-            wrong += clock.tick_at(own.at(tick * TICK_NS)) // EPOCH_TICKS != tick // EPOCH_TICKS
-    assert wrong == 0, "nor when nothing is heard for three seconds"
+            wrong += clock.tick_at(local.at(tick * TICK_NS)) // EPOCH_TICKS != tick // EPOCH_TICKS
+    assert wrong == 0, "also during an outage of three seconds"
 
 
-def test_what_comes_a_little_late_changes_nothing() -> None:
+def test_slightly_late_observations_have_no_effect() -> None:
     clock = PlantClock(tick_ns=TICK_NS)
     clock.hear(0, LATENCY_NS)
     before = clock.tick_at(100 * TICK_NS)
@@ -70,7 +68,7 @@ def test_what_comes_a_little_late_changes_nothing() -> None:
     assert clock.tick_at(100 * TICK_NS) == before
 
 
-def test_a_plant_that_is_behind_is_followed_and_is_on_time_again() -> None:
+def test_estimate_follows_a_plant_that_falls_behind_and_catches_up() -> None:
     clock = PlantClock(tick_ns=TICK_NS)
     for tick in range(1000):
         clock.hear(tick, tick * TICK_NS)
@@ -82,7 +80,7 @@ def test_a_plant_that_is_behind_is_followed_and_is_on_time_again() -> None:
 
 
 @pytest.mark.parametrize("speed", [0.9, 0.5, 0.1])
-def test_a_plant_that_goes_slower_is_followed(speed: float) -> None:
+def test_estimate_follows_a_slow_plant(speed: float) -> None:
     clock = PlantClock(tick_ns=TICK_NS)
     for tick in range(3000):
         now_ns = round(tick * TICK_NS / speed)

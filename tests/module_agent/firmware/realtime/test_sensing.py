@@ -1,4 +1,4 @@
-"""Own sensors in realtime: what is held is no sensor that is stuck, and a gap is no jump."""
+"""Realtime sensing: a held observation is not a stuck sensor, and a gap is not a jump."""
 
 from math import nan
 
@@ -16,49 +16,49 @@ def sensing() -> Sensing:
     return Sensing(tick_s=PERIOD * 1e-3, has_imu=True)
 
 
-def read(one: Sensing, sampled: int, **changes: float) -> None:
-    seen = decode(Observation, observation(2, sampled * PERIOD))
-    one.read(seen._replace(tick=sampled, readings=seen.readings._replace(**changes)))
+def read(sensors: Sensing, sampled: int, **changes: float) -> None:
+    decoded = decode(Observation, observation(2, sampled * PERIOD))
+    sensors.read(decoded._replace(tick=sampled, readings=decoded.readings._replace(**changes)))
 
 
-def accused(one: Sensing) -> tuple[int, int, int]:
-    return one.implausible_samples, one.inconsistent_samples, one.stuck_samples
+def accused(sensors: Sensing) -> tuple[int, int, int]:
+    return sensors.implausible_samples, sensors.inconsistent_samples, sensors.stuck_samples
 
 
 @pytest.mark.parametrize("held", [1, 2, 7, 40])
-def test_an_observation_that_holds_accuses_nobody(held: int) -> None:
-    """Every so many turns one arrives, and the joint turns by 3 rad/s."""
-    one = sensing()
+def test_held_observation_is_not_flagged(held: int) -> None:
+    """An observation arrives every `held` slots, while the joint turns at 3 rad/s."""
+    sensors = sensing()
     for slot in range(1000):
-        read(one, slot - slot % held)
-    assert accused(one) == (0, 0, 0)
-    assert one.safe
+        read(sensors, slot - slot % held)
+    assert accused(sensors) == (0, 0, 0)
+    assert sensors.safe
 
 
-def test_a_gap_that_ends_is_no_jump() -> None:
-    one = sensing()
+def test_reading_after_a_gap_is_not_flagged() -> None:
+    sensors = sensing()
     for slot in [*range(50), *range(90, 140), 141, 143, *range(160, 200)]:
-        read(one, slot)
-    assert accused(one) == (0, 0, 0)
+        read(sensors, slot)
+    assert accused(sensors) == (0, 0, 0)
 
 
-def test_the_same_reading_does_not_pass_twice_as_new() -> None:
-    """What is wrong is counted once, however long the observation holds."""
-    one = sensing()
+def test_held_reading_is_checked_once() -> None:
+    """A bad reading is counted once, however long its observation holds."""
+    sensors = sensing()
     for slot in range(20):
-        read(one, slot)
+        read(sensors, slot)
     for _ in range(20, 30):
-        read(one, 20, joint_rad=nan)
-    assert accused(one) == (1, 0, 0)
-    assert one.safe
+        read(sensors, 20, joint_rad=nan)
+    assert accused(sensors) == (1, 0, 0)
+    assert sensors.safe
 
 
-def test_a_sensor_that_lies_is_noticed_between_readings_that_follow_each_other() -> None:
-    one = sensing()
+def test_faulty_sensor_is_detected_in_consecutive_readings() -> None:
+    sensors = sensing()
     for slot in range(20):
-        read(one, slot)
+        read(sensors, slot)
     joint_rad = moving(2, 19 * PERIOD)[0]
     for slot in range(20, 60):
-        read(one, slot, joint_rad=joint_rad)
-    assert sum(accused(one)) > 10
-    assert not one.safe
+        read(sensors, slot, joint_rad=joint_rad)
+    assert sum(accused(sensors)) > 10
+    assert not sensors.safe

@@ -1,4 +1,4 @@
-"""What a board knows of the body when samples are late, missing, or of a slower board (S9)."""
+"""`BodyView` with samples that are late, missing, or from a slower board (S9)."""
 
 import pytest
 
@@ -18,7 +18,7 @@ DELAY, HOLD = 4, 10
 LINK = Segment(10.0, 0.5, 0.25, 0.2)
 
 
-def view(*, has_imu: bool = True, pitch: int = 1) -> BodyView:
+def view(*, has_imu: bool = True, sample_spacing: int = 1) -> BodyView:
     return BodyView(
         LINK,
         tick_s=0.002,
@@ -27,7 +27,7 @@ def view(*, has_imu: bool = True, pitch: int = 1) -> BodyView:
         bottom=not has_imu,
         branches=0 if has_imu else 1,
         hold_ticks_max=HOLD,
-        pitch=pitch,
+        pitch=sample_spacing,
     )
 
 
@@ -35,84 +35,84 @@ def turn(slot: int) -> AngleAndRate:
     return AngleAndRate(0.01 * slot, 0.1)
 
 
-def live(one: BodyView, slot: int, sampled: int) -> None:
-    """A period in which the newest observation is of `sampled`."""
-    one.advance(slot)
-    one.sense(sampled, MeasuredAngles(turn(sampled), turn(sampled)))
+def live(body_view: BodyView, slot: int, sampled: int) -> None:
+    """Run one period in which the newest observation is from the slot `sampled`."""
+    body_view.advance(slot)
+    body_view.sense(sampled, MeasuredAngles(turn(sampled), turn(sampled)))
 
 
-def test_a_sample_bears_the_period_in_which_it_was_taken() -> None:
-    one = view()
+def test_sample_is_stored_under_its_sampling_slot() -> None:
+    body_view = view()
     for slot in range(20):
-        live(one, slot, slot - slot % 3)  # Each third observation comes, and a late one.
-    sample, state = one.at(9)
+        live(body_view, slot, slot - slot % 3)  # Only every third observation arrives.
+    sample, state = body_view.at(9)
     assert (sample.joint, sample.link, state) == (turn(9), turn(9), State.RUNNING)
 
 
 def test_between_two_samples_the_older_one_holds() -> None:
-    one = view()
-    live(one, 0, 0)
-    live(one, 5, 5)
-    sample, state = one.at(3)
+    body_view = view()
+    live(body_view, 0, 0)
+    live(body_view, 5, 5)
+    sample, state = body_view.at(3)
     assert (sample.joint, state) == (turn(0), State.HOLDING)
-    assert one.at(5)[0].joint == turn(5)
+    assert body_view.at(5)[0].joint == turn(5)
 
 
-def test_one_period_more_is_no_gap() -> None:
-    one = view()
-    live(one, 0, 0)
-    live(one, 2, 2)
-    assert one.at(1)[1] is State.RUNNING
-    live(one, 5, 5)
-    assert one.at(4)[1] is State.HOLDING
+def test_one_missing_period_is_not_a_gap() -> None:
+    body_view = view()
+    live(body_view, 0, 0)
+    live(body_view, 2, 2)
+    assert body_view.at(1)[1] is State.RUNNING
+    live(body_view, 5, 5)
+    assert body_view.at(4)[1] is State.HOLDING
 
 
 def test_a_slower_board_above_leaves_no_gap() -> None:
-    one = view(has_imu=False, pitch=4)
-    body = 0.3, 0.0, 5.0, 0.1, 0.4, 0.0, 0.0, *UNLOADED
-    frame = LinkFrame(1, 1, 0, NO_TICK, NO_EPOCH, 0, 0.0, 1, 0, 0, *body)
+    body_view = view(has_imu=False, sample_spacing=4)
+    body_fields = 0.3, 0.0, 5.0, 0.1, 0.4, 0.0, 0.0, *UNLOADED
+    frame = LinkFrame(1, 1, 0, NO_TICK, NO_EPOCH, 0, 0.0, 1, 0, 0, *body_fields)
     for slot in range(13):
-        live(one, slot, slot)
+        live(body_view, slot, slot)
         if slot % 4 == 0:
-            one.hear_from_above(frame._replace(sample_tick=slot))
-    assert {one.at(slot)[1] for slot in range(4, 13)} == {State.RUNNING}
-    assert one.at(11)[0].joint == turn(11), "the own joint is as of the period that is asked for"
-    assert one.at(11)[0].supported == one.at(8)[0].supported
+            body_view.hear_from_above(frame._replace(sample_tick=slot))
+    assert {body_view.at(slot)[1] for slot in range(4, 13)} == {State.RUNNING}
+    assert body_view.at(11)[0].joint == turn(11), "the local joint is current"
+    assert body_view.at(11)[0].supported == body_view.at(8)[0].supported
 
 
-def test_when_nothing_comes_the_newest_holds_for_a_while_and_no_longer() -> None:
-    one = view()
-    live(one, 0, 0)
+def test_newest_measurement_is_held_for_a_limited_time() -> None:
+    body_view = view()
+    live(body_view, 0, 0)
     for slot in range(1, HOLD + DELAY + 5):
-        live(one, slot, 0)
-        wanted = slot - DELAY
-        assert one.sampled(max(0, wanted)) == (wanted <= HOLD)
-    live(one, 50, 50)
-    assert one.sampled(46), "and is there again with the next one"
+        live(body_view, slot, 0)
+        delayed = slot - DELAY
+        assert body_view.sampled(max(0, delayed)) == (delayed <= HOLD)
+    live(body_view, 50, 50)
+    assert body_view.sampled(46), "the next measurement fills the gap"
 
 
-def test_what_was_held_gives_way_to_what_was_sampled() -> None:
-    one = view()
-    live(one, 0, 0)
-    live(one, 10, 0)
-    assert one.sampled(6)
-    live(one, 11, 6)
-    assert one.at(6)[0].joint == turn(6)
+def test_real_measurement_replaces_a_held_one() -> None:
+    body_view = view()
+    live(body_view, 0, 0)
+    live(body_view, 10, 0)
+    assert body_view.sampled(6)
+    live(body_view, 11, 6)
+    assert body_view.at(6)[0].joint == turn(6)
 
 
 @pytest.mark.parametrize("leap", [1, 2, 7, 90, 10_000])
-def test_memory_does_not_grow_whatever_is_left_out(leap: int) -> None:
-    one = view()
+def test_memory_is_bounded_when_slots_are_skipped(leap: int) -> None:
+    body_view = view()
     bound = DELAY + 25 + LATENESS_TICKS_MAX + FORGET_EVERY_TICKS + HOLD + 2
     for slot in range(0, 300 * leap, leap):
-        live(one, slot, slot - slot % 2)
-        for samples in (one._joint, one._imu, one._complete, one._lower):
+        live(body_view, slot, slot - slot % 2)
+        for samples in (body_view._joint, body_view._imu, body_view._complete, body_view._lower):
             assert len(samples) <= bound
             assert all(slot - bound < kept <= slot for kept in samples)
 
 
-def test_an_ancient_observation_is_no_sample() -> None:
-    one = view()
-    live(one, 1000, 1000)
-    live(one, 1001, 3)
-    assert not one.sampled(3)
+def test_expired_observation_is_ignored() -> None:
+    body_view = view()
+    live(body_view, 1000, 1000)
+    live(body_view, 1001, 3)
+    assert not body_view.sampled(3)
