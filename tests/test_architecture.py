@@ -198,7 +198,7 @@ def test_functions_stay_within_the_line_limit() -> None:
 
 def _module(path: Path) -> str:
     parts = path.relative_to(ROOT).with_suffix("").parts
-    return ".".join(parts).removesuffix(".__init__").replace("decmesh", "decmesh")
+    return ".".join(parts[1:] if parts[1] == "decmesh" else parts).removesuffix(".__init__")
 
 
 @cache
